@@ -14,7 +14,7 @@ from fournines.layers.api import errands
 from fournines.layers.cache import artifacts as cache
 from fournines.layers.database import artifacts as database
 from fournines.layers.images import artifacts as images
-from fournines.layers.loadbalancer import alive
+from fournines.layers.loadbalancer import alive, witness
 from fournines.layers.loadbalancer import haproxy_config as haproxy
 from fournines.layers.messaging import artifacts as messaging
 
@@ -107,6 +107,7 @@ def _ports(example: Example) -> Iterator[tuple[str, str, str, str]]:
         ("replication", f"{low} to {high}", "Gluster", "the other copies, mounts of the images"),
         ("127.0.0.1", alive.ALIVE_PORT, "HAProxy", "Keepalived's check"),
         ("management", f"{_NTP_PORT} (UDP)", "chrony", "the other nodes"),
+        ("management, replication", f"{witness.PORT} (UDP)", "the witness of the VIPs", "the others"),
         ("where you log in", _SSH_PORT, "sshd", "Fournines"),
     )
     for address, port, who, whom in own:

@@ -92,7 +92,9 @@ def test_a_longer_promise_never_shortens_a_timer_or_a_chain(one: float, other: f
 @given(PROMISES)
 @settings(max_examples=200, deadline=None)
 def test_half_a_second_without_cpu_is_no_failure(promise: float) -> None:
-    assert [stall for stall in tolerated_stalls(derive(cluster(promise))) if stall.seconds < 0.5] == []
+    """But of Keepalived alone, whose witness has to act half an advert before the peers (decision 78)."""
+    assert [stall for stall in tolerated_stalls(derive(cluster(promise)))
+            if stall.seconds < (0.375 if stall.process == "keepalived alone" else 0.5)] == []
 
 
 def test_a_member_of_galera_stalls_no_longer_than_its_peers_keep_their_links() -> None:
@@ -195,7 +197,7 @@ def test_an_override_that_breaks_the_promise_warns_with_chain_and_excess() -> No
     ({"vrrp.advert_int": "41s"}, "has to be at most 40.95 s"),
     ({"vrrp.first_priority": "255"}, "have to stay between 1 and 254"),
     ({"vrrp.priority_step": "200"}, "run from 250 to -150"),
-    ({"vrrp.watchdog": "1s"}, "has to be at most 0.5 x vrrp.watchdog = 0.5 s"),
+    ({"vrrp.watchdog": "1s"}, "has to be at most 0.5 x vrrp.watchdog = 500 ms"),
 ])
 def test_an_unusable_override_is_refused(overrides: dict[str, str], said: str) -> None:
     found = refusal(replace(cluster(), overrides=overrides))

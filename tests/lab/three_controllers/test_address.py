@@ -35,8 +35,22 @@ def test_a_keepalived_that_hangs_does_not_keep_the_address(plane: ControlPlane) 
 
     (hung,) = holders()
     on(plane.lab, hung, "systemctl", "kill", "--signal=STOP", "--kill-who=all", "keepalived")
-    eventually(lambda: len(holders()) == 2, "another has taken it too")
-    eventually(lambda: hung not in holders(), "it was killed, and its address removed")
-    assert len(holders()) == 1
-    assert "Watchdog timeout" in on(plane.lab, hung, "journalctl", "--unit=keepalived", "--lines=100")
+    eventually(lambda: bool(set(holders()) - {hung}), "another has taken it")
+    assert hung not in holders()
+    eventually(lambda: "Watchdog timeout" in on(plane.lab, hung, "journalctl", "--unit=keepalived", "-n100"),
+               "it was killed")
+    plane.become_whole()
+
+
+def test_a_witness_that_ends_leaves_keepalived_free(plane: ControlPlane) -> None:
+    backup = next(node for node in NODES if node not in plane.owners("192.168.42.101", NODES))
+
+    def state() -> str:
+        return on(plane.lab, backup, "cat", "/run/fournines/vrrp/internal").strip()
+
+    on(plane.lab, backup, "sh", "-c", "echo 1 > /run/fournines/witness/internal.aside")
+    eventually(lambda: state() == "FAULT", "it stands aside")
+    on(plane.lab, backup, "systemctl", "stop", "fournines-vip-witness")
+    eventually(lambda: state() == "BACKUP", "it takes part again")
+    on(plane.lab, backup, "systemctl", "start", "fournines-vip-witness")
     plane.become_whole()

@@ -1,7 +1,8 @@
 """Stalls: how long a healthy process may get no CPU before a detector takes it for dead.
 
 The price of every short timer is the false alarm. These are the shortest stalls that could raise one, each
-from the worst moment of its detector's cycle; the floors in the components' tables keep all at 0.5 s or more.
+from the worst moment of its detector's cycle; the floors in the components' tables keep all at 0.5 s or more,
+but for a Keepalived that stalls while its node goes on: its witness has to act before the peers do.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from fournines.cluster.timers.timer import Timers
+from fournines.cluster.timers.vrrp import LEASE_ADVERTS
 from fournines.cluster.timers.waits import noticed_s
 
 
@@ -26,6 +28,7 @@ def tolerated_stalls(timers: Timers) -> tuple[Stall, ...]:
     second = timers.seconds
     return (
         Stall("keepalived", "VRRP peers", round(2 * second("vrrp.advert_int"), 6)),
+        Stall("keepalived alone", "its witness", round((LEASE_ADVERTS - 1) * second("vrrp.advert_int"), 6)),
         Stall("HAProxy", "keepalived's check", round(
             second("vrrp.check_timeout")
             + second("vrrp.check_interval") * (timers.count("vrrp.check_fall") - 1), 6)),

@@ -6,6 +6,7 @@ from fournines.cluster.timers.definition import Calculated, Definition, Fixed, G
 from fournines.cluster.timers.timer import Unit
 
 HIGHEST_PRIORITY = 250
+LEASE_ADVERTS = 2.5   # how long an advert counts for a witness: one may be lost, and VRRP acts after three
 
 
 def _priority_step(given: Given) -> tuple[float, str]:
@@ -38,9 +39,13 @@ DEFINITIONS: tuple[Definition, ...] = (
                   "interval."),
     Share("vrrp.watchdog", 3, of="vrrp.check_interval", at_least=3, at_most=60, grain=1,
           source="systemd.service(5) WatchdogSec",
-          because="A Keepalived that hangs keeps the address which another node has taken: it is killed, "
-                  "and the address removed, once no check was started for so long. Three checks, as a "
-                  "node that stalls starts them late."),
+          because="A Keepalived that hangs takes no address over and gives none up: it is killed once no "
+                  "check was started for so long, and so is a witness that hangs. Three checks, as a node "
+                  "that stalls starts them late."),
+    Share("vrrp.witness_forget", 2, at_least=10, at_most=120, grain=1,
+          source="decision 78",
+          because="A node that hears no majority takes no VIP for so long. By then its database knows "
+                  "whether it is cut off or the last one left, and the check of the load balancer says so."),
     Steps("vrrp.check_fall", ((0, 1), (4, 2), (20, 3)),
           source="keepalived.conf(5) vrrp_script fall",
           because="Two failures in a row outlast a restart of the load balancer and a stalled machine; "

@@ -6,7 +6,7 @@ from fournines.blueprint.contribution import Contribution, Exchange
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers.layer import Layer, Site
-from fournines.layers.loadbalancer import artifacts, health, procedures
+from fournines.layers.loadbalancer import artifacts, health, procedures, witness
 from fournines.layers.loadbalancer.spec import LoadbalancerSpec
 
 PACKAGES = ("haproxy", "keepalived")
@@ -19,12 +19,13 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 def _contribute(site: Site) -> Contribution:
     return Contribution(
         packages={name: PACKAGES for name in site.controllers},
-        files={node.name: artifacts.files(site, node) for node in site.cluster.controllers},
-        services=procedures.services(site),
+        files={node.name: (*artifacts.files(site, node), *witness.files(site, node))
+               for node in site.cluster.controllers},
+        services=(*procedures.services(site), *witness.services(site)),
         gates=health.gates(site),
         steps=procedures.steps(site),
-        probes=(*health.probes(site), procedures.probe(site)),
-        invariants=(*health.invariants(site), *procedures.invariants(site)),
+        probes=(*health.probes(site), procedures.probe(site), *witness.probes(site)),
+        invariants=(*health.invariants(site), *procedures.invariants(site), *witness.invariants(site)),
         seats=health.seats(site),
         members=(health.members(site),))
 

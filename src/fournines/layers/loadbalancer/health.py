@@ -100,9 +100,14 @@ def parse_addresses(reply: JsonValue, vips: Mapping[str, Vip]) -> tuple[str, ...
 
 def parse_vrrp(reply: JsonValue) -> str:
     """MASTER, BACKUP or FAULT, as Keepalived last noted it."""
+    return noted(reply, "Keepalived does not run, or has not reached a state yet")
+
+
+def noted(reply: JsonValue, missing: str) -> str:
+    """The line in a file under /run. Raises Unreadable with ``missing`` where there is none."""
     content = reply.get("content") if isinstance(reply, dict) else None
     if not isinstance(content, str):
-        raise Unreadable("Keepalived does not run, or has not reached a state yet")
+        raise Unreadable(missing)
     return base64.b64decode(content).decode("ascii", "replace").strip()
 
 

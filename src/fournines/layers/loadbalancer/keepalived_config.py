@@ -15,7 +15,7 @@ from fournines.layers.layer import Site
 
 ALIVE_SCRIPT = "/usr/lib/fournines/haproxy_alive"
 STATE_SCRIPT = "/usr/lib/fournines/vrrp_state"
-STATES = "/run/fournines/vrrp"
+STATES, WITNESS_NOTES = "/run/fournines/vrrp", "/run/fournines/witness"
 _SCRIPT_USER = ("nobody", "nogroup")
 _SCRIPT = "haproxy"
 
@@ -36,12 +36,27 @@ def document(site: Site, node: Node) -> keepalived.Document:
             ("timeout", round(site.timers.seconds("vrrp.check_timeout"))),
             ("fall", site.timers.count("vrrp.check_fall")), ("rise", 2),
             "init_fail"]),                     # no VIP before HAProxy has answered
+        *(block("track_file", f"{vip.name}_aside", [
+            ("file", f"{WITNESS_NOTES}/{vip.name}.aside"),
+            ("weight", 0)])                    # anything but 0 in it is a fault; no file is none
+          for vip in witnessed(site, node)),
         *(_instance(site, node, vip, routers[vip.name]) for vip in vips_of(site, node)))
 
 
 def vips_of(site: Site, node: Node) -> tuple[Vip, ...]:
     """The VIPs that ``node`` can hold: those on networks it is connected to."""
     return tuple(vip for vip in site.free_vips.values() if vip.network in node.addresses)
+
+
+def peers_of(site: Site, node: Node, vip: Vip) -> tuple[Node, ...]:
+    """The other controllers that can hold the VIP."""
+    return tuple(each for each in site.cluster.controllers
+                 if vip.network in each.addresses and each.name != node.name)
+
+
+def witnessed(site: Site, node: Node) -> tuple[Vip, ...]:
+    """The VIPs of ``node`` about which there is a majority to be asked."""
+    return tuple(vip for vip in vips_of(site, node) if len(peers_of(site, node, vip)) > 1)
 
 
 def interface_file(network: str) -> str:
@@ -63,7 +78,8 @@ def _instance(site: Site, node: Node, vip: Vip, router_id: int) -> Block:
     holders = [each for each in site.cluster.controllers if vip.network in each.addresses]
     turn = holders.index(node)
     priority = site.timers.count("vrrp.first_priority") - turn * site.timers.count("vrrp.priority_step")
-    peers = [str(each.addresses[vip.network]) for each in holders if each is not node]
+    peers = [str(each.addresses[vip.network]) for each in peers_of(site, node, vip)]
+    aside = [block("track_file", "", [f"{vip.name}_aside"])] if vip in witnessed(site, node) else []
     return block("vrrp_instance", vip.name, [
         ("include", interface_file(vip.network)),
         ("state", "BACKUP"), "nopreempt",
@@ -72,5 +88,5 @@ def _instance(site: Site, node: Node, vip: Vip, router_id: int) -> Block:
         ("unicast_src_ip", node.addresses[vip.network]),
         block("unicast_peer", "", peers),
         block("virtual_ipaddress", "", [f"{vip.address}/32"]),
-        block("track_script", "", [_SCRIPT]),
+        block("track_script", "", [_SCRIPT]), *aside,
         ("notify", STATE_SCRIPT, "root", "root")])

@@ -18,6 +18,7 @@ from pathlib import Path
 
 INTERFACES = Path("/run/fournines/interfaces")
 STATES = Path("/run/fournines/vrrp")
+WITNESS_NOTES = Path("/run/fournines/witness")   # Keepalived tracks no file whose folder is missing
 IP_TIMEOUT_S = 5
 
 
@@ -39,8 +40,8 @@ def prepare(networks: dict[str, str]) -> int:
     if missing:
         print(f"no interface has {', '.join(missing)}", file=sys.stderr)
         return 1
-    STATES.mkdir(parents=True, exist_ok=True)
-    INTERFACES.mkdir(parents=True, exist_ok=True)
+    for folder in (STATES, INTERFACES, WITNESS_NOTES):
+        folder.mkdir(parents=True, exist_ok=True)
     for network, address in networks.items():
         target = INTERFACES / f"{network}.conf"
         fresh = target.with_suffix(".new")
