@@ -61,7 +61,8 @@ def _services(cluster: Cluster) -> set[str]:
     """Those that not every cluster with their layer has."""
     api = cluster.spec(ApiSpec)
     return {*(api.services if api is not None else ()), *(("qdevice",) if cluster.arbitrated else ()),
-            *(("qnetd",) if cluster.arbitrators else ())}
+            *(("qnetd",) if cluster.arbitrators else ()),
+            *(("vip-witness",) if len(cluster.controllers) > 2 else ())}
 
 
 def refuse_what_cannot_be(drill: Drill, place: Place, named: str = "") -> None:

@@ -12,6 +12,7 @@ from fournines.layers.database.artifacts import GUARD_UNIT as DATABASE_GUARD
 from fournines.layers.database.artifacts import HEALTH_UNIT as DATABASE_HEALTH
 from fournines.layers.host.artifacts import CHRONY_UNIT
 from fournines.layers.images.artifacts import GLUSTERD_UNIT, MOUNT_UNIT
+from fournines.layers.loadbalancer.witness import UNIT as VIP_WITNESS
 from fournines.layers.messaging.artifacts import GUARD_UNIT as BROKER_GUARD
 from fournines.layers.network.artifacts import AGENTS
 
@@ -24,6 +25,8 @@ _ATTENDANTS = (
             "database", pattern=ACTIVE_ACTIVE),
     Process("broker-guard", "what restarts a broker that is left alone", Target.ONE, BROKER_GUARD,
             "messaging", pattern=ACTIVE_ACTIVE),
+    Process("vip-witness", "what keeps the service address from having two owners, where it is,",
+            Target.VIP_HOLDER, VIP_WITNESS, "loadbalancer", service="vip-witness", watched=True),
     Process("epmd", "what knows where a controller's broker listens", Target.ONE, _PORT_MAPPER, "messaging",
             pattern=ACTIVE_ACTIVE),
     Process("api-errands", "what tells the load balancers whether the APIs of a controller serve", Target.ONE,
