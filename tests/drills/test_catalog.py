@@ -176,7 +176,7 @@ def test_every_process_fails_in_every_way() -> None:
     for way, _, process in names:
         ways.setdefault(process, set()).add(way)
     assert all(found == {"kill", "hang", "stop", "restart"} for found in ways.values())
-    assert len(ways) == 27
+    assert len(ways) == 28
 
 
 def test_who_reads_what_will_be_done_sees_how_much() -> None:

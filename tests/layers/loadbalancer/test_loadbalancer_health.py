@@ -13,7 +13,7 @@ import real_haproxy
 from fournines.blueprint.predicate import holders
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot, Unreadable
 from fournines.layers.layer import Site
-from fournines.layers.loadbalancer import LAYER, artifacts, haproxy_config, health, procedures
+from fournines.layers.loadbalancer import LAYER, artifacts, haproxy_config, health, procedures, witness
 
 ANSWER = (Path(__file__).parent / "outputs" / "haproxy-2.6-answer.txt").read_text(encoding="utf-8")
 SCENE = Path(__file__).with_name("reload_scene.py")
@@ -47,7 +47,7 @@ def snapshot(site: Site, vips: dict[str, tuple[str, ...]] | None = None, gone: t
     held = {"ctl2": ("internal",)} if vips is None else vips
     text = {name: artifacts.haproxy_text(site, site.cluster.node(name)).encode() for name in EVERYBODY}
     values = {name: {health.HAPROXY: balancers.get(name, running(site, name)),
-                     health.VIPS: held.get(name, ()),
+                     health.VIPS: held.get(name, ()), witness.UNHEARD: (),
                      f"{health.VRRP}.internal": "MASTER" if "internal" in held.get(name, ()) else "BACKUP",
                      procedures.CONFIGURATIONS: procedures.Configurations(
                          hashlib.sha256(text[name]).hexdigest(), "")}
@@ -132,6 +132,14 @@ def test_the_vrrp_state_is_the_line_that_was_noted() -> None:
 
 def test_a_healthy_cluster_satisfies_every_invariant(site: Site) -> None:
     assert set(judged(site, snapshot(site)).values()) == {True}
+
+
+@pytest.mark.parametrize(("note", "truth"), [(b"\n", True), (b"ctl2 ctl3\n", False)])
+def test_witnesses_have_to_hear_each_other(site: Site, note: bytes, truth: bool) -> None:
+    (probe,) = witness.probes(site)
+    unheard = probe.parse({"content": base64.b64encode(note).decode()})
+    look = Snapshot({name: {witness.UNHEARD: unheard if name == "ctl1" else ()} for name in EVERYBODY}, {})
+    assert judged(site, look)["the witnesses of the addresses hear each other"] is truth
 
 
 ONE_HOLDER = "exactly one node holds the address internal (192.168.42.101)"
