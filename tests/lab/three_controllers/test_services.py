@@ -71,18 +71,26 @@ def test_an_image_is_there_whichever_node_took_it(plane: ControlPlane) -> None:
     on(lab, "ctl2", "rm", "/var/lib/glance/images/probe")
 
 
-def test_a_glance_that_cannot_keep_an_image_gets_no_requests(plane: ControlPlane) -> None:
+DROP_INS = "/run/systemd/system/glance-api.service.d"
+READ_ONLY = f"printf '[Service]\\nReadOnlyPaths=/var/lib/glance\\n' > {DROP_INS}/zz-read-only.conf"
+ANEW = "systemctl daemon-reload && systemctl restart glance-api"
+
+
+@pytest.mark.parametrize(("fault", "undo", "why"), [
+    (f"mkdir -p {DROP_INS} && {READ_ONLY} && {ANEW}", f"rm {DROP_INS}/zz-read-only.conf && {ANEW}",
+     "images is read-only"),
+    ("systemctl stop fournines-images", "systemctl start fournines-images", "its volume is not mounted"),
+], ids=["read-only", "not mounted"])
+def test_a_glance_that_cannot_keep_an_image_gets_no_requests(plane: ControlPlane, fault: str, undo: str,
+                                                             why: str) -> None:
     """It lists images all the same."""
     plane.become_whole()
-    drop_in = "/run/systemd/system/glance-api.service.d/zz-read-only.conf"
-    anew = "systemctl daemon-reload && systemctl restart glance-api"
-    on(plane.lab, "ctl3", "sh", "-c",
-       f"mkdir -p ${{0%/*}} && printf '[Service]\\nReadOnlyPaths=/var/lib/glance\\n' > $0 && {anew}", drop_in)
+    on(plane.lab, "ctl3", "sh", "-c", fault)
     said = ("sh", "-c", "journalctl --unit=fournines-errands --lines=1 --output=cat")
-    eventually(lambda: on(plane.lab, "ctl3", *said).endswith("images is read-only"), "found out")
+    eventually(lambda: on(plane.lab, "ctl3", *said).endswith(why), "found out")
     asked = "exec 3<>/dev/tcp/192.168.42.13/9201 && echo glance >&3 && timeout 5 cat <&3"
     assert on(plane.lab, "ctl3", "bash", "-c", asked) == "0%"
-    on(plane.lab, "ctl3", "sh", "-c", f"rm $0 && {anew}", drop_in)
+    on(plane.lab, "ctl3", "sh", "-c", undo)
     plane.become_whole()
     assert on(plane.lab, "ctl3", "bash", "-c", asked) == "100%"
 

@@ -129,7 +129,9 @@ def test_who_cannot_keep_files_does_not_serve(cloud: Cloud, settings: Settings, 
 
     assert served(str(tmp_path))
     assert not served(str(tmp_path / "gone"))
-    assert not served("/proc"), "which never has a free block"
+    assert not served("/dev/pts"), "which never has a free block"
+    (tmp_path / "closed").mkdir(0o555)
+    assert not served(str(tmp_path / "closed")), "as below a volume that is not mounted"
 
 
 ROOT = "146 122 0:41 / / rw,relatime shared:3 - overlay ctl3 rw,lowerdir=/a,upperdir=/b"

@@ -19,6 +19,7 @@ from __future__ import annotations
 import http.client
 import json
 import os
+import stat
 import threading
 import time
 from collections.abc import Mapping
@@ -86,9 +87,11 @@ def request(method: str, url: str, headers: Mapping[str, str], body: str | None,
 
 def trouble(store: str, unit: str) -> str:
     """Why ``unit`` can keep no file there; empty where it can. A volume that has lost most of its copies
-    still tells its size, and nothing else."""
+    still tells its size, and nothing else. Where none is mounted, the directory below is closed to writers
+    (``images_volume.py``)."""
     try:
-        os.stat(store)
+        if not os.stat(store).st_mode & stat.S_IWUSR:
+            return f"{store} is closed to writers, as it is while its volume is not mounted"
         if not os.statvfs(store).f_bavail:
             return f"{store} is full"
     except OSError as error:
