@@ -6,6 +6,10 @@ import os
 import subprocess
 import sys
 
+import pytest
+
+pytestmark = pytest.mark.alone   # processes of a lab beside it stand still for seconds
+
 COMES_AND_GOES = """
 import sys
 from fournines.lab.cgroups import ControlGroup
@@ -15,7 +19,7 @@ for _ in range(int(sys.argv[3])):
     assert all(directory.is_dir() for directory in group.visitors)
     group.remove()
 """
-TIMES = "500"   # finds it four times of five; more would keep the labs beside it from their work
+TIMES = "500"   # finds it four times of five
 
 
 def test_one_node_s_group_is_made_while_another_s_is_removed(can_host: None) -> None:
