@@ -197,6 +197,7 @@ def test_an_override_that_breaks_the_promise_warns_with_chain_and_excess() -> No
     ({"vrrp.advert_int": "41s"}, "has to be at most 40.95 s"),
     ({"vrrp.first_priority": "255"}, "have to stay between 1 and 254"),
     ({"vrrp.priority_step": "200"}, "run from 250 to -150"),
+    ({"vrrp.watchdog_witnessed": "1s"}, "has to be at most 0.5 x vrrp.watchdog_witnessed = 500 ms"),
     ({"vrrp.watchdog": "1s"}, "has to be at most 0.5 x vrrp.watchdog = 500 ms"),
 ])
 def test_an_unusable_override_is_refused(overrides: dict[str, str], said: str) -> None:

@@ -42,6 +42,17 @@ def test_a_keepalived_that_hangs_does_not_keep_the_address(plane: ControlPlane) 
     plane.become_whole()
 
 
+def test_a_keepalived_that_only_stalls_is_not_killed(plane: ControlPlane) -> None:
+    """Or a stall that all nodes share would leave none. It wakes to find its address taken."""
+    (stalled,) = plane.owners("192.168.42.101", NODES)
+    main_pid = ("systemctl", "show", "--property=MainPID", "keepalived")
+    before = on(plane.lab, stalled, *main_pid)
+    on(plane.lab, stalled, "sh", "-c", "pkill -STOP -x keepalived && sleep 4; pkill -CONT -x keepalived")
+    plane.become_whole()
+    assert on(plane.lab, stalled, *main_pid) == before
+    assert len(plane.owners("192.168.42.101", NODES)) == 1
+
+
 def test_a_witness_that_ends_leaves_keepalived_free(plane: ControlPlane) -> None:
     backup = next(node for node in NODES if node not in plane.owners("192.168.42.101", NODES))
 

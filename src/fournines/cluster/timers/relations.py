@@ -53,8 +53,8 @@ _RULES = (
                 "a hung member would be found much later than a crashed one",
                 times=f"haproxy.{kind}.fall", strict=True))),
     _AtMost("vrrp.check_timeout", "vrrp.check_interval", "keepalived would skip checks while one still runs"),
-    _AtMost("vrrp.check_interval", "vrrp.watchdog", "systemd would kill a Keepalived that is well",
-            share=1 / 2, severity=Severity.ERROR),
+    *(_AtMost("vrrp.check_interval", watchdog, "systemd would kill a Keepalived that is well", share=1 / 2,
+              severity=Severity.ERROR) for watchdog in ("vrrp.watchdog", "vrrp.watchdog_witnessed")),
     *(_AtMost("oslo.db.recycle", f"haproxy.tunnel.{side}",
               "the balancer would cut connections that pools still hold", strict=True)
       for side in ("server", "client")),

@@ -42,6 +42,10 @@ DEFINITIONS: tuple[Definition, ...] = (
           because="A Keepalived that hangs takes no address over and gives none up: it is killed once no "
                   "check was started for so long, and so is a witness that hangs. Three checks, as a node "
                   "that stalls starts them late."),
+    Share("vrrp.watchdog_witnessed", 3, of="vrrp.watchdog", at_least=9, at_most=180, grain=1,
+          source="systemd.service(5) WatchdogSec; decision 37",
+          because="Where a witness removes the address of a Keepalived that hangs, no client waits for the "
+                  "kill, and a stall that all nodes share must not have every Keepalived killed at once."),
     Share("vrrp.witness_forget", 2, at_least=10, at_most=120, grain=1,
           source="decision 78",
           because="A node that hears no majority takes no VIP for so long. By then its database knows "

@@ -89,6 +89,7 @@ def _keepalived_drop_in(site: Site, node: Node) -> systemd.Document:
     """
     vips = [str(vip.address) for vip in keepalived_config.vips_of(site, node)]
     release = systemd.command((ADDRESSES_SCRIPT, "release", *vips))
+    witnessed = len(keepalived_config.witnessed(site, node)) == len(vips)
     return systemd.document({
         "Unit": {"StartLimitIntervalSec": 0},
         "Service": {
@@ -100,7 +101,7 @@ def _keepalived_drop_in(site: Site, node: Node) -> systemd.Document:
                            "/bin/kill -HUP $MAINPID"],
             "ExecStopPost": release,
             "NotifyAccess": "all",
-            "WatchdogSec": site.timers.seconds("vrrp.watchdog"),
+            "WatchdogSec": site.timers.seconds("vrrp.watchdog_witnessed" if witnessed else "vrrp.watchdog"),
             "WatchdogSignal": "SIGKILL",   # whoever stands still hears no other
             "Restart": "always",
             "RestartSec": site.timers.seconds("systemd.restart_delay"),
