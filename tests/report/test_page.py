@@ -130,6 +130,15 @@ def test_what_was_noticed_is_told_with_its_evidence(page: str) -> None:
     assert "slower than predicted" not in page
 
 
+def test_a_gap_that_began_late_is_told_of(page: str) -> None:
+    run = kept_run()
+    late = replace(run.result.rows[0], gap_upper_s=0.5, first_success_s=11.5)
+    result = replace(run.result, rows=(late, *run.result.rows[1:]))
+    text = run_page(run, run_view(replace(run, result=result)))
+    assert f"The longest gap began later than the fault: {late.path} after 11 s." in text
+    assert "began later than the fault" not in page
+
+
 def test_what_pacemaker_did_is_told_where_it_runs(page: str) -> None:
     run = fenced_run()
     text = run_page(run, run_view(run))

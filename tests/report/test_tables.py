@@ -106,6 +106,15 @@ def test_full_redundancy_stands_beside_the_first_success() -> None:
     assert result_from_data(json.loads(json.dumps(never.as_data(), allow_nan=False)), Path("runs/1")) == never
 
 
+def test_a_short_gap_long_after_the_fault_is_said_to_have_begun_late() -> None:
+    verdict = Verdict("hang-keepalived-on-vip-holder", True, "all hold")
+    rows = (replace(row("Keystone", 0.5, None, True), first_success_s=11.5),
+            replace(row("SQL", 2.5, 0, True), first_success_s=2.9),
+            replace(row("AMQP", math.inf, 0, False), first_success_s=math.inf), row("TCP", 0.0, None, True))
+    result = Result(verdict.question, "ctl1", 5.0, verdict, (verdict,), rows, Path("runs/1"))
+    assert shown(show_result, result)[6] == "longest gap began later than the fault: Keystone after 11 s"
+
+
 @pytest.mark.parametrize(("duration_s", "text"), [(0.354, "0.35 s"), (12.4, "12 s"), (125.0, "2 min 5 s")])
 def test_durations_are_written_as_exactly_as_they_matter(duration_s: float, text: str) -> None:
     assert seconds(duration_s) == text

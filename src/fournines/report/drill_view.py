@@ -16,7 +16,7 @@ from fournines.drills.result import Result, Row
 from fournines.drills.suites import Suite
 from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line, seconds
 from fournines.report.tables import show_findings
-from fournines.report.words import served_again, served_and_whole
+from fournines.report.words import late_gaps, served_again, served_and_whole
 
 Cell: TypeAlias = str | Text
 _PROMISE = {True: ("kept", GOOD), False: ("broken", BAD), None: ("unknown", DOUBTFUL)}
@@ -57,6 +57,8 @@ def show_result(console: Console, result: Result) -> None:
     for row in result.rows:
         table.add_row(*_with(_cells(row), _predicted(row), predicts))
     console.print(table)
+    if late := late_gaps(result.rows):
+        console.print(line((late, QUIET)))
     if result.steps:
         _show_steps(console, result)
     if result.redundancy is not None:

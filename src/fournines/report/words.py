@@ -12,6 +12,8 @@ from fournines.report.budget import AVAILABILITY, Cost
 from fournines.report.comparison import Group
 from fournines.report.console import count, seconds
 
+LATE_S = 1.0   # a fault that is being made may leave a path served for some tenths of a second
+
 PROMISE: Mapping[bool | None, str] = {True: "kept", False: "broken", None: "unknown"}
 ANSWER: Mapping[bool | None, str] = {True: "yes", False: "no", None: "unknown"}
 STYLE: Mapping[bool | None, str] = {True: "good", False: "bad", None: "doubtful"}
@@ -94,6 +96,15 @@ def served_again(row: Row) -> str:
     if row.first_success_s is None:
         return "no gap"
     return "never" if math.isinf(row.first_success_s) else seconds(row.first_success_s)
+
+
+def late_gaps(rows: Sequence[Row]) -> str:
+    """Why a path is served again so much later than its gap was long: that gap did not begin with the fault.
+    Empty where all did."""
+    began_s = {row.path: row.first_success_s - row.gap_upper_s for row in rows
+               if row.first_success_s is not None and math.isfinite(row.first_success_s)}
+    late = [f"{path} after {seconds(at_s)}" for path, at_s in began_s.items() if at_s > LATE_S]
+    return f"longest gap began later than the fault: {'; '.join(late)}" if late else ""
 
 
 def redundant(redundancy: Redundancy) -> str:
