@@ -14,6 +14,7 @@ from fournines.drills.checkers.bank import Books
 from fournines.drills.convergence import Redundancy
 from fournines.drills.effects import Sight
 from fournines.drills.observed import Observed, observed_from_data
+from fournines.drills.processors import Reading
 
 NODES = ("ctl1", "ctl2", "ctl3")
 CLEAN = Traces({"/etc/hosts": "0", "/etc/gone": None}, trouble=("x dumped core",))
@@ -25,7 +26,7 @@ OBSERVED = Observed(
     before={"ctl1": CLEAN, "ctl2": None, "ctl3": CLEAN},
     after={"ctl1": Traces({}, ("a rule",), ("x.service",), (), ("/var is 99%",)), "ctl2": CLEAN,
            "ctl3": CLEAN},
-    steps=(Step("fencing", "ctl1", 1.0, 2.0),))
+    steps=(Step("fencing", "ctl1", 1.0, 2.0),), processors=(Reading(1.5, 30, 2, 200),))
 
 
 def test_all_of_it_is_read_back() -> None:
@@ -37,6 +38,12 @@ def test_a_run_of_before_several_could_be_hit_names_one() -> None:
     data = json.loads(json.dumps(OBSERVED.as_data()))
     del data["targets"]
     assert observed_from_data({**data, "target": "ctl2"}).targets == ("ctl2",)
+
+
+def test_a_run_of_before_processors_were_read_has_no_readings() -> None:
+    data = json.loads(json.dumps(OBSERVED.as_data()))
+    del data["processors"]
+    assert observed_from_data(data).processors == ()
 
 
 def test_of_a_file_that_may_hold_a_password_only_shows_whether_it_changed() -> None:

@@ -5,8 +5,8 @@
     samples.jsonl   which node held the address, as the nodes saw it, in the time of their own clocks
     timeline.json   when what happened, every fault that was made, and the clocks of the nodes compared with
                     that of the clients
-    observed.json   what was seen of the fault, what every node had of the clients' writes at the end, and
-                    what was on it before and after
+    observed.json   what was seen of the fault, what every node had of the clients' writes at the end,
+                    what was on it before and after, and how busy a lab's computer was
     before.json     the cluster before, and after.json after; during.json where the fault lets nobody serve
     console-NODE    the end of what the target wrote to its console
     journal-NODE    what the engines wrote into their journals, where the promise was not seen kept

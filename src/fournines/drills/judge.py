@@ -35,11 +35,11 @@ from fournines.drills.settings import (
     CACHE,
     CHECKED_ONLY,
     IMAGES,
-    SELDOM_S,
     SQL_BANK,
     SQL_NEW,
     SQL_REGISTER,
     SQL_STANDING,
+    allowed_s,
     in_time_s,
 )
 from fournines.drills.verdict import Verdict
@@ -175,7 +175,7 @@ def _recovery(evidence: Evidence, path: str, writes: Writes | None, recover_with
     blocked_until_s = evidence.timeline.healed_s if evidence.blocks else -math.inf
     measured = measure(evidence.history.of(path), evidence.timeline, in_time_s(path, slow_s))
     recovery = recovered_by_itself(measured) if evidence.beyond else \
-        recovered_within(measured, recover_within_s + SELDOM_S.get(path, 0.0), blocked_until_s)
+        recovered_within(measured, allowed_s(path, recover_within_s), blocked_until_s)
     return recovery, row(measured, writes.acknowledged if writes else None,
                          _lost(evidence, path, writes), recovery.truth)
 

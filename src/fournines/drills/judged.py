@@ -15,6 +15,7 @@ from pathlib import Path
 from fournines.cluster.timers.waits import give_up_s
 from fournines.drills.aim import role
 from fournines.drills.breakdown import FENCING
+from fournines.drills.checkers.gaps import measure
 from fournines.drills.checkers.owners import View
 from fournines.drills.convergence import Redundancy
 from fournines.drills.drill import SILENCING, Drill, Target
@@ -26,9 +27,11 @@ from fournines.drills.judge import NOT_KEPT, WHOLE_AGAIN, Evidence, judge
 from fournines.drills.observed import Observed, observed_from_data
 from fournines.drills.plain import Data, objects
 from fournines.drills.prediction import derivation_of, predicted_for
+from fournines.drills.processors import overloaded
 from fournines.drills.recorded import Record, read_record, read_result, read_values
-from fournines.drills.result import Result
-from fournines.drills.settings import IMAGES, SQL_BANK
+from fournines.drills.result import Result, Row
+from fournines.drills.schedule import Window
+from fournines.drills.settings import IMAGES, SQL_BANK, allowed_s, in_time_s
 from fournines.drills.spec import drill_from_data
 from fournines.drills.verdict import Verdict, merge
 from fournines.findings import Severity, finding_from_data
@@ -56,12 +59,24 @@ def _judged(path: Path, observed: Observed, *, complete: bool) -> Result:
     promise_s = record.spec.cluster.recovery.recover_within_s
     verdicts, rows, findings = judge(evidence, recover_within_s=promise_s, slow_s=drill.slow_s,
                                      foreseen=predicted_for(record.spec))
+    if busy := overloaded(observed.processors, _too_long(record, rows, drill.slow_s), record.timeline):
+        findings.append(busy)
     seen = Seen(rows, observed.redundancy or NEVER_SEEN, evidence.samples, evidence.timeline,
                 evidence.targets if evidence.silences else (),
                 [item for item in verdicts if item.question.startswith((SQL_BANK, IMAGES))])
     verdicts += _expected(record.spec.expect, verdicts[0], seen)
     return Result(drill.name, evidence.target, promise_s, merge(drill.name, verdicts), tuple(verdicts),
                   tuple(rows), path, tuple(findings), observed.redundancy, observed.steps)
+
+
+def _too_long(record: Record, rows: Sequence[Row], slow_s: float) -> list[tuple[str, Window]]:
+    """Path and when, of the gaps that broke the promise, or may have."""
+    timeline, found = record.timeline, []
+    for path in (row.path for row in rows if row.truth is not True):
+        seen = measure(record.history.of(path), timeline, in_time_s(path, slow_s)).gaps
+        found += [(path, Window(gap.start_s, min(gap.served_again_s, timeline.ended_s))) for gap in seen
+                  if gap.upper_s > allowed_s(path, record.spec.cluster.recovery.recover_within_s)]
+    return found
 
 
 def _errors(data: Data) -> tuple[str, ...]:

@@ -17,7 +17,8 @@ from fournines.drills.breakdown import Step, step_from_data
 from fournines.drills.checkers.bank import Books
 from fournines.drills.convergence import Redundancy, redundancy_from_data
 from fournines.drills.effects import Sight
-from fournines.drills.plain import Data, items, object_, objects
+from fournines.drills.plain import Data, items, number, object_, objects
+from fournines.drills.processors import Reading
 from fournines.drills.verdict import truth_of, word
 
 Value = TypeVar("Value")
@@ -29,7 +30,8 @@ class Observed:
     node to what it has in the run's table, ``bank`` to its accounts, None where it could not be asked;
     ``before`` and ``after`` are what was on each node. ``whole_again``: whether the cluster converged, None
     where it was never known not to have, and ``convergence`` how that was seen; ``redundancy`` when.
-    ``finished`` says whether the clients ended well, ``steps`` what Pacemaker did."""
+    ``finished`` says whether the clients ended well, ``steps`` what Pacemaker did, ``processors`` how busy
+    the computer of a lab was."""
 
     targets: tuple[str, ...]
     effect: Sight
@@ -42,6 +44,7 @@ class Observed:
     before: Everywhere = field(default_factory=dict)
     after: Everywhere = field(default_factory=dict)
     steps: tuple[Step, ...] = ()
+    processors: tuple[Reading, ...] = ()
 
     def as_data(self) -> dict[str, object]:
         """Plain data; digests of files are numbers in it, the same for the same."""
@@ -54,7 +57,8 @@ class Observed:
             "redundancy": None if self.redundancy is None else self.redundancy.as_data(),
             "rows": _together(self.rows, list), "bank": _together(self.bank, asdict),
             "before": _together(before, asdict), "after": _together(changed, asdict),
-            "steps": [step.as_data() for step in self.steps]}
+            "steps": [step.as_data() for step in self.steps],
+            "processors": [asdict(reading) for reading in self.processors]}
 
 
 def observed_from_data(data: Data) -> Observed:
@@ -67,7 +71,8 @@ def observed_from_data(data: Data) -> Observed:
         rows=_apart(data, "rows", lambda item: _texts(item, "has")),
         bank=_apart(data, "bank", lambda item: _books(object_(item, "has"))),
         before=before, after={**before, **changed},
-        steps=tuple(map(step_from_data, objects(data, "steps"))))
+        steps=tuple(map(step_from_data, objects(data, "steps"))),
+        processors=tuple(map(_reading, objects(data, "processors"))) if "processors" in data else ())
 
 
 def _numbered(everywhere: Everywhere, numbers: dict[str, str]) -> Everywhere:
@@ -103,6 +108,11 @@ def _targets(data: Data) -> tuple[str, ...]:
 
 def _sight(data: Data) -> Sight:
     return Sight(data["shown"] is True, str(data["because"]))
+
+
+def _reading(data: Data) -> Reading:
+    return Reading(number(data, "at_s"),
+                   *(int(number(data, key)) for key in ("idle_ticks", "stolen_ticks", "all_ticks")))
 
 
 def _books(data: Data) -> Books:

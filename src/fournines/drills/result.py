@@ -56,7 +56,8 @@ class Row:
 @dataclass(frozen=True, slots=True)
 class Result:
     """``verdict`` is the drill's: the worst of ``verdicts``. ``folder`` holds everything it rests on.
-    ``findings`` are what else was noticed, and breaks no promise: paths that were slower than predicted.
+    ``findings`` are what else was noticed, and breaks no promise: paths that were slower than predicted, a
+    lab's computer that was overloaded.
     ``redundancy`` is when everything was there again, not only served; None in runs of before that was
     measured. ``steps`` are what Pacemaker did, where the cluster has one."""
 

@@ -31,6 +31,7 @@ from fournines.drills.observed import Observed
 from fournines.drills.place import Health, Place
 from fournines.drills.postmortem import keep_console, keep_journals
 from fournines.drills.prediction import predicted
+from fournines.drills.processors import Reading, watching_processors
 from fournines.drills.reading import books_everywhere, drop, rows_everywhere
 from fournines.drills.redirect import redirected, target_of
 from fournines.drills.result import Result
@@ -108,7 +109,8 @@ class _Run:
 
     async def _experiment(self) -> float:
         """Everything that is seen of it goes into the folder. When it began."""
-        with HistoryWriter(self._folder.history) as asked, HistoryWriter(self._folder.samples) as seen:
+        with (HistoryWriter(self._folder.history) as asked, HistoryWriter(self._folder.samples) as seen,
+              watching_processors(is_lab=bool(self._place.made_of)) as processors):
             async with sampling(self._place.doors, self._addresses, seen,
                                 self._place.state_urls) as samples:
                 silent = await samples.first_of_each(START_TIMEOUT_S)
@@ -117,9 +119,10 @@ class _Run:
                                      hint="a drill has to see every node before it breaks one")
                 async with crowd(self._place.client_prefix, self._settings, asked,
                                  self._folder.clients_log) as clients:
-                    return await self._break_and_heal(samples, clients)
+                    return await self._break_and_heal(samples, clients, processors)
 
-    async def _break_and_heal(self, samples: Sampling, clients: Crowd) -> float:
+    async def _break_and_heal(self, samples: Sampling, clients: Crowd,
+                              processors: Sequence[Reading]) -> float:
         self._tell("waiting until every client path is served")
         await clients.ready()
         at_first = await self._find(samples)
@@ -161,7 +164,7 @@ class _Run:
                                       "deeds": self._striker.deeds})
         self._folder.write(OBSERVED, Observed(
             targets, effect, converged.truth, converged.because, finished, converged.redundancy(timeline),
-            rows, bank, traces_before, traces_after, steps).as_data(), indent=None)
+            rows, bank, traces_before, traces_after, steps, tuple(processors)).as_data(), indent=None)
         return began_s
 
     async def _traces(self, since_s: float) -> dict[str, Traces | None]:

@@ -30,6 +30,11 @@ def in_time_s(path: str, slow_s: float) -> float:
     return slow_s * REQUESTS.get(path, 1)
 
 
+def allowed_s(path: str, recover_within_s: float) -> float:
+    """How long a gap may be seen on a path, under that promise."""
+    return recover_within_s + SELDOM_S.get(path, 0.0)
+
+
 NAME_LIMIT = 50   # of the 64 that MariaDB takes for a table; transactions put endings on it
 
 

@@ -59,6 +59,11 @@ class PathMeasure:
     others: tuple[Gap, ...] = ()
     asked_to_the_end: bool = True
 
+    @property
+    def gaps(self) -> tuple[Gap, ...]:
+        """All of both windows."""
+        return (*(gap for gap in (self.gap, self.return_gap) if gap is not None), *self.others)
+
 
 def good(operation: Operation, slow_s: float) -> bool:
     """Acknowledged, and in time."""
@@ -177,7 +182,7 @@ def recovered_within(measured: PathMeasure, limit_s: float, blocked_until_s: flo
     question = f"{measured.path} recovers within {limit_s:g} s{of}"
     if doubt := _doubt(measured):
         return Verdict(question, None, doubt)
-    seen = _seen(measured)
+    seen = measured.gaps
     if not seen:
         return Verdict(question, True, f"no gap; less than {measured.resolution_s:.2f} s would not be seen")
     may_last_s = {gap: limit_s + max(0.0, blocked_until_s - gap.start_s) for gap in seen}
@@ -195,7 +200,7 @@ def recovered_by_itself(measured: PathMeasure) -> Verdict:
     question = f"{measured.path} is served again by itself"
     if doubt := _doubt(measured):
         return Verdict(question, None, doubt)
-    seen = _seen(measured)
+    seen = measured.gaps
     if endless := next((gap for gap in seen if math.isinf(gap.upper_s)), None):
         return Verdict(question, False, f"a gap of {_span(endless)}")
     widest = max(seen, key=lambda gap: gap.upper_s, default=None)
@@ -209,10 +214,6 @@ def _doubt(measured: PathMeasure) -> str:
     if not measured.probes:
         return "nobody asked after the fault"
     return "" if measured.asked_to_the_end else "nobody asked any more before the run had ended"
-
-
-def _seen(measured: PathMeasure) -> list[Gap]:
-    return [*(gap for gap in (measured.gap, measured.return_gap) if gap is not None), *measured.others]
 
 
 def _span(gap: Gap) -> str:
