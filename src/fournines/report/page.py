@@ -11,6 +11,7 @@ from markupsafe import Markup
 from fournines import __version__
 from fournines.cluster.timers.timer import shown
 from fournines.drills.judge import WHOLE_AGAIN
+from fournines.drills.processors import OVERLOADED
 from fournines.drills.recorded import Recorded
 from fournines.drills.settings import IMAGES
 from fournines.report import words
@@ -52,7 +53,8 @@ def _environment() -> Environment:
         promise=words.PROMISE, answer=words.ANSWER, kind=words.STYLE, headline=words.HEADLINE, count=count,
         series_headline=words.SERIES_HEADLINE, shows=words.shows,
         served_again=words.served_again, late_gaps=words.late_gaps, redundant=words.redundant,
-        bounds=words.bounds, lost=words.lost, whole_again=WHOLE_AGAIN, uploads=IMAGES)
+        bounds=words.bounds, lost=words.lost, whole_again=WHOLE_AGAIN, uploads=IMAGES,
+        overloaded=OVERLOADED)
     found.filters.update(seconds=seconds, at_most=words.at_most, share=words.share, times=words.times,
                          moment=words.moment, shown=lambda value_s: shown(round(value_s, 3)))
     return found

@@ -17,6 +17,7 @@ from fournines.drills.foreseen import Agreement, Foreseen, agreement
 from fournines.drills.judge import WHOLE_AGAIN
 from fournines.drills.operation import Outcome
 from fournines.drills.prediction import Derivation, derivation_of, predicted_for
+from fournines.drills.processors import OVERLOADED
 from fournines.drills.recorded import Recorded
 from fournines.drills.result import Row
 from fournines.drills.schedule import Deed
@@ -124,6 +125,11 @@ class RunView:
     def hit(self) -> tuple[str, ...]:
         """The nodes that anything was done to."""
         return tuple(dict.fromkeys(deed.target for deed in self.deeds))
+
+    @property
+    def overloaded(self) -> bool:
+        """Whether the lab's computer had no processor to spare during a gap that was too long."""
+        return any(finding.summary == OVERLOADED for finding in self.findings)
 
     @property
     def worst(self) -> PathView | None:

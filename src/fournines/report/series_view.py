@@ -11,14 +11,16 @@ from rich.table import Table
 from rich.text import Text
 
 from fournines.drills.folder import REPORT
+from fournines.drills.processors import OVERLOADED
 from fournines.drills.recorded import Recorded, read_run
+from fournines.drills.result import Row
 from fournines.drills.series import Attempt, Series
 from fournines.drills.verdict import Verdict, word
 from fournines.report.comparison import Comparison, compare
 from fournines.report.comparison_view import show_comparison
 from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, line
 from fournines.report.run_view import RunView, run_view, without_infinity
-from fournines.report.words import PROMISE, at_most
+from fournines.report.words import PROMISE, at_most, lost
 
 _STYLES = {True: GOOD, False: BAD, None: DOUBTFUL}
 
@@ -27,7 +29,8 @@ _STYLES = {True: GOOD, False: BAD, None: DOUBTFUL}
 class AttemptView:
     """One drill of the series. ``path`` had the longest gap, which lasted ``longest_s`` at most; empty where
     no path had any. ``lost`` is None where nothing is known of writes. ``page`` is the run's, from the
-    series' folder. ``redundant_s``: from the fault until everything was there again, None where unknown."""
+    series' folder. ``redundant_s``: from the fault until everything was there again, None where unknown.
+    ``overloaded``: see ``RunView``."""
 
     attempt: Attempt
     path: str = ""
@@ -35,11 +38,12 @@ class AttemptView:
     lost: int | None = None
     page: str = ""
     redundant_s: float | None = None
+    overloaded: bool = False
 
     def as_data(self) -> dict[str, object]:
         """Plain data; null where a gap has no end."""
         return {**self.attempt.as_data(), "longest_gap_path": self.path, "lost": self.lost,
-                "redundant_s": without_infinity(self.redundant_s),
+                "redundant_s": without_infinity(self.redundant_s), "overloaded": self.overloaded,
                 "longest_gap_s": None if math.isinf(self.longest_s) else self.longest_s, "page": self.page}
 
 
@@ -55,6 +59,11 @@ class SeriesView:
     @property
     def verdict(self) -> Verdict:
         return self.series.verdict
+
+    @property
+    def rows(self) -> tuple[Row, ...]:
+        """Those of all runs."""
+        return tuple(path.row for run in self.runs for path in run.paths)
 
     def kept(self, truth: bool | None) -> int:
         """How many of the drills that were run ended so."""
@@ -89,16 +98,25 @@ def _attempt(item: Attempt, view: RunView | None) -> AttemptView:
     if view is None:
         return AttemptView(item)
     worst = view.worst
-    lost = [path.row.lost for path in view.paths if path.row.lost is not None]
+    known = [path.row.lost for path in view.paths if path.row.lost is not None]
     return AttemptView(item, worst.row.path if worst else "", worst.longest[1] if worst else 0.0,
-                       sum(lost) if lost else None, f"{item.folder}/{REPORT}",
-                       view.redundancy.upper_s if view.redundancy else None)
+                       sum(known) if known else None, f"{item.folder}/{REPORT}",
+                       view.redundancy.upper_s if view.redundancy else None, view.overloaded)
 
 
 def show_series(console: Console, view: SeriesView) -> None:
-    """One line for each drill, then each drill's figures, then the verdict."""
+    """The figures of what was run several times; of one run there are no statistics. Then what should stay on
+    the screen: one line for each drill, why any did not keep the promise, the writes, the verdict."""
+    show_comparison(console, Comparison(tuple(group for group in view.comparison.groups if group.count > 1)))
     console.print(_table(view.attempts))
-    show_comparison(console, view.comparison)
+    for item in view.attempts:
+        attempt = item.attempt
+        if attempt.truth is not True:
+            console.print(line((f"{PROMISE[attempt.truth]}: ", _STYLES[attempt.truth]),
+                               f"{attempt.number}. {attempt.drill}: {attempt.because}",
+                               (f"; meanwhile {OVERLOADED}" if item.overloaded else "", QUIET)))
+    if view.runs:
+        console.print(lost(view.rows))
     if view.series.stopped:
         console.print(line(("stopped: ", BAD), f"after {len(view.attempts)} of {view.series.asked} drills: "
                            f"{view.series.stopped}"))

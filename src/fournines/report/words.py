@@ -76,7 +76,7 @@ def lost(rows: Sequence[Row]) -> str:
         more = "" if len(known) == len(writing) else "; not every path could be read back"
         return f"{of}, {sum(known)} {'was' if sum(known) == 1 else 'were'} lost{more}."
     if len(known) < len(writing):
-        unread = ", ".join(row.path for row in writing if row.lost is None)
+        unread = ", ".join(dict.fromkeys(row.path for row in writing if row.lost is None))
         return f"{of}, none is known to be lost, but these could not be read back: {unread}."
     return f"{of}, none was lost."
 
