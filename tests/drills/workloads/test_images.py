@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 from collections.abc import Mapping
 
@@ -11,6 +12,7 @@ import pytest
 from fournines.drills.operation import NOT_AT_ONCE, Outcome
 from fournines.drills.outcomes import HttpError
 from fournines.drills.settings import KeystoneSettings
+from fournines.drills.workloads import images
 from fournines.drills.workloads.images import PREFIX, ImageWorkload, content_of
 
 
@@ -89,6 +91,24 @@ async def test_uploads_are_compared_at_once_and_in_the_end_and_removed(glance: G
         "5-0": (1, "good"), "5-1": (1, "missing"), "5-2": (1, "corrupt"), "5-3": (0, "missing"),
         "5-4": (2, "good")}
     assert list(glance.names) == ["y"]
+
+
+class SlowGlance(Glance):
+    """Never gets to its second page, nor to removing one of the images on its first."""
+
+    async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
+        if "marker" in request.url.params or request.url.path.endswith("/b"):
+            await asyncio.Event().wait()
+        return await super().handle_async_request(request)
+
+
+async def test_more_left_over_than_there_is_time_for_holds_no_drill_up(
+        monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(images, "TIDY_S", 1.0)
+    glance = SlowGlance()
+    glance.names = {image: f"{PREFIX} run_0 {image}" for image in "abc"}
+    await asyncio.wait_for(workload(glance, []).start(), 30)
+    assert list(glance.names) == ["b", "c"]
 
 
 async def test_other_bytes_are_told(glance: Glance, monkeypatch: pytest.MonkeyPatch) -> None:

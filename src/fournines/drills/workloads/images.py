@@ -10,6 +10,7 @@ import asyncio
 import contextlib
 import hashlib
 import time
+from collections.abc import AsyncIterator
 from dataclasses import dataclass, field, replace
 
 import httpx
@@ -22,6 +23,7 @@ from fournines.drills.workloads.workload import Answer, Emit
 
 SIZE = 16 * 1024
 AT_ONCE = 4
+TIDY_S = 5.0   # to find what others left, and again to remove it: a client has 15 s for its start
 CREATED, STORED, DOWNLOADED = 201, 204, 200
 NOTHING_THERE = (204, 404)   # of what was stored a moment ago: no bytes, or no image
 PREFIX = "fournines-drill"
@@ -44,9 +46,17 @@ class ImageWorkload:
     _values: list[str] = field(default_factory=list)
 
     async def start(self) -> None:
-        """Log in, and remove what drills that were killed have left."""
+        """Log in, and remove what drills that were killed, or very long, have left. That may be more than
+        there is time for: the next drill goes on with it."""
         self._token = await log_in(self._web, self.keystone)
-        await self._remove(await self._listed(f"{PREFIX} "))
+        left: dict[str, str] = {}
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(TIDY_S):
+                async for image, name in self._listed(f"{PREFIX} "):
+                    left[image] = name
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(TIDY_S):
+                await self._remove(left)
 
     async def attempt(self, value: str) -> Answer:
         """See ``workload.Workload``. What Glance has said to have stored is acknowledged; ``result`` says
@@ -83,7 +93,7 @@ class ImageWorkload:
     async def finish(self) -> None:
         """Look what became of each upload, and remove them."""
         try:
-            found = await self._listed(self._name(""))
+            found = {image: name async for image, name in self._listed(self._name(""))}
         except (httpx.HTTPError, ValueError, KeyError):
             found = None
         gate = asyncio.Semaphore(AT_ONCE)
@@ -113,17 +123,17 @@ class ImageWorkload:
             return ImageState.UNREAD
         return ImageState.GOOD if got.content == content_of(self.run, value) else ImageState.CORRUPT
 
-    async def _listed(self, prefix: str) -> dict[str, str]:
-        """id -> name of every image whose name begins so. Raises httpx.HTTPError, KeyError, ValueError."""
-        found: dict[str, str] = {}
+    async def _listed(self, prefix: str) -> AsyncIterator[tuple[str, str]]:
+        """Id and name of every image whose name begins so. Raises httpx.HTTPError, KeyError, ValueError."""
         page = "?limit=100&sort=created_at:desc"
         while page:
             answer = await self._ask("GET", page)
             answer.raise_for_status()
             data = answer.json()
-            found |= {str(item["id"]): str(item["name"]) for item in data["images"]}
+            for item in data["images"]:
+                if str(item["name"]).startswith(prefix):
+                    yield str(item["id"]), str(item["name"])
             page = str(data.get("next", "")).partition("/v2/images")[2]
-        return {image: name for image, name in found.items() if name.startswith(prefix)}
 
     async def _remove(self, images: dict[str, str]) -> None:
         gate = asyncio.Semaphore(AT_ONCE)
