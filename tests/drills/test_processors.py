@@ -32,7 +32,7 @@ def test_shares_are_those_of_the_window() -> None:
     assert shares(readings, Window(0.5, 1.5)) is None
     assert shares(readings, Window(7.0, 9.0)) is None
     assert [str(Shares(0.05, 0.25)), str(Shares(0.5, 0.001))] == [
-        "5 % idle, 25 % taken by its hypervisor", "50 % idle"]
+        "5 % idle (25 % taken by its hypervisor)", "50 % idle"]
 
 
 async def test_only_a_computer_with_a_lab_is_read(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -65,10 +65,12 @@ def test_a_gap_too_long_on_a_computer_without_a_processor_is_told_and_counts(tmp
     result = judged_on(tmp_path, 1.5, busy=Window(0.0, 10.0))
     assert result.verdict.truth is False
     (finding,) = [item for item in result.findings if item.summary == OVERLOADED]
-    assert "1 % idle in the gap of SQL, new connection from 0 to 3 s; " in finding.detail
-    assert "50 % idle in the gap of SQL, new connection from 25 to 28 s; " in finding.detail
-    assert finding.detail.endswith("; 50 % idle with nothing broken")
-    assert "TCP connect" not in finding.detail
+    assert finding.detail.split("; ") == [
+        "at most 1 % idle in gaps of SQL, standing connection and SQL, new connection "
+        "from 0 to 3 s after the fault",
+        "but 50 % idle in a gap of SQL, standing connection from 25 to 28 s after the fault",
+        "but 50 % idle in a gap of SQL, new connection from 25 to 28 s after the fault",
+        "50 % idle with nothing broken"]
 
 
 @pytest.mark.parametrize(("promise_s", "busy"), [(5.0, Window(0.0, 10.0)), (1.5, Window(10.0, 18.0))],

@@ -44,7 +44,7 @@ class Shares:
     stolen: float
 
     def __str__(self) -> str:
-        stolen = f", {self.stolen:.0%} taken by its hypervisor" if round(self.stolen, 2) else ""
+        stolen = f" ({self.stolen:.0%} taken by its hypervisor)" if round(self.stolen, 2) else ""
         return f"{self.idle:.0%} idle{stolen}".replace("%", " %")
 
 
@@ -93,10 +93,20 @@ def overloaded(readings: Sequence[Reading], too_long: Sequence[tuple[str, Window
     """``too_long``: a path and when, for each gap that did not keep the promise. None unless next to nothing
     was idle during one of them. Tells of the others too, which the computer does not explain. Pure."""
     during = [(path, window, found) for path, window in too_long if (found := shares(readings, window))]
-    if not any(found.idle < LEAST_IDLE for _, _, found in during):
+    busy = [(path, window, found) for path, window, found in during if found.idle < LEAST_IDLE]
+    if not busy:
         return None
-    told = [f"{found} in the gap of {path} from {window.start_s - timeline.injected_s:.0f} to "
-            f"{window.end_s - timeline.injected_s:.0f} s" for path, window, found in during]
+    paths, windows, seen = zip(*busy, strict=True)
+    span = Window(min(each.start_s for each in windows), max(each.end_s for each in windows))
+    most = Shares(max(each.idle for each in seen), max(each.stolen for each in seen))
+    told = [f"at most {most} in gaps of {' and '.join(dict.fromkeys(paths))} {_when(span, timeline)}"]
+    told += [f"but {found} in a gap of {path} {_when(window, timeline)}"
+             for path, window, found in during if found.idle >= LEAST_IDLE]
     if before := shares(readings, Window(timeline.began_s, timeline.injected_s)):
         told.append(f"{before} with nothing broken")
     return Finding(Severity.WARNING, OVERLOADED, REMEDY, "; ".join(told))
+
+
+def _when(window: Window, timeline: Timeline) -> str:
+    start_s, end_s = (round(at_s - timeline.injected_s) for at_s in (window.start_s, window.end_s))
+    return f"from {start_s} to {end_s} s after the fault"
