@@ -21,7 +21,7 @@ from fournines.findings import Finding, Severity
 from lab_cluster import small_cluster
 
 TIMELINE = Timeline(0.0, 10.0, 30.0, 60.0)
-ILL = Health((Finding(Severity.ERROR, "no quorum", detail="1 of 3"),), Snapshot({}, {}))
+ILL = Health((Finding(Severity.ERROR, "no quorum", "start the others", detail="1 of 3"),), Snapshot({}, {}))
 WELL = Health((), Snapshot({}, {}))
 
 
@@ -51,6 +51,11 @@ async def test_whole_at_first_sight_says_that_nothing_was_seen_missing(tmp_path:
     assert (found.truth, found.missing_s) == (True, None)
     assert found.redundancy(TIMELINE).lower_s == 0.0
     assert (tmp_path / "after.json").is_file()
+
+
+async def test_what_came_back_by_itself_is_told_without_a_remedy(tmp_path: Path) -> None:
+    found = await converged([ILL, WELL], [Work({"q": 1}, {})], tmp_path)
+    assert found.last == "no quorum (1 of 3)"
 
 
 async def test_a_deaf_service_is_not_recovered(tmp_path: Path) -> None:

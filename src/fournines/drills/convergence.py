@@ -11,7 +11,7 @@ import asyncio
 import math
 import time
 from collections.abc import Collection
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 
 from fournines.drills.deaf import Work, deaf, unheard_of
 from fournines.drills.drill import Target
@@ -115,8 +115,9 @@ async def _deaf(place: Place, settings: ClientSettings, before: Work, healed_s: 
 
 
 def _first(health: Health) -> str:
-    """Of what is wrong; empty where nothing is."""
+    """Of what is wrong; empty where nothing is. Without its remedy, which is in ``after.json``: most of what
+    is missing here comes back by itself."""
     if not health.broken:
         return ""
-    finding = health.broken[0]
+    finding = replace(health.broken[0], remedy="")
     return f"{finding} ({finding.detail})" if finding.detail else str(finding)
