@@ -34,7 +34,8 @@ def test_times_count_from_the_fault(view: RunView) -> None:
 
 
 def test_the_address_moves_from_one_holder_to_the_next(view: RunView) -> None:
-    first, second = view.held
+    (address,) = view.seats
+    first, second = address.held
     assert (first.node, second.node) == ("ctl1", "ctl2")
     assert first.end_s == pytest.approx(0.0, abs=0.15)
     assert 0.5 < second.start_s < 1.0

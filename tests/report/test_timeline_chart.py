@@ -12,6 +12,8 @@ from fournines.report.run_view import run_view
 from fournines.report.timeline_chart import HEIGHT, TOP, Axis, Chart, chart
 from recorded_runs import kept_run, run_of_all
 
+ADDRESS = "192.168.42.101"
+
 
 @pytest.fixture(scope="module")
 def run() -> Recorded:
@@ -46,7 +48,7 @@ def test_every_fault_has_its_mark_and_its_window() -> None:
         "20.0 s: power on, ctl1; 20.0 s: power on, ctl2; 20.0 s: power on, ctl3",
         "30.0 s: kill haproxy.service, ctl2", "35.0 s: start haproxy.service, ctl2",
         "41.1 s: the cluster is whole again"]
-    shapes = re.findall(r'class="(fault|healing)" x="([\d.]+)"[^>]* width="([\d.]+)"', drawn.holders[0].svg)
+    shapes = re.findall(r'class="(fault|healing)" x="([\d.]+)"[^>]* width="([\d.]+)"', drawn.holders[ADDRESS][0].svg)
     assert [kind for kind, _, _ in shapes] == ["fault", "healing", "fault", "healing"]
     for (_, x, width), (_, later, _) in pairwise(shapes):
         assert float(x) + float(width) == pytest.approx(float(later), abs=0.2)
@@ -79,14 +81,14 @@ def test_bars_are_as_high_as_the_latency(pictures: Chart) -> None:
 
 
 def test_who_held_the_address_is_drawn_and_said(pictures: Chart) -> None:
-    assert [panel.name for panel in pictures.holders] == ["ctl1", "ctl2", "ctl3"]
-    assert ['class="held"' in panel.svg for panel in pictures.holders] == [True, True, False]
-    assert "it did not say whether it holds 192.168.42.101 from" in pictures.holders[0].words
-    assert pictures.holders[2].words == "ctl3 was never seen to hold 192.168.42.101"
+    assert [panel.name for panel in pictures.holders[ADDRESS]] == ["ctl1", "ctl2", "ctl3"]
+    assert ['class="held"' in panel.svg for panel in pictures.holders[ADDRESS]] == [True, True, False]
+    assert "it did not say whether it holds 192.168.42.101 from" in pictures.holders[ADDRESS][0].words
+    assert pictures.holders[ADDRESS][2].words == "ctl3 was never seen to hold 192.168.42.101"
 
 
 def test_a_node_that_was_never_heard_is_drawn_as_unseen(run: Recorded) -> None:
     deaf = replace(run, samples={"ctl1": run.samples["ctl1"]})
-    panel = chart(deaf, run_view(deaf)).holders[1]
+    panel = chart(deaf, run_view(deaf)).holders[ADDRESS][1]
     assert 'class="unseen"' in panel.svg
     assert "it did not say whether it holds" in panel.words

@@ -118,9 +118,7 @@ def _evidence(record: Record, drill: Drill, observed: Observed, said_meanwhile: 
         beyond=extent.is_beyond, said_meanwhile=said_meanwhile,
         off_s={step.node: record.timeline.injected_s + step.ended_s for step in observed.steps
                if step.what == FENCING},
-        elsewhere={other: record.sampling.samples(other)
-                   for other in (str(vip.address) for vip in spec.cluster.vips.values()) if other != address},
-        complete=complete)
+        elsewhere=record.elsewhere, complete=complete)
 
 
 def _silent_until_s(record: Record, healed_s: float, *, blocks: bool) -> float:

@@ -53,11 +53,17 @@ class Record:
     sampling: Sampling
     notes: tuple[str, ...] = ()
 
+    @property
+    def elsewhere(self) -> dict[str, Mapping[str, tuple[Sample, ...]]]:
+        """Of each VIP but the clients', what each node said of it."""
+        addresses = (str(vip.address) for vip in self.spec.cluster.vips.values())
+        return {other: self.sampling.samples(other) for other in addresses if other != self.spec.address}
+
 
 @dataclass(frozen=True, slots=True)
 class Recorded:
-    """One run, as it was judged. ``deeds`` and ``notes`` as in its record; ``samples`` are of the clients'
-    address."""
+    """One run, as it was judged. ``deeds``, ``elsewhere`` and ``notes`` as in its record; ``samples`` are of
+    the clients' address."""
 
     folder: Path
     spec: Spec
@@ -66,6 +72,7 @@ class Recorded:
     deeds: tuple[Deed, ...]
     history: History
     samples: Mapping[str, tuple[Sample, ...]]
+    elsewhere: Mapping[str, Mapping[str, tuple[Sample, ...]]]
     notes: tuple[str, ...] = ()
 
     @property
@@ -79,7 +86,7 @@ def read_run(path: Path) -> Recorded:
     result = read_result(path)
     record = read_record(path, result.target)
     return Recorded(path, record.spec, result, record.timeline, record.deeds, record.history,
-                    record.sampling.samples(record.spec.address), record.notes)
+                    record.sampling.samples(record.spec.address), record.elsewhere, record.notes)
 
 
 def read_result(path: Path) -> Result:

@@ -11,7 +11,6 @@ from fournines.cluster.timers import Row as TimerRow
 from fournines.cluster.timers import explain
 from fournines.drills.breakdown import Step
 from fournines.drills.checkers.gaps import Gap, gaps, of_fault, of_return
-from fournines.drills.checkers.owners import holdings
 from fournines.drills.convergence import Redundancy
 from fournines.drills.foreseen import Agreement, Foreseen, agreement
 from fournines.drills.judge import WHOLE_AGAIN
@@ -25,6 +24,7 @@ from fournines.drills.settings import in_time_s
 from fournines.drills.verdict import Verdict
 from fournines.findings import Finding
 from fournines.report.budget import Cost
+from fournines.report.seats import Seat, seats
 from fournines.report.untested import Untested, untested
 
 
@@ -74,15 +74,6 @@ class PathView:
 
 
 @dataclass(frozen=True, slots=True)
-class Held:
-    """A node certainly held the address between two moments, counted from the fault."""
-
-    node: str
-    start_s: float
-    end_s: float
-
-
-@dataclass(frozen=True, slots=True)
 class Moments:
     """Seconds from the fault. ``whole_s`` is None where the cluster was not seen to become whole again."""
 
@@ -112,7 +103,7 @@ class RunView:
     verdicts: tuple[Verdict, ...]
     moments: Moments
     paths: tuple[PathView, ...]
-    held: tuple[Held, ...]
+    seats: tuple[Seat, ...]
     timers: tuple[TimerRow, ...]
     no_derivation: str
     untested: Untested
@@ -163,7 +154,8 @@ def run_view(run: Recorded) -> RunView:
         verdicts=run.result.verdicts,
         moments=Moments(run.timeline.began_s - zero_s, run.timeline.healed_s - zero_s, ended_s,
                         ended_s if whole else None),
-        paths=tuple(_path(run, row, foreseen.get(row.path)) for row in run.result.rows), held=_held(run),
+        paths=tuple(_path(run, row, foreseen.get(row.path)) for row in run.result.rows),
+        seats=seats(run),
         timers=_timers(run, derivation), no_derivation=derivation.because,
         untested=untested(run, derivation.foreseen), notes=run.notes, redundancy=run.result.redundancy,
         steps=run.result.steps, findings=run.result.findings)
@@ -190,13 +182,6 @@ def _gap(gap: Gap, run: Recorded, *, on_return: bool) -> PathGap:
 
 def _prediction(row: Row, foreseen: Foreseen, slow_s: float) -> Prediction:
     return Prediction(foreseen.lower_s, foreseen.upper_s, foreseen.longest, agreement(row, foreseen, slow_s))
-
-
-def _held(run: Recorded) -> tuple[Held, ...]:
-    found = [Held(item.node, item.start_s - run.timeline.injected_s, item.end_s - run.timeline.injected_s)
-             for node, samples in run.samples.items() for item in holdings(node, samples)
-             if item.start_s <= item.end_s]
-    return tuple(sorted(found, key=lambda item: item.start_s))
 
 
 def _timers(run: Recorded, derivation: Derivation) -> tuple[TimerRow, ...]:

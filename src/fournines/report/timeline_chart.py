@@ -8,19 +8,18 @@ no JavaScript. What a shape is, is said by its class; colours are the style shee
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from markupsafe import Markup
 
 from fournines.drills.breakdown import Step
 from fournines.drills.checkers.gaps import good
-from fournines.drills.checkers.owners import silences
 from fournines.drills.operation import Operation, Outcome
 from fournines.drills.recorded import Recorded
-from fournines.drills.schedule import Window
 from fournines.drills.settings import in_time_s
 from fournines.report.run_view import RunView
+from fournines.report.seats import Seat
 
 WIDTH, HEIGHT = 1000, 100     # of the drawing; what they are on a screen the page decides
 FLOOR_S = 0.001               # the bottom of the logarithmic scale of latencies
@@ -53,12 +52,13 @@ class Panel:
 @dataclass(frozen=True, slots=True)
 class Chart:
     """``events`` are numbered, from 1, on the axis and in the list beside it. ``steps`` have an axis of their
-    own, ``step_ticks``, from the fault to the end of the last of them."""
+    own, ``step_ticks``, from the fault to the end of the last of them. ``holders``: for each seat a panel of
+    each node."""
 
     ticks: tuple[Mark, ...]
     events: tuple[Mark, ...]
     paths: tuple[Panel, ...]
-    holders: tuple[Panel, ...]
+    holders: Mapping[str, tuple[Panel, ...]]
     steps: tuple[Panel, ...]
     step_ticks: tuple[Mark, ...]
 
@@ -95,7 +95,7 @@ def chart(run: Recorded, view: RunView) -> Chart:
     return Chart(axis.ticks(), _events(axis, view),
                  tuple(_path_panel(run, view, number, axis, top_s, windows)
                        for number in range(len(view.paths))),
-                 tuple(_holder_panel(run, view, node, axis, windows) for node in view.nodes),
+                 {seat.name: _holder_panels(seat, view.nodes, axis, windows) for seat in view.seats},
                  tuple(_step_panel(step, steps_axis) for step in view.steps), steps_axis.ticks())
 
 
@@ -195,18 +195,21 @@ def _level(level_s: float) -> str:
     return f"{level_s:g} s" if level_s >= 1 else f"{level_s * 1000:g} ms"
 
 
-def _holder_panel(run: Recorded, view: RunView, node: str, axis: Axis, windows: str) -> Panel:
-    """When the node certainly held the address, and when it did not speak."""
-    zero_s = run.timeline.injected_s
-    held = [item for item in view.held if item.node == node]
-    unseen = silences(run.samples.get(node, ()), Window(axis.start_s + zero_s, axis.end_s + zero_s))
-    shapes = windows + "".join(_rect(axis, "unseen", item.start_s - zero_s, item.end_s - zero_s)
-                               for item in unseen)
-    shapes += "".join(_rect(axis, "held", item.start_s, item.end_s) for item in held)
-    said = _times("was seen to hold", view.address, [(item.start_s, item.end_s) for item in held])
-    blind = _times("did not say whether it holds", view.address,
-                   [(item.start_s - zero_s, item.end_s - zero_s) for item in unseen])
-    return Panel(node, _svg(10, shapes), f"{node} {said or f'was never seen to hold {view.address}'}"
+def _holder_panels(seat: Seat, nodes: Sequence[str], axis: Axis, windows: str) -> tuple[Panel, ...]:
+    """A database may call its host by another name than the cluster file does."""
+    names = dict.fromkeys((*nodes, *(span.node for span in seat.held)))
+    return tuple(_holder_panel(seat, node, axis, windows) for node in names)
+
+
+def _holder_panel(seat: Seat, node: str, axis: Axis, windows: str) -> Panel:
+    """When the node certainly held the seat, and when it did not speak."""
+    held, unseen = ([(span.start_s, span.end_s) for span in spans if span.node == node]
+                    for spans in (seat.held, seat.unseen))
+    shapes = windows + "".join(_rect(axis, "unseen", *span) for span in unseen)
+    shapes += "".join(_rect(axis, "held", *span) for span in held)
+    said = _times("was seen to hold", seat.name, held)
+    blind = _times("did not say whether it holds", seat.name, unseen)
+    return Panel(node, _svg(10, shapes), f"{node} {said or f'was never seen to hold {seat.name}'}"
                                          f"{blind and f'; it {blind}'}")
 
 
@@ -216,10 +219,10 @@ def _step_panel(step: Step, axis: Axis) -> Panel:
                  f"{step.what} on {step.node} from {step.began_s:.1f} to {step.ended_s:.1f} s")
 
 
-def _times(what: str, address: str, spans_s: Sequence[tuple[float, float]]) -> str:
+def _times(what: str, seat: str, spans_s: Sequence[tuple[float, float]]) -> str:
     """Empty where there are none. Seconds from the fault."""
     said = " and ".join(f"from {start_s:.1f} to {end_s:.1f} s" for start_s, end_s in spans_s)
-    return said and f"{what} {address} {said}"
+    return said and f"{what} {seat} {said}"
 
 
 def _rect(axis: Axis, kind: str, start_s: float, end_s: float) -> str:
