@@ -69,6 +69,12 @@ def test_what_cannot_be_known_is_unknown(there: Found, operations: list[Operatio
     assert truth(there, operations) is None
 
 
+def test_duplicates_and_what_came_without_an_answer_are_counted() -> None:
+    writes = compare(OPERATIONS, {"the consumer": [*ACKNOWLEDGED, "SQL-5", UNANSWERED]})
+    assert kept("AMQP", writes, repeats_allowed=True).because.endswith(
+        "all of them are there; so are 1 that got no answer; 1 came more than once")
+
+
 def test_a_queue_may_deliver_twice_but_must_have_been_drained() -> None:
     twice: Found = {"the consumer": [*ACKNOWLEDGED, "SQL-5"]}
     short: Found = {"the consumer": ACKNOWLEDGED[1:]}

@@ -79,7 +79,9 @@ def kept(store: str, writes: Writes, *, repeats_allowed: bool = False, complete:
         return Verdict(question, None, f"{counted}; could not be read back: {unread}")
     if not complete:
         return Verdict(question, None, f"{counted}; it was not seen empty, so more may have come")
-    return Verdict(question, True, f"{counted}, and all of them are there")
+    besides = f"; so are {writes.recovered} that got no answer" if writes.recovered else ""
+    besides += f"; {len(writes.repeated)} came more than once" if writes.repeated else ""
+    return Verdict(question, True, f"{counted}, and all of them are there{besides}")
 
 
 def _sorted(values: set[str]) -> tuple[str, ...]:
