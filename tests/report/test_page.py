@@ -270,6 +270,14 @@ def test_the_browser_would_have_told(tool: str, tmp_path: Path) -> None:
 
 
 @pytest.mark.tool("chromium", "chromium")
+def test_it_is_printed_on_several_pages(tool: str, tmp_path: Path, page: str) -> None:
+    path, printed = tmp_path / "report.html", tmp_path / "report.pdf"
+    path.write_text(page, encoding="utf-8")
+    browse(tool, path, tmp_path / "profile", f"--print-to-pdf={printed}")
+    assert 2 <= len(re.findall(rb"/Type /Page\b", printed.read_bytes())) <= 30
+
+
+@pytest.mark.tool("chromium", "chromium")
 def test_a_picture_of_it_is_not_blank(tool: str, tmp_path: Path, page: str) -> None:
     path, picture = tmp_path / "report.html", tmp_path / "page.png"
     path.write_text(page, encoding="utf-8")
