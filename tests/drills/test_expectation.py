@@ -53,6 +53,14 @@ def test_a_sentence_is_held_against_the_run(text: str, expected: bool | None) ->
     assert truth(text) is expected
 
 
+def test_a_vip_is_asked_for_by_its_name() -> None:
+    seen = replace(SEEN, vips={"internal": SEEN.samples, "api": {"ctl1": held(0, 40), "ctl2": held(30, 61)}})
+    assert truth("within 10s exactly one node answers vip:internal", seen) is True
+    assert truth("within 10s exactly one node answers vip:api", seen) is False
+    unknown = parse("within 10s exactly one node answers vip:public").verdict(seen)
+    assert (unknown.truth, unknown.because) == (None, "the cluster has no VIP public, but internal, api")
+
+
 def test_a_path_that_was_never_served_again() -> None:
     assert truth("within 1m every path is served again", replace(SEEN, rows=(row("SQL", math.inf),))) is False
 

@@ -11,6 +11,8 @@ import pytest
 
 from fournines.cluster.timers import derive
 from fournines.drills.aftermath import Traces
+from fournines.drills.breakdown import FENCING, Step
+from fournines.drills.checkers.fencing import QUESTION as FENCED_FIRST
 from fournines.drills.effects import Sight
 from fournines.drills.folder import DURING, OBSERVED, SPEC, TIMELINE, VERDICT, RunFolder
 from fournines.drills.judge import NOT_KEPT, WHOLE_AGAIN
@@ -26,6 +28,8 @@ from recorded_runs import KEPT, NODES, deliveries_put_back, recorded_today
 
 LEFT, BROKE = "the drill leaves nothing behind", "nothing else broke on the way"
 RECOVERS = f"{SQL_NEW} recovers within 5 s"
+MOUNT = "the mount of /var/lib/mysql"
+ONE_MOUNT = f"never two owners of {MOUNT}"
 KEEPS = f"{SQL_STANDING} keeps what it acknowledged"
 
 
@@ -74,6 +78,25 @@ def test_each_thing_that_was_observed_decides(change: Callable[[Observed], Obser
     result = judged(folder)
     assert truths(result)[question] is truth
     assert result.verdict.truth is truth
+
+
+@pytest.mark.parametrize(("both", "fenced_s", "question", "truth"), [
+    (False, 0.3, ONE_MOUNT, True), (True, 0.3, ONE_MOUNT, False),
+    (False, 0.3, FENCED_FIRST, True), (False, 5.0, FENCED_FIRST, False)])
+def test_a_volume_is_judged_by_the_samples_of_the_nodes(both: bool, fenced_s: float, question: str,
+                                                        truth: bool, tmp_path: Path) -> None:
+    """ctl1 has it until it is off, ctl2 with the address, 0.6 s later; with ``both`` at last ctl3 too."""
+    folder, observed = recorded_today(tmp_path)
+    healed_s = read_run(KEPT).timeline.healed_s
+    lines = [json.loads(line) for line in (folder / "samples.jsonl").read_text().splitlines()]
+    for line in lines:
+        if {"ctl1": line["t"] < healed_s - 5, "ctl2": line["held"],
+            "ctl3": both and line["t"] > healed_s + 10}[line["node"]]:
+            line["held"].append(MOUNT)
+    (folder / "samples.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
+    fenced = replace(observed, steps=(Step(FENCING, "ctl1", 0.0, fenced_s),))
+    RunFolder(folder).write(OBSERVED, fenced.as_data())
+    assert truths(judged(folder))[question] is truth
 
 
 def put_into(folder: Path, name: str, change: Callable[[dict[str, object]], None]) -> None:

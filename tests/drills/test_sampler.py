@@ -43,6 +43,16 @@ def said(process: subprocess.Popen[bytes]) -> tuple[list[str], bool]:
     return line["held"], line["quiet"]
 
 
+def test_volumes_are_the_mounts_asked_for_and_what_is_primary_here() -> None:
+    mountinfo = ("21 1 98:0 / / rw,relatime - ext4 /dev/root rw\n"
+                 "64 21 147:0 / /var/lib/mysql rw,relatime shared:9 - xfs /dev/drbd0 rw\n")
+    drbd = ("version: 8.4.11 (api:1/proto:86-101)\n"
+            " 0: cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate C r-----\n    ns:4 nr:0 dw:4\n"
+            " 1: cs:Connected ro:Secondary/Primary ds:UpToDate/UpToDate C r-----\n 2: cs:Unconfigured\n")
+    assert sampler.volumes(["/var/lib/mysql", "/var/lib/rabbitmq"], mountinfo, drbd) == [
+        "the mount of /var/lib/mysql", "the Primary role of /dev/drbd0"]
+
+
 def test_a_change_is_told_and_then_it_is_quiet(node: Namespace, sampling: subprocess.Popen[bytes]) -> None:
     assert said(sampling) == ([], False)   # of what was before it knows nothing
     assert said(sampling) == ([], True)

@@ -40,10 +40,9 @@ def test_a_host_of_another_name_has_a_lane_of_its_own() -> None:
         "ctl1": True, "ctl2": False, "ctl3": False, "db.example.org": True}
 
 
-def test_the_page_has_each_vip_that_was_held_and_the_writer() -> None:
+def test_the_page_has_each_vip_and_the_writer() -> None:
     run = written_by("ctl1", "ctl3")
-    nobody = {node: tuple(replace(item, holds=False) for item in said) for node, said in run.samples.items()}
-    run = replace(run, elsewhere={"192.168.42.102": run.samples, "192.168.42.103": nobody})
+    run = replace(run, elsewhere={"192.168.42.102": run.samples})
     assert [seat.name for seat in seats(run)] == ["192.168.42.101", "192.168.42.102", WRITER]
     page = run_page(run, run_view(run))
     assert all(f"<h3>Who held {escape(seat.name)}</h3>" in page for seat in seats(run))

@@ -48,7 +48,8 @@ def test_every_fault_has_its_mark_and_its_window() -> None:
         "20.0 s: power on, ctl1; 20.0 s: power on, ctl2; 20.0 s: power on, ctl3",
         "30.0 s: kill haproxy.service, ctl2", "35.0 s: start haproxy.service, ctl2",
         "41.1 s: the cluster is whole again"]
-    shapes = re.findall(r'class="(fault|healing)" x="([\d.]+)"[^>]* width="([\d.]+)"', drawn.holders[ADDRESS][0].svg)
+    svg = drawn.holders[ADDRESS][0].svg
+    shapes = re.findall(r'class="(fault|healing)" x="([\d.]+)"[^>]* width="([\d.]+)"', svg)
     assert [kind for kind, _, _ in shapes] == ["fault", "healing", "fault", "healing"]
     for (_, x, width), (_, later, _) in pairwise(shapes):
         assert float(x) + float(width) == pytest.approx(float(later), abs=0.2)

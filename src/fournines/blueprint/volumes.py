@@ -25,7 +25,8 @@ words."""
 DISKS: Final = "san.disks"
 """The probe that maps a shared volume's name to what the node sees of its disk."""
 
-# What ocf:heartbeat:Filesystem advises in its metadata. Each look of it starts dozens of processes, and a
+FILE_SYSTEM = "ocf:heartbeat:Filesystem"
+# What it advises in its metadata. Each look of it starts dozens of processes, and a
 # mount does not end by itself; whether its disk answers is for the service's monitor to find, see on_disk.
 MOUNT_S, MOUNT_EVERY = 60.0, 10
 
@@ -198,7 +199,7 @@ def file_system(volume: Volume, timers: Timers) -> Primitive:
     """The volume's file system as Pacemaker mounts it."""
     longest_s = timers.seconds("pacemaker.operation_timeout")
     return Primitive(
-        volume.mounted_id, "ocf:heartbeat:Filesystem",
+        volume.mounted_id, FILE_SYSTEM,
         {"device": volume.device, "directory": volume.mount, "fstype": volume.filesystem,
          "options": "relatime"}, (
             Operation("start", 0, max(MOUNT_S, longest_s)),

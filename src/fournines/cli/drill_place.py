@@ -45,7 +45,7 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None) -> AsyncIt
     from fournines.drills.aftermath import configuration_of
     from fournines.drills.aim import finding
     from fournines.drills.deaf import state_urls, working
-    from fournines.drills.place import Place, health_of
+    from fournines.drills.place import Place, health_of, mounts_of
     from fournines.drills.targets import clients_of
     from fournines.lab.lab import Lab
     from fournines.nodes.pipe import PipeNode
@@ -66,6 +66,7 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None) -> AsyncIt
             views_apart_s=give_up_s(opened.timers),
             find=finding(blueprint, nodes), work=working(blueprint, nodes),
             state_urls=state_urls(blueprint), configuration=configuration_of(blueprint),
-            made_of={name: driver.value for name, driver in lab.drivers.items()} if lab else {})
+            made_of={name: driver.value for name, driver in lab.drivers.items()} if lab else {},
+            mounts=mounts_of(opened.cluster, opened.timers))
     finally:
         await leave(nodes, doors)

@@ -1,6 +1,7 @@
 """Expectations: sentences that a run is held against, besides what every drill is judged by.
 
     within 10s exactly one node holds the address
+    within 10s exactly one node answers vip:internal
     within 3s SQL, new connection is served again
     within 1m the cluster is whole
     at most 5 requests of AMQP publish fail
@@ -14,7 +15,7 @@ from __future__ import annotations
 import math
 import re
 from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 
 from fournines.cluster.notation import Wrong, parse_duration
 from fournines.drills.checkers.owners import SILENCE_S, Sample, clashes, holdings
@@ -25,15 +26,17 @@ from fournines.drills.verdict import Verdict
 from fournines.errors import DrillError
 
 STEP_S = 0.1
-FORMS = ("within TIME exactly one node holds the address", "within TIME every path is served again",
-         "within TIME PATH is served again", "within TIME the cluster is whole",
-         "at most N requests of PATH fail", "no acknowledged write is lost")
+FORMS = ("within TIME exactly one node holds the address", "within TIME exactly one node answers vip:NAME",
+         "within TIME every path is served again", "within TIME PATH is served again",
+         "within TIME the cluster is whole", "at most N requests of PATH fail",
+         "no acknowledged write is lost")
 
 
 @dataclass(frozen=True, slots=True)
 class Seen:
     """What a run has shown. ``kept`` are the verdicts on what was acknowledged by stores that have no row;
-    ``silenced`` are the nodes that could not speak from the fault on."""
+    ``silenced`` are the nodes that could not speak from the fault on. ``samples`` are of the clients'
+    address, ``vips`` of each by its name."""
 
     rows: Sequence[Row]
     redundancy: Redundancy
@@ -41,6 +44,7 @@ class Seen:
     timeline: Timeline
     silenced: Collection[str] = ()
     kept: Sequence[Verdict] = ()
+    vips: Mapping[str, Mapping[str, Sequence[Sample]]] = field(default_factory=dict)
 
 
 Judge = Callable[[Seen], tuple[bool | None, str]]
@@ -87,6 +91,8 @@ def _seconds(text: str, words: str) -> float:
 def _within(what: str, limit_s: float, words: str) -> Judge:
     if what == "exactly one node holds the address":
         return lambda seen: _one_holds(seen, limit_s)
+    if named := re.fullmatch(r"exactly one node answers vip:(\S+)", what):
+        return lambda seen: _one_answers(seen, named[1], limit_s)
     if what == "the cluster is whole":
         return lambda seen: _whole(seen.redundancy, limit_s)
     if what == "every path is served again":
@@ -149,6 +155,13 @@ def _nothing_lost(seen: Seen) -> tuple[bool | None, str]:
     if not writing or any(row.lost is None for row in writing):
         return None, "not all could be read back" if writing else "nothing was written"
     return True, f"of {sum(row.acknowledged or 0 for row in writing)}, none was lost"
+
+
+def _one_answers(seen: Seen, name: str, limit_s: float) -> tuple[bool | None, str]:
+    """A node that runs answers for the addresses that it holds."""
+    if name not in seen.vips:
+        return None, f"the cluster has no VIP {name}, but {', '.join(seen.vips)}"
+    return _one_holds(replace(seen, samples=seen.vips[name]), limit_s)
 
 
 def _one_holds(seen: Seen, limit_s: float) -> tuple[bool | None, str]:

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from fournines.drills.aftermath import Everywhere, calm, left_as_found, nothing_broke
 from fournines.drills.checkers.bank import Books, balanced
 from fournines.drills.checkers.deaf import no_deaf_connection
+from fournines.drills.checkers.fencing import fenced_first
 from fournines.drills.checkers.gaps import measure, recovered_by_itself, recovered_within
 from fournines.drills.checkers.images import images_kept
 from fournines.drills.checkers.owners import (
@@ -66,8 +67,9 @@ class Evidence:
     are machines that a fault beside the first has hit. ``silent_until_s``: when the targets may speak again
     although nobody has taken the fault away. ``blocks``: nothing may be served meanwhile; ``beyond``: more
     was lost at once than the promise is about; ``said_meanwhile`` is what ``verify`` found while the fault
-    was there. ``off_s`` is when Pacemaker had fenced a node. ``elsewhere``: of each other VIP what was seen
-    of it. ``complete`` is false for a run of before ``rows``, ``bank`` and the traces were kept."""
+    was there. ``off_s`` is when Pacemaker had fenced a node. ``elsewhere``: of each other VIP, and of the
+    ``volumes``, what was seen of it. ``complete`` is false for a run of before ``rows``, ``bank`` and the
+    traces were kept."""
 
     history: History
     timeline: Timeline
@@ -95,6 +97,7 @@ class Evidence:
     said_meanwhile: Sequence[str] = ()
     off_s: Mapping[str, float] = field(default_factory=dict)
     elsewhere: Mapping[str, Mapping[str, Sequence[Sample]]] = field(default_factory=dict)
+    volumes: Sequence[str] = ()
     complete: bool = True
 
     @property
@@ -198,13 +201,15 @@ def _if_kept(evidence: Evidence, verdict: Verdict) -> Verdict:
 
 
 def _owners(evidence: Evidence) -> list[Verdict]:
-    """Of the clients' address, and of each other VIP that anybody was seen to hold."""
+    """Of the clients' address, of each other VIP and each volume that anybody was seen to hold."""
     window = Window(evidence.timeline.began_s, evidence.timeline.ended_s)
     faulty = Window(evidence.timeline.injected_s, evidence.timeline.ended_s)
     excused = dict.fromkeys({*evidence.targets, *evidence.others}, faulty) if evidence.silences else {}
-    used = {address: samples for address, samples in evidence.elsewhere.items() if was_held(samples)}
-    return [one_owner(address, samples, window, excused, evidence.off_s)
-            for address, samples in {evidence.address: evidence.samples, **used}.items()]
+    used = {what: samples for what, samples in evidence.elsewhere.items() if was_held(samples)}
+    found = [one_owner(what, samples, window, excused, evidence.off_s)
+             for what, samples in {evidence.address: evidence.samples, **used}.items()]
+    fenced = fenced_first({what: evidence.elsewhere[what] for what in evidence.volumes}, evidence.off_s)
+    return found if fenced is None else [*found, fenced]
 
 
 def _blocked(evidence: Evidence) -> list[Verdict]:

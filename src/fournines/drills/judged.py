@@ -63,7 +63,8 @@ def _judged(path: Path, observed: Observed, *, complete: bool) -> Result:
         findings.append(busy)
     seen = Seen(rows, observed.redundancy or NEVER_SEEN, evidence.samples, evidence.timeline,
                 evidence.targets if evidence.silences else (),
-                [item for item in verdicts if item.question.startswith((SQL_BANK, IMAGES))])
+                [item for item in verdicts if item.question.startswith((SQL_BANK, IMAGES))],
+                {name: record.sampling.samples(address) for name, address in _vips(record).items()})
     verdicts += _expected(record.spec.expect, verdicts[0], seen)
     return Result(drill.name, evidence.target, promise_s, merge(drill.name, verdicts), tuple(verdicts),
                   tuple(rows), path, tuple(findings), observed.redundancy, observed.steps)
@@ -77,6 +78,11 @@ def _too_long(record: Record, rows: Sequence[Row], slow_s: float) -> list[tuple[
         found += [(path, Window(gap.start_s, min(gap.served_again_s, timeline.ended_s))) for gap in seen
                   if gap.upper_s > allowed_s(path, record.spec.cluster.recovery.recover_within_s)]
     return found
+
+
+def _vips(record: Record) -> dict[str, str]:
+    """name -> address."""
+    return {name: str(vip.address) for name, vip in record.spec.cluster.vips.items()}
 
 
 def _errors(data: Data) -> tuple[str, ...]:
@@ -100,7 +106,7 @@ def _evidence(record: Record, drill: Drill, observed: Observed, said_meanwhile: 
     extent = Extent(drill, len(targets), len(spec.cluster.controllers))
     hit = extent.controllers if drill.rolling else extent.targets
     views, views_apart_s = _views(record, complete=complete)
-    address = spec.address
+    address, elsewhere = spec.address, record.elsewhere
     was = role(drill.fault.target, address, drill.fault.unit, named=spec.named).was
     is_holder = drill.fault.target is Target.VIP_HOLDER and not spec.named   # of which its samples tell
     who = "each" if len(targets) > 1 else "it"
@@ -118,7 +124,8 @@ def _evidence(record: Record, drill: Drill, observed: Observed, said_meanwhile: 
         beyond=extent.is_beyond, said_meanwhile=said_meanwhile,
         off_s={step.node: record.timeline.injected_s + step.ended_s for step in observed.steps
                if step.what == FENCING},
-        elsewhere=record.elsewhere, complete=complete)
+        elsewhere=elsewhere, volumes=[what for what in elsewhere if what not in _vips(record).values()],
+        complete=complete)
 
 
 def _silent_until_s(record: Record, healed_s: float, *, blocks: bool) -> float:

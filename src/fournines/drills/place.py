@@ -7,16 +7,18 @@ from dataclasses import dataclass, field
 from typing import Protocol
 
 from fournines.blueprint.snapshot import Snapshot
-from fournines.cluster.timers import Chain
+from fournines.blueprint.volumes import FILE_SYSTEM
+from fournines.cluster.timers import Chain, Timers
 from fournines.cluster.topology import Cluster
 from fournines.drills.aim import Find
 from fournines.drills.deaf import LookAtWork, no_work
 from fournines.drills.drill import Capability, Target
 from fournines.drills.settings import ClientSettings
-from fournines.engine.compile import Blueprint
+from fournines.engine.compile import Blueprint, exchange
 from fournines.engine.observe import observe
 from fournines.engine.verify import verify
 from fournines.findings import Finding, Severity
+from fournines.layers import LAYERS
 from fournines.nodes.channel import Door
 from fournines.nodes.node import Node
 
@@ -92,7 +94,8 @@ class Place:
     from them, and ``views_apart_s`` how long Galera may take to give a member up. ``find`` asks who is a
     drill's target, ``work`` who consumes and who has sessions. ``state_urls``: node -> where its database
     says in which component it is; ``configuration``: node -> the files that we keep there. ``made_of``:
-    node -> what a lab's driver made its machine of, none where they are real hosts."""
+    node -> what a lab's driver made its machine of, none where they are real hosts. ``mounts``: where the
+    volumes belong that one node at a time may have."""
 
     cluster: Cluster
     doors: Mapping[str, Door]
@@ -110,11 +113,19 @@ class Place:
     state_urls: Mapping[str, str] = field(default_factory=dict)
     configuration: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     made_of: Mapping[str, str] = field(default_factory=dict)
+    mounts: tuple[str, ...] = ()
 
     @property
     def has_pacemaker(self) -> bool:
         """Whether something fences machines, and starts and stops what they run."""
         return "membership" in self.cluster.layers
+
+
+def mounts_of(cluster: Cluster, timers: Timers) -> tuple[str, ...]:
+    """The directories of the file systems that Pacemaker mounts."""
+    asked = exchange(cluster, timers, LAYERS)
+    primitives = (asked.resources + asked.service_resources).primitives
+    return tuple(each.parameters["directory"] for each in primitives if each.agent == FILE_SYSTEM)
 
 
 def health_of(blueprint: Blueprint, nodes: Mapping[str, Node]) -> LookAtHealth:

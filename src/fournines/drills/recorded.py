@@ -55,9 +55,9 @@ class Record:
 
     @property
     def elsewhere(self) -> dict[str, Mapping[str, tuple[Sample, ...]]]:
-        """Of each VIP but the clients', what each node said of it."""
-        addresses = (str(vip.address) for vip in self.spec.cluster.vips.values())
-        return {other: self.sampling.samples(other) for other in addresses if other != self.spec.address}
+        """Of each volume and each VIP but the clients' that anybody held, what each node said of it."""
+        return {what: self.sampling.samples(what) for what in self.sampling.ever_held()
+                if what != self.spec.address}
 
 
 @dataclass(frozen=True, slots=True)

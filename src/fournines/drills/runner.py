@@ -112,7 +112,7 @@ class _Run:
         with (HistoryWriter(self._folder.history) as asked, HistoryWriter(self._folder.samples) as seen,
               watching_processors(is_lab=bool(self._place.made_of)) as processors):
             async with sampling(self._place.doors, self._addresses, seen,
-                                self._place.state_urls) as samples:
+                                self._place.state_urls, self._place.mounts) as samples:
                 silent = await samples.first_of_each(START_TIMEOUT_S)
                 if silent:
                     raise DrillError(f"no samples from {', '.join(silent)}",

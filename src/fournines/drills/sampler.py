@@ -1,12 +1,12 @@
-"""Runs on a node during a drill and tells, many times a second, which addresses the node holds, and twice a
-second in which primary component its database says that it is.
+"""Runs on a node during a drill and tells, many times a second, which addresses and volumes the node holds,
+and twice a second in which primary component its database says that it is.
 
 Sent like the agent and never installed; standard library only, Python 3.9 or newer. One line of JSON comes in
-first: {"addresses": [...], "period_s": 0.1, "state_url": ""}. Out go
+first: {"addresses": [...], "mounts": [...], "period_s": 0.1, "state_url": ""}. Out go
 {"t": seconds, "view": "uuid:number", "members": [...]}, {"t": seconds, "held": [...], "quiet": bool}, and
 {"pong": n, "t": seconds} for every line "n" that comes in; "t" is the node's monotonic clock. "quiet" says
-that the kernel has told of no change of an address since the line before, however long ago that was: this was
-held all along. Ends when its input does.
+that the kernel has told of no change of an address since the line before, however long ago that was, and the
+volumes are the same: this was held all along. Ends when its input does.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ import threading
 import time
 
 READY = b"\n\x00fournines-sampler-ready\x00\n"
-ROUTES = "/proc/net/fib_trie"
+ROUTES, MOUNTS, DRBD = "/proc/net/fib_trie", "/proc/self/mountinfo", "/proc/drbd"
 STATE_PERIOD_S = 0.5
 ADDRESSES = 0x10   # rtnetlink(7): RTMGRP_IPV4_IFADDR
 
@@ -31,6 +31,24 @@ def held(addresses: list[str], routes: str) -> list[str]:
     """Those of ``addresses`` that are local. Binding would not tell: ip_nonlocal_bind may be on."""
     return [address for address in addresses
             if re.search(r"\|-- " + re.escape(address) + r"\n\s+/32 host LOCAL", routes)]
+
+
+def volumes(mounts: list[str], mountinfo: str, drbd: str) -> list[str]:
+    """In words, those of ``mounts`` where something is mounted (proc(5), field 5), and each device that is
+    Primary here by the text of ``/proc/drbd``, as DRBD 8.4 writes it."""
+    mounted = {line.split()[4] for line in mountinfo.splitlines()}
+    primary = re.findall(r"^ *(\d+): cs:\S+ ro:Primary/", drbd, re.MULTILINE)
+    return [*(f"the mount of {path}" for path in mounts if path in mounted),
+            *(f"the Primary role of /dev/drbd{minor}" for minor in primary)]
+
+
+def text_of(path: str) -> str:
+    """Empty where there is no such file, as of a module that is not loaded."""
+    try:
+        with open(path, errors="replace") as file:
+            return file.read()
+    except FileNotFoundError:
+        return ""
 
 
 def listener() -> socket.socket:
@@ -95,17 +113,17 @@ def main() -> None:
     if wanted.get("state_url"):
         threading.Thread(target=watch_component, args=(wanted["state_url"], STATE_PERIOD_S),
                          daemon=True).start()
-    told, quiet = listener(), False
+    told, mounts = listener(), wanted.get("mounts")
+    before: list[str] | None = None
     due = time.monotonic()
     pending = b""
     while True:
         now = time.monotonic()
         if now >= due:
-            quiet = not changed(told) and quiet
-            with open(ROUTES) as routes:
-                text = routes.read()
-            say({"t": now, "held": held(wanted["addresses"], text), "quiet": quiet})
-            quiet = True
+            mine = volumes(mounts, text_of(MOUNTS), text_of(DRBD)) if mounts else []
+            quiet = not changed(told) and mine == before
+            say({"t": now, "held": held(wanted["addresses"], text_of(ROUTES)) + mine, "quiet": quiet})
+            before = mine
             due = max(due + wanted["period_s"], now)   # late ones are left out, not made up for
             continue
         if select.select([0], [], [], due - now)[0]:

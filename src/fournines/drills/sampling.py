@@ -107,6 +107,11 @@ class Sampling:
         return {node: tuple(sample for session in sessions for sample in session.samples(address))
                 for node, sessions in self.sessions.items()}
 
+    def ever_held(self) -> list[str]:
+        """Every address and volume that any node said it holds."""
+        return sorted({what for sessions in self.sessions.values() for session in sessions
+                       for _, held, _ in session.seen for what in held})
+
     def views(self) -> dict[str, tuple[View, ...]]:
         """node -> every primary component that it said it was in."""
         return {node: tuple(view for session in sessions for view in session.views())
@@ -130,8 +135,9 @@ class Sampling:
                 await asyncio.gather(*(event.wait() for event in self._heard.values()))
         return tuple(node for node, event in self._heard.items() if not event.is_set())
 
-    async def follow(self, door: Door, addresses: Sequence[str], state_url: str = "") -> None:
-        """Sample one node for ever: whenever its sampler ends, start another as soon as that is possible."""
+    async def follow(self, door: Door, wanted: Mapping[str, object]) -> None:
+        """Sample one node for ever: whenever its sampler ends, start another as soon as that is possible.
+        ``wanted`` is the sampler's first line."""
         self.sessions[door.name] = []
         self._heard[door.name] = asyncio.Event()
         source = resources.files("fournines.drills").joinpath("sampler.py").read_bytes()
@@ -139,14 +145,13 @@ class Sampling:
             with contextlib.suppress(Unreachable, OSError, EOFError, ValueError, KeyError):
                 channel = await send_program(door, source, READY, timeout_s=START_TIMEOUT_S)
                 try:
-                    await self._listen(door.name, channel, addresses, state_url)
+                    await self._listen(door.name, channel, wanted)
                 finally:
                     await channel.close()
             await asyncio.sleep(RETRY_S)
 
-    async def _listen(self, node: str, channel: Channel, addresses: Sequence[str], state_url: str) -> None:
-        settings = {"addresses": list(addresses), "period_s": PERIOD_S, "state_url": state_url}
-        channel.writer.write(json.dumps(settings).encode() + b"\n")
+    async def _listen(self, node: str, channel: Channel, wanted: Mapping[str, object]) -> None:
+        channel.writer.write(json.dumps(wanted).encode() + b"\n")
         session, number = Session(), len(self.sessions[node])
         self.sessions[node].append(session)
         asking = asyncio.create_task(_ask_the_time(session, channel))
@@ -179,11 +184,13 @@ async def _ask_the_time(session: Session, channel: Channel) -> None:
 @asynccontextmanager
 async def sampling(doors: Mapping[str, Door], addresses: Sequence[str],
                    record: HistoryWriter | None = None,
-                   state_urls: Mapping[str, str] = NOWHERE) -> AsyncIterator[Sampling]:
+                   state_urls: Mapping[str, str] = NOWHERE,
+                   mounts: Sequence[str] = ()) -> AsyncIterator[Sampling]:
     """Samples every node for as long as the context lasts. ``state_urls``: node -> where its database's
-    health endpoint answers, for nodes that have one."""
+    health endpoint answers, for nodes that have one; ``mounts``: where volumes belong."""
     found = Sampling(record)
-    following = [asyncio.create_task(found.follow(door, addresses, state_urls.get(name, "")),
+    wanted = {"addresses": list(addresses), "mounts": list(mounts), "period_s": PERIOD_S}
+    following = [asyncio.create_task(found.follow(door, {**wanted, "state_url": state_urls.get(name, "")}),
                                      name=f"samples of {name}")
                  for name, door in doors.items()]
     await asyncio.sleep(0)   # so that every node is known before anybody waits for the first samples

@@ -1,11 +1,11 @@
-"""Who held what only one may hold at a time: each VIP, and the role of the database's writer. Pure."""
+"""Who held what only one may hold at a time: each VIP, each volume, and the writer's role. Pure."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from fournines.drills.checkers.owners import Sample, holdings, silences, was_held
+from fournines.drills.checkers.owners import Sample, holdings, silences
 from fournines.drills.judge import INSERTS
 from fournines.drills.operation import Outcome
 from fournines.drills.recorded import Recorded
@@ -25,8 +25,8 @@ class Span:
 
 @dataclass(frozen=True, slots=True)
 class Seat:
-    """``name`` is an address, or ``WRITER``. ``held`` is when a node certainly held it, in order; ``unseen``
-    when one did not say whether it does."""
+    """``name`` is an address, a volume, or ``WRITER``. ``held`` is when a node certainly held it, in order;
+    ``unseen`` when one did not say whether it does."""
 
     name: str
     held: tuple[Span, ...]
@@ -34,22 +34,21 @@ class Seat:
 
 
 def seats(run: Recorded) -> tuple[Seat, ...]:
-    """The clients' address, each other VIP that anybody was seen to hold, and the writer where inserts say
-    who took them."""
-    used = {address: samples for address, samples in run.elsewhere.items() if was_held(samples)}
-    found = [_address(run, address, samples)
-             for address, samples in {run.spec.address: run.samples, **used}.items()]
+    """The clients' address, each other VIP and volume that anybody was seen to hold, and the writer where
+    inserts say who took them."""
+    found = [_sampled(run, what, samples)
+             for what, samples in {run.spec.address: run.samples, **run.elsewhere}.items()]
     writer = _writer(run)
     return (*found, writer) if writer.held else tuple(found)
 
 
-def _address(run: Recorded, address: str, samples: Mapping[str, Sequence[Sample]]) -> Seat:
+def _sampled(run: Recorded, what: str, samples: Mapping[str, Sequence[Sample]]) -> Seat:
     zero_s, watched = run.timeline.injected_s, Window(run.timeline.began_s, run.timeline.ended_s)
     held = (Span(node, item.start_s - zero_s, item.end_s - zero_s) for node, of_node in samples.items()
             for item in holdings(node, of_node) if item.start_s <= item.end_s)
     unseen = (Span(node.name, item.start_s - zero_s, item.end_s - zero_s) for node in run.spec.cluster.nodes
               for item in silences(samples.get(node.name, ()), watched))
-    return Seat(address, tuple(sorted(held, key=lambda span: span.start_s)), tuple(unseen))
+    return Seat(what, tuple(sorted(held, key=lambda span: span.start_s)), tuple(unseen))
 
 
 def _writer(run: Recorded) -> Seat:
