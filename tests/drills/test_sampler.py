@@ -12,7 +12,9 @@ from pathlib import Path
 import pytest
 
 from drills.made_up import VIP, Namespace
+from fournines.cli.opened import open_cluster
 from fournines.drills import sampler
+from fournines.drills.place import mounts_of
 from fournines.drills.sampling import Session
 
 
@@ -48,8 +50,10 @@ def test_volumes_are_the_mounts_asked_for_and_what_is_primary_here() -> None:
                  "64 21 147:0 / /var/lib/mysql rw,relatime shared:9 - xfs /dev/drbd0 rw\n")
     drbd = ("version: 8.4.11 (api:1/proto:86-101)\n"
             " 0: cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate C r-----\n    ns:4 nr:0 dw:4\n"
-            " 1: cs:Connected ro:Secondary/Primary ds:UpToDate/UpToDate C r-----\n 2: cs:Unconfigured\n")
-    assert sampler.volumes(["/var/lib/mysql", "/var/lib/rabbitmq"], mountinfo, drbd) == [
+            " 1: cs:Connected ro:Secondary/Primary ds:UpToDate/UpToDate C r-----\n 2: cs:Unconfigured\n"
+            " 7: cs:Connected ro:Primary/Primary ds:UpToDate/UpToDate C r-----\n")   # somebody else's
+    opened = open_cluster(Path(__file__).parents[2] / "examples" / "guide-two-node.yaml")
+    assert sampler.volumes(mounts_of(opened.cluster, opened.timers), mountinfo, drbd) == [
         "the mount of /var/lib/mysql", "the Primary role of /dev/drbd0"]
 
 

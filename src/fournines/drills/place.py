@@ -94,8 +94,8 @@ class Place:
     from them, and ``views_apart_s`` how long Galera may take to give a member up. ``find`` asks who is a
     drill's target, ``work`` who consumes and who has sessions. ``state_urls``: node -> where its database
     says in which component it is; ``configuration``: node -> the files that we keep there. ``made_of``:
-    node -> what a lab's driver made its machine of, none where they are real hosts. ``mounts``: where the
-    volumes belong that one node at a time may have."""
+    node -> what a lab's driver made its machine of, none where they are real hosts. ``mounts``: directory ->
+    device of the volumes that one node at a time may have."""
 
     cluster: Cluster
     doors: Mapping[str, Door]
@@ -113,7 +113,7 @@ class Place:
     state_urls: Mapping[str, str] = field(default_factory=dict)
     configuration: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     made_of: Mapping[str, str] = field(default_factory=dict)
-    mounts: tuple[str, ...] = ()
+    mounts: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def has_pacemaker(self) -> bool:
@@ -121,11 +121,12 @@ class Place:
         return "membership" in self.cluster.layers
 
 
-def mounts_of(cluster: Cluster, timers: Timers) -> tuple[str, ...]:
-    """The directories of the file systems that Pacemaker mounts."""
+def mounts_of(cluster: Cluster, timers: Timers) -> dict[str, str]:
+    """directory -> device of the file systems that Pacemaker mounts."""
     asked = exchange(cluster, timers, LAYERS)
     primitives = (asked.resources + asked.service_resources).primitives
-    return tuple(each.parameters["directory"] for each in primitives if each.agent == FILE_SYSTEM)
+    return {each.parameters["directory"]: each.parameters["device"]
+            for each in primitives if each.agent == FILE_SYSTEM}
 
 
 def health_of(blueprint: Blueprint, nodes: Mapping[str, Node]) -> LookAtHealth:

@@ -2,7 +2,7 @@
 and twice a second in which primary component its database says that it is.
 
 Sent like the agent and never installed; standard library only, Python 3.9 or newer. One line of JSON comes in
-first: {"addresses": [...], "mounts": [...], "period_s": 0.1, "state_url": ""}. Out go
+first: {"addresses": [...], "mounts": {directory: device}, "period_s": 0.1, "state_url": ""}. Out go
 {"t": seconds, "view": "uuid:number", "members": [...]}, {"t": seconds, "held": [...], "quiet": bool}, and
 {"pong": n, "t": seconds} for every line "n" that comes in; "t" is the node's monotonic clock. "quiet" says
 that the kernel has told of no change of an address since the line before, however long ago that was, and the
@@ -33,13 +33,13 @@ def held(addresses: list[str], routes: str) -> list[str]:
             if re.search(r"\|-- " + re.escape(address) + r"\n\s+/32 host LOCAL", routes)]
 
 
-def volumes(mounts: list[str], mountinfo: str, drbd: str) -> list[str]:
-    """In words, those of ``mounts`` where something is mounted (proc(5), field 5), and each device that is
-    Primary here by the text of ``/proc/drbd``, as DRBD 8.4 writes it."""
+def volumes(mounts: dict[str, str], mountinfo: str, drbd: str) -> list[str]:
+    """In words, the directories where something is mounted (proc(5), field 5), and those of their devices
+    that are Primary here by the text of ``/proc/drbd``, as DRBD 8.4 writes it."""
     mounted = {line.split()[4] for line in mountinfo.splitlines()}
-    primary = re.findall(r"^ *(\d+): cs:\S+ ro:Primary/", drbd, re.MULTILINE)
+    primary = {f"/dev/drbd{minor}" for minor in re.findall(r"(?m)^ *(\d+): cs:\S+ ro:Primary/", drbd)}
     return [*(f"the mount of {path}" for path in mounts if path in mounted),
-            *(f"the Primary role of /dev/drbd{minor}" for minor in primary)]
+            *(f"the Primary role of {device}" for device in mounts.values() if device in primary)]
 
 
 def text_of(path: str) -> str:

@@ -185,11 +185,11 @@ async def _ask_the_time(session: Session, channel: Channel) -> None:
 async def sampling(doors: Mapping[str, Door], addresses: Sequence[str],
                    record: HistoryWriter | None = None,
                    state_urls: Mapping[str, str] = NOWHERE,
-                   mounts: Sequence[str] = ()) -> AsyncIterator[Sampling]:
+                   mounts: Mapping[str, str] = NOWHERE) -> AsyncIterator[Sampling]:
     """Samples every node for as long as the context lasts. ``state_urls``: node -> where its database's
-    health endpoint answers, for nodes that have one; ``mounts``: where volumes belong."""
+    health endpoint answers, for nodes that have one; ``mounts``: directory -> device of each volume."""
     found = Sampling(record)
-    wanted = {"addresses": list(addresses), "mounts": list(mounts), "period_s": PERIOD_S}
+    wanted = {"addresses": list(addresses), "mounts": dict(mounts), "period_s": PERIOD_S}
     following = [asyncio.create_task(found.follow(door, {**wanted, "state_url": state_urls.get(name, "")}),
                                      name=f"samples of {name}")
                  for name, door in doors.items()]
