@@ -98,6 +98,9 @@ def test_nothing_is_taken_over_while_fencing_cannot_be_reached(plane: ControlPla
     finally:
         lab.bmc.start()
     eventually(lambda: len(holders(plane)) == 1, "fencing succeeded, and one node has the VIP")
+    # A cleanup waits a minute for the answer of every member, also of one that is only just joining.
+    eventually(lambda: f"Online: [ {' '.join(NODES)} ]" in on(lab, witness, "crm_mon", "--one-shot"),
+               f"{lost} is back")
     on(lab, witness, "crm_resource", "--cleanup")   # monitors of devices may have failed meanwhile
     plane.become_whole()
 
