@@ -113,10 +113,11 @@ def _asks(site: Site, path: str, *, fall: int) -> Iterator[Line]:
            "rise", 1)
 
 
-def http_check(path: str, host: str) -> Iterator[Line]:
-    """A server is well while it answers 200 there."""
+def http_check(path: str, host: str, accept: str = "") -> Iterator[Line]:
+    """A server is well while it answers 200 there; ``accept`` is the type of answer that is asked for."""
     yield ("option", "httpchk")
-    yield ("http-check", "send", "meth", "GET", "uri", path, "ver", "HTTP/1.1", "hdr", "Host", host)
+    yield ("http-check", "send", "meth", "GET", "uri", path, "ver", "HTTP/1.1", "hdr", "Host", host,
+           *(("hdr", "Accept", accept) if accept else ()))
     yield ("http-check", "expect", "status", 200)
 
 

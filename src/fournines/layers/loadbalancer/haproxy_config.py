@@ -168,7 +168,9 @@ def _tcp(timers: Timers, listener: Listener) -> Iterator[Line]:
 
 def _check(listener: Listener) -> Iterator[Line]:
     if listener.check_path:
-        yield from alive.http_check(listener.check_path, listener.name)
+        # For every answer in plain text oslo.middleware compiles a template: half of what a check costs.
+        accept = "application/json" if listener.kind == "api" else ""
+        yield from alive.http_check(listener.check_path, listener.name, accept)
     elif listener.kind == "messaging":
         yield ("option", "tcp-check")
         yield ("tcp-check", "connect")
