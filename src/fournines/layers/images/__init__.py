@@ -27,8 +27,8 @@ def contribute(site: Site) -> Contribution:
         files={node.name: artifacts.files(site, spec, node) for node in site.cluster.controllers},
         services=procedures.services(site),
         steps=procedures.steps(site, spec),
-        probes=health.probes(site.controllers),
-        invariants=health.invariants(site.controllers, len(members)),
+        probes=health.probes(site.controllers, members),
+        invariants=health.invariants(site.controllers, members),
         members=(health.membership(members, len(members)),))
 
 

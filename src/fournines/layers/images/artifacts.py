@@ -1,4 +1,4 @@
-"""The files of the images layer: glusterd's configuration, the unit of the mount, the node script."""
+"""The files of the images layer: glusterd's configuration, the units of mount and guard, their scripts."""
 
 from __future__ import annotations
 
@@ -19,6 +19,8 @@ GLUSTERD_UNIT, MOUNT_UNIT = "glusterd.service", "fournines-images.service"
 GLUSTERD_DROP_IN = f"/etc/systemd/system/{GLUSTERD_UNIT}.d/fournines.conf"
 SCRIPT = "/usr/lib/fournines/images_volume.py"
 SETTINGS_FILE = "/etc/fournines/images.json"
+GUARD_UNIT, GUARD = "fournines-copy-guard.service", "/usr/lib/fournines/copy_guard.py"
+GUARD_FILES = (f"/etc/systemd/system/{GUARD_UNIT}", GUARD)
 PORTS = (49152, 49251)   # of the copies; below 49152 the kernel gives ports to anybody
 
 
@@ -45,7 +47,9 @@ def files(site: Site, spec: ImagesSpec, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(GLUSTERD_DROP_IN, systemd.emit(glusterd_drop_in(site, spec)).encode()),
         NodeFile(f"/etc/systemd/system/{MOUNT_UNIT}", systemd.emit(mount_unit(site, node)).encode()),
         NodeFile(SETTINGS_FILE, (json.dumps(settings, indent=1) + "\n").encode()),
-        script("images", SCRIPT))
+        script("images", SCRIPT),
+        *((NodeFile(GUARD_FILES[0], systemd.emit(guard_unit(site)).encode()), script("images", GUARD))
+          if node in copies(site.cluster) else ()))
 
 
 def glusterd(node: Node) -> str:
@@ -90,6 +94,16 @@ def glusterd_drop_in(site: Site, spec: ImagesSpec) -> systemd.Document:
     return systemd.document({
         "Unit": {"StartLimitIntervalSec": 0, "RequiresMountsFor": spec.brick},
         "Service": {"Restart": "on-failure", "RestartSec": site.timers.seconds("systemd.restart_delay")}})
+
+
+def guard_unit(site: Site) -> systemd.Document:
+    """On a node that keeps a copy."""
+    return systemd.document({
+        "Unit": {"Description": "Restarts glusterd when the process of this node's copy of the images died",
+                 "After": GLUSTERD_UNIT, "StartLimitIntervalSec": 0},
+        "Service": {"ExecStart": systemd.command((GUARD, VOLUME)), "Restart": "always",
+                    "RestartSec": site.timers.seconds("systemd.restart_delay")},
+        "Install": {"WantedBy": "multi-user.target"}})
 
 
 def mount_unit(site: Site, node: Node) -> systemd.Document:

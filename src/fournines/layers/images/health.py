@@ -10,10 +10,11 @@ from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.predicate import All, Fact, OnEvery, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, UnixAsk
 from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.unit_active import active
 from fournines.layers.images import glusterd_rpc
-from fournines.layers.images.artifacts import MOUNT, SCRIPT
+from fournines.layers.images.artifacts import GUARD_UNIT, MOUNT, SCRIPT
 
-VOLUME, DAEMON = "images.volume", "images.daemon"
+VOLUME, DAEMON, GUARD = "images.volume", "images.daemon", "images.guard"
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,17 +73,20 @@ def usable(count: int) -> All:
     return All((Fact(VOLUME, "mounted"), Fact(VOLUME, "copies", Test.GE, count // 2 + 1)))
 
 
-def probes(nodes: tuple[str, ...]) -> tuple[Probe, ...]:
-    """Asked of every controller. A mount that lost all copies hangs, so the answer is not waited for long."""
+def probes(nodes: tuple[str, ...], keepers: tuple[str, ...]) -> tuple[Probe, ...]:
+    """Asked of every controller; ``keepers`` have a copy. A mount that lost all copies hangs, so the answer
+    is not waited for long."""
     return (
         Probe(VOLUME, dict.fromkeys(nodes, Run((*NODE_PYTHON, SCRIPT, "facts"), timeout_s=5)),
               parse_volume),
         Probe(DAEMON, dict.fromkeys(nodes, glusterd_rpc.asked()), parse_daemon),
+        active(GUARD, GUARD_UNIT, keepers),
     )
 
 
-def invariants(nodes: tuple[str, ...], copies: int) -> tuple[Invariant, ...]:
+def invariants(nodes: tuple[str, ...], keepers: tuple[str, ...]) -> tuple[Invariant, ...]:
     """What ``verify`` judges."""
+    copies = len(keepers)
     look = "look at `gluster volume status images` and `journalctl -u glusterd -u fournines-images` there"
     return (
         Invariant(f"every node has the images mounted at {MOUNT}",
@@ -91,6 +95,8 @@ def invariants(nodes: tuple[str, ...], copies: int) -> tuple[Invariant, ...]:
                   OnEvery(nodes, Fact(VOLUME, "copies", Test.EQ, copies)), look),
         Invariant("no image waits to be healed", OnEvery(nodes, Fact(VOLUME, "pending", Test.EQ, 0)),
                   "healing goes on by itself; see `gluster volume heal images info`"),
+        Invariant("every copy of the images has its guard", OnEvery(keepers, Fact(GUARD)),
+                  f"look at journalctl -u {GUARD_UNIT} on that node; then: fournines apply"),
     )
 
 

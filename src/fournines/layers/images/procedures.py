@@ -33,6 +33,8 @@ def services(site: Site) -> tuple[Service, ...]:
                 (f"/etc/systemd/system/{artifacts.MOUNT_UNIT}", artifacts.SETTINGS_FILE, artifacts.SCRIPT),
                 ready=Gate(health.usable(len(members)), 90.0),
                 others_ok=OnOthers(site.controllers, health.usable(len(members))), needs=(START,)),
+        Service(artifacts.GUARD_UNIT, members, artifacts.GUARD_FILES,
+                ready=Gate(Fact(health.GUARD), timeout_s=10.0), needs=(START,)),
     )
 
 

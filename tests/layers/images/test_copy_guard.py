@@ -1,0 +1,32 @@
+"""When the guard of a copy takes its brick for dead; the brick is a real process of that name."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+from pathlib import Path
+
+from fournines.layers.images.node.copy_guard import BRICK, has_died
+
+
+def noted(path: Path, number: object, at_s: int) -> Path:
+    path.write_text(f"{number}\n")
+    os.utime(path, (at_s, at_s))
+    return path
+
+
+def test_only_a_brick_of_this_glusterd_that_is_gone_has_died(tmp_path: Path) -> None:
+    daemon, brick = noted(tmp_path / "glusterd.pid", 1, 100), tmp_path / "brick.pid"
+    (tmp_path / BRICK).symlink_to(shutil.which("sleep") or "")
+    with subprocess.Popen([tmp_path / BRICK, "60"]) as process:
+        try:
+            assert not has_died(daemon, noted(brick, process.pid, 110))
+        finally:
+            process.kill()
+    assert has_died(daemon, brick)
+    assert has_died(daemon, noted(brick, os.getpid(), 110))        # another has its number by now
+    assert not has_died(daemon, noted(brick, process.pid, 90))     # of the glusterd before
+    assert not has_died(daemon, noted(brick, "", 110))             # it is only being started
+    assert not has_died(daemon, tmp_path / "stopped-by-an-operator.pid")
+    assert not has_died(tmp_path / "no-glusterd.pid", noted(brick, process.pid, 110))
