@@ -9,6 +9,8 @@ import pytest
 from fournines.blueprint.requests import Failed
 from fournines.cli.opened import open_cluster
 from fournines.layers.messaging import health
+from fournines.layers.messaging.artifacts import BROKER_UNIT
+from fournines.layers.messaging.node import broker_guard
 from fournines.nodes.door import CommandDoor
 from fournines.nodes.pipe import PipeNode
 from lab.conftest import eventually, on
@@ -33,6 +35,19 @@ def test_a_broker_that_never_ends_its_start_is_killed_by_its_guard(plane: Contro
     on(plane.lab, "ctl3", "rabbitmqctl", "eval",
        "rabbit:stop(), sys:suspend(global_name_server), spawn(fun() -> rabbit:start() end).")
     eventually(lambda: "has not agreed with the others" in told(), "its guard acts")
+    plane.become_whole()
+
+
+def test_a_broker_that_is_short_of_disk_holds_nobody_back_and_returns_when_there_is_room(
+        plane: ControlPlane) -> None:
+    """The lab's disk is its computer's: the reserve is raised above what it has, and then lowered."""
+    def state() -> str:
+        return on(plane.lab, "ctl3", "systemctl", "show", "--value", "-p", "ActiveState", BROKER_UNIT).strip()
+
+    on(plane.lab, "ctl3", "rabbitmqctl", "set_disk_free_limit", str(1 << 60))
+    eventually(lambda: state() in ("inactive", "failed"), "its guard has stopped it")
+    assert on(plane.lab, "ctl1", "rabbitmqctl", "eval", "rabbit_alarm:get_alarms().").strip() == "[]"
+    on(plane.lab, "ctl3", "sh", "-c", f"echo 1 > {broker_guard.SHORT}")
     plane.become_whole()
 
 

@@ -3,10 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Collection
+from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
-from fournines.layers.messaging.node.broker_guard import APART_S, AWAY_S, HUNG_S, Answer, Watch
+from fournines.layers.messaging.node.broker_guard import (
+    APART_S,
+    AWAY_S,
+    HUNG_S,
+    Answer,
+    Watch,
+    has_room_again,
+)
 
 WHOLE, ALONE = Answer(running=3, members=3), Answer(running=1, members=3)
 SILENT, AGREEING, BOOTING = Answer(), Answer(agreeing=True), Answer()
@@ -109,3 +118,23 @@ def test_who_was_apart_for_a_moment_is_left_alone() -> None:
     there, away = apart("ctl2"), apart("ctl2", serving=1)
     assert seen((0, there), (APART_S - 1, away), (APART_S, there), (2 * APART_S - 1, there), (30, apart()),
                 broker="rabbit@ctl2") == [False] * 5
+
+
+SHORT = Answer(running=3, members=3, serving=2, lacks=10**9)
+
+
+@pytest.mark.parametrize(("answer", "stopped"), [
+    (SHORT, True), (replace(SHORT, lacks=0), False), (replace(SHORT, serving=1), False),
+    (replace(SHORT, running=2), False), (replace(SHORT, apart=["rabbit@ctl2"]), False),
+    (replace(SHORT, running=2, members=2, serving=1), False)])
+def test_who_is_short_of_disk_is_stopped_only_where_the_others_go_on(answer: Answer, stopped: bool) -> None:
+    assert answer.in_the_way is stopped
+
+
+def test_it_is_started_only_where_it_was_stopped_for_a_disk_that_has_room_now(tmp_path: Path) -> None:
+    short = tmp_path / "short"
+    assert not has_room_again(short, tmp_path)
+    short.write_text(str(1 << 70))
+    assert not has_room_again(short, tmp_path)
+    short.write_text("1")
+    assert has_room_again(short, tmp_path)

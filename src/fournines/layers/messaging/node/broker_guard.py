@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""Restarts this node's broker when it serves alone, waits though it could go on, or never ends its start.
+"""Restarts this node's broker when it serves alone, waits though it could go on, or never ends its start;
+stops it while its disk alone is full.
 
     broker_guard.py ADDRESS:PORT POLL_S BROKER MEMBER...
 
@@ -22,24 +23,34 @@ Where packets are lost, two may part for a moment while both reach the third, an
 databases stay apart, what one of them declares the other never learns, and nobody ends it. Or they are
 together again, and one notes a partition that is over: ``rabbitmqctl cluster_status`` shows it until a broker
 goes. Once all serve, those that were apart for some time are restarted, one after the other.
+
+One broker whose disk is short holds back the publishers of all. Where all serve and the others have plenty of
+room it is stopped, which ends its alarm, and started when its disk has room again. Where theirs are filling
+too, messages are the cause, and holding publishers back is the cure.
 Shipped as /usr/lib/fournines/broker_guard.py; standard library only.
 """
 
 from __future__ import annotations
 
 import json
+import shutil
 import subprocess
 import sys
 import time
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
+from pathlib import Path
 
 UNIT = "rabbitmq-server.service"
+KILL = ("kill", "--signal=KILL", "--kill-who=all")
 STRIKES = 2   # once may be the moment before a minority pauses itself, or others are together again
 HUNG_S = 30   # RabbitMQ itself does something after 20 s; a question of this kind is answered in moments
 APART_S = 10  # RabbitMQ may pause or restart one by itself, and forget what it noted
 AWAY_S = 180  # a senior that is restarted is reached by nobody meanwhile, and a start may take minutes
 ASK_TIMEOUT_S, RESTART_TIMEOUT_S = 6, 700
+DATA = Path("/var/lib/rabbitmq/mnesia")
+SHORT = Path("/run/fournines-broker-short-of-disk")   # while it is stopped for that: the bytes that it needs
+ROOM = 1.1   # of its reserve: a start writes, too
 # Of a broker that boots, RabbitMQ may be asked nothing but the boot state, see status.erl; what its processes
 # wait for, and whom it reaches, the virtual machine tells.
 QUESTION = """
@@ -52,10 +63,20 @@ case rabbit_boot_state:get() of
                          Seen <- [Ask(Node, mnesia, system_info, [running_db_nodes])], is_list(Seen),
                          Noted <- [Ask(Node, rabbit_node_monitor, partitions, [])], is_list(Noted),
                          Noted =/= [] orelse [node() | Serving] -- Seen =/= []],
+        Disk = fun(Node, Name) -> Ask(Node, rabbit_disk_monitor, Name, []) end,
+        Roomy = fun(Node) ->
+                    {Free, Limit} = {Disk(Node, get_disk_free), Disk(Node, get_disk_free_limit)},
+                    is_integer(Free) andalso is_integer(Limit) andalso Free >= 2 * Limit
+                end,
+        Lacks = case [Alarm || {{resource_limit, _, _} = Alarm, _} <- rabbit_alarm:get_alarms()]
+                         =:= [{resource_limit, disk, node()}] andalso lists:all(Roomy, Serving) of
+                    true -> rabbit_disk_monitor:get_disk_free_limit();
+                    false -> 0
+                end,
         io:format("{\\"running\\": ~b, \\"members\\": ~b, \\"reached\\": [~s], \\"serving\\": ~b, "
-                  "\\"apart\\": [~s]}",
+                  "\\"apart\\": [~s], \\"lacks\\": ~b}",
                   [length(rabbit_nodes:all_running()), length(rabbit_nodes:all()), Names(nodes()),
-                   length(Serving), Names(Apart)]);
+                   length(Serving), Names(Apart), Lacks]);
     _ ->
         Calls = [{Module, Name} || Process <- erlang:processes(),
                                    {_, Stack} <- [erlang:process_info(Process, current_stacktrace)],
@@ -75,14 +96,16 @@ end.
 class Answer:
     """What a broker says of itself, and whose virtual machines it has ``reached``. One that serves: how many
     it sees ``running``, of how many ``members``, how many of those that it reached are ``serving``, and who
-    of them all is ``apart``: does not see one that serves, or notes a partition. One that does not: whether
-    it waits for an agreement about names, or has ``paused`` itself, and who is ``beyond``: reached by those
-    that it reached."""
+    of them all is ``apart``: does not see one that serves, or notes a partition; it ``lacks`` a reserve of so
+    many bytes on its disk, while nothing else is short anywhere. One that does not: whether it waits for an
+    agreement about names, or has ``paused`` itself, and who is ``beyond``: reached by those that it reached.
+    """
 
     running: int | None = None
     members: int = 0
     serving: int = 0
     apart: Collection[str] = ()
+    lacks: int = 0
     agreeing: bool = False
     paused: bool = False
     reached: Collection[str] = ()
@@ -93,6 +116,12 @@ class Answer:
         """It serves without a majority, and is not the last that does."""
         return (self.running is not None and 2 * self.running <= self.members
                 and (self.serving > 0 or not self.reached))
+
+    @property
+    def in_the_way(self) -> bool:
+        """It alone holds publishers back, and the others are a majority that sees itself without it."""
+        return (self.lacks > 0 and self.serving + 1 == self.members == self.running and not self.apart
+                and 2 * self.serving > self.members)
 
 
 def ask(address: str) -> Answer:
@@ -166,9 +195,28 @@ def restart(*, serves: bool) -> None:
     """One that does not serve has nothing to end in good order, and if it is hung would be asked in vain to,
     for a minute and a half."""
     if not serves:
-        kill = ("systemctl", "kill", "--signal=KILL", "--kill-who=all", UNIT)
-        subprocess.run(kill, check=False, timeout=RESTART_TIMEOUT_S)
-    subprocess.run(["systemctl", "restart", UNIT], check=False, timeout=RESTART_TIMEOUT_S)
+        systemctl(*KILL)
+    systemctl("restart")
+
+
+def stop() -> None:
+    """At once: in good order it would write to its full disk, and hold publishers back for as long as that
+    takes (15 s were seen). systemd is told first, or it would start it again."""
+    systemctl("stop", "--no-block")
+    systemctl(*KILL)
+
+
+def systemctl(*words: str) -> None:
+    """Of the broker's unit; what comes of it the next look shows."""
+    subprocess.run(["systemctl", *words, UNIT], check=False, timeout=RESTART_TIMEOUT_S)
+
+
+def has_room_again(short: Path, data: Path) -> bool:
+    """False too where it was not stopped for its disk. That is in a file, which outlasts this process."""
+    try:
+        return shutil.disk_usage(data).free >= ROOM * int(short.read_text(encoding="ascii"))
+    except (OSError, ValueError):
+        return False
 
 
 def main(arguments: list[str]) -> int:
@@ -176,8 +224,18 @@ def main(arguments: list[str]) -> int:
     address, poll_s, broker, *brokers = arguments
     watch = Watch(broker, brokers)
     while True:
+        if has_room_again(SHORT, DATA):
+            print("the disk of this broker has room again: starting it", flush=True)
+            systemctl("start", "--no-block")
+            SHORT.unlink()
         answer = ask(address)
-        if reason := watch.wrong(answer, time.monotonic()):
+        if answer.in_the_way:
+            print(f"this broker holds all publishers back, for {DATA} has less than {answer.lacks // 10**6} "
+                  "MB free: stopping it until there is room", flush=True)
+            SHORT.write_text(str(answer.lacks), encoding="ascii")
+            stop()
+            watch = Watch(broker, brokers)
+        elif reason := watch.wrong(answer, time.monotonic()):
             print(f"this broker {reason}: restarting it", flush=True)
             restart(serves=answer.running is not None)
             watch = Watch(broker, brokers)
