@@ -42,6 +42,13 @@ def test_order_and_ids_that_only_xml_needs_make_no_difference() -> None:
     assert cib_load.differences(in_force(), WANTED) == []
 
 
+def test_the_digest_is_of_all_that_is_configured_and_of_nothing_else() -> None:
+    digest = cib_load.digest(in_force())
+    later = (IN_FORCE % "").replace('num_updates="3"', 'num_updates="4"').replace("\n", "\n  ")
+    assert cib_load.digest(cib_load.read(later)) == digest
+    assert cib_load.digest(cib_load.read(later.replace('node="ctl2"', 'node="ctl1"'))) != digest
+
+
 def test_a_set_that_crm_resource_has_emptied_makes_no_difference() -> None:
     """As after ``--restart`` of a group's member."""
     def with_group(meta: str) -> list[str]:

@@ -45,7 +45,14 @@ from fournines.layers.membership import (
     health,
     procedures,
 )
-from fournines.layers.membership.answers import FENCING, PACEMAKER, Pacemaker, Proofs
+from fournines.layers.membership.answers import (
+    CONFIGURATION,
+    FENCING,
+    PACEMAKER,
+    Difference,
+    Pacemaker,
+    Proofs,
+)
 from fournines.layers.membership.spec import FencingDevice, MembershipSpec
 
 NODES = ("ctl1", "ctl2", "ctl3")
@@ -237,7 +244,8 @@ def test_invariants_and_seats_follow_what_was_asked(fenced: Site) -> None:
     asked = with_resources(fenced, resources=MYSQL, service_resources=API)
     names = {each.name for each in health.invariants(asked)}
     assert {"exactly one node runs p_fs_mysql", "exactly one node runs p_ip_mysql",
-            "exactly one node runs p_drbd_mysql as Promoted", "exactly one node runs p_keystone"} <= names
+            "exactly one node runs p_drbd_mysql as Promoted", "exactly one node runs p_keystone",
+            "resources that belong together run on one node"} <= names
     assert "exactly one node runs p_drbd_mysql" not in names
     assert [seat.name for seat in health.seats(asked)] == [
         "controller of Pacemaker", "promoted ms_drbd_mysql", "group g_mysql", "resource p_keystone"]
@@ -291,6 +299,18 @@ def test_no_member_is_touched_while_another_is_lost() -> None:
     assert health.Online().judge(snapshot, "ctl1").truth is True
     assert health.Online(nobody_lost=True).judge(snapshot, "ctl1").truth is False
     assert health.Online().judge(snapshot, "ctl2").truth is None
+
+
+@pytest.mark.parametrize(("said", "truths"), [
+    (("ctl1", "ctl1", "ctl1"), [True, True]), (("ctl1", "ctl1", "ctl3"), [False, False]),
+    (("", "", ""), [False, True])])
+def test_members_have_one_controller_and_one_configuration(fenced: Site, said: tuple[str, ...],
+                                                           truths: list[bool]) -> None:
+    seen = Snapshot({node: {PACEMAKER: Pacemaker(True, word, {}, (), (), {}),
+                            CONFIGURATION: Difference((), (), (), word)}
+                     for node, word in zip(NODES, said, strict=True)}, {})
+    assert [each.holds.judge(seen, "").truth for each in health.invariants(fenced)
+            if each.name.startswith("all members")] == truths
 
 
 def test_maintenance_that_was_forgotten_is_told(fenced: Site) -> None:

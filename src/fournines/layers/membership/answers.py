@@ -92,11 +92,13 @@ class Pacemaker:
 
 @dataclass(frozen=True, slots=True)
 class Difference:
-    """What differs from the wanted configuration, early or whole, and what Pacemaker would do about it."""
+    """What differs from the wanted configuration, early or whole, and what Pacemaker would do about it.
+    ``digest`` is of the node's own copy of the configuration in force, with what others wrote into it."""
 
     early: tuple[str, ...]
     whole: tuple[str, ...]
     preview: tuple[str, ...]
+    digest: str = ""
 
     def of(self, which: str) -> tuple[str, ...]:
         """What differs from that one. A cluster that has the whole has the early too."""
@@ -318,7 +320,7 @@ def parse_difference(reply: JsonValue) -> Difference:
         listed = found.get(name)
         return tuple(map(str, listed)) if isinstance(listed, list) else ()
 
-    return Difference(lines("early"), lines("whole"), lines("preview"))
+    return Difference(lines("early"), lines("whole"), lines("preview"), str(found.get("digest", "")))
 
 
 def parse_proofs(reply: JsonValue) -> Proofs:

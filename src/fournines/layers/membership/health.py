@@ -4,8 +4,19 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
+from fournines.blueprint.constraints import primitives_of, together
 from fournines.blueprint.contribution import Invariant, Members, Proof, Seat
-from fournines.blueprint.predicate import All, Fact, Judgement, OnAny, OnEvery, OnExactly, Predicate, Test
+from fournines.blueprint.predicate import (
+    Agree,
+    All,
+    Fact,
+    Judgement,
+    OnAny,
+    OnEvery,
+    OnExactly,
+    Predicate,
+    Test,
+)
 from fournines.blueprint.requests import FileFacts, Run
 from fournines.blueprint.resources import RESOURCES, Resources, Runs, promoted_on_one, runs_on_one
 from fournines.blueprint.snapshot import Absent, Gone, Probe, Snapshot
@@ -207,11 +218,25 @@ def settled(asked: Resources, names: tuple[str, ...]) -> tuple[OnExactly, ...]:
     single = [each.id for each in asked.primitives if each.id not in inside]
     return (*(runs_on_one(name, names) for name in single),
             *(promoted_on_one(name, names) for each in asked.clones if each.promotable
-              for name in _primitives_of(asked, each.of)))
+              for name in primitives_of(asked, each.of)))
 
 
-def _primitives_of(asked: Resources, name: str) -> tuple[str, ...]:
-    return next((group.members for group in asked.groups if group.id == name), (name,))
+def _of_one_mind(names: tuple[str, ...]) -> tuple[Invariant, ...]:
+    """Members that differ in either would each decide for all."""
+    remedy = "compare crm_mon -1 on all members; restart Pacemaker on the one that differs from the majority"
+    return (Invariant("all members name the same designated controller",
+                      All((Agree(names, PACEMAKER, "dc"), OnAny(names, Controls()))), remedy),
+            Invariant("all members have the same configuration of Pacemaker",
+                      Agree(names, CONFIGURATION, "digest"), remedy))
+
+
+def _placed(asked: Resources, names: tuple[str, ...], remedy: str) -> tuple[Invariant, ...]:
+    """Each resource once, and beside what it needs."""
+    once = tuple(Invariant(f"exactly one node {each.part}", each, remedy) for each in settled(asked, names))
+    beside = together(asked, names)
+    if not beside:
+        return once
+    return (*once, Invariant("resources that belong together run on one node", All(beside), remedy))
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
@@ -249,8 +274,8 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
                   "fournines plan shows what differs; fournines apply puts it in force"),
         Invariant("crm_verify finds nothing wrong with it", OnEvery(names, Fact(VERIFIED, "clean")),
                   "crm_verify --live-check -V says what"),
-        *(Invariant(f"exactly one node {each.part}", each, f"look at crm_mon -1 and {log}")
-          for each in settled(asked, names)),
+        *_of_one_mind(names),
+        *_placed(asked, names, f"look at crm_mon -1 and {log}"),
     )
 
 
@@ -278,7 +303,7 @@ def seats(site: Site) -> tuple[Seat, ...]:
             for each in configuration.addresses(site).primitives}
     return (
         Seat("controller of Pacemaker", Controls(), names),
-        *(Seat(f"promoted {each.id}", Runs(_primitives_of(asked, each.of)[0], names, "Promoted"), names)
+        *(Seat(f"promoted {each.id}", Runs(primitives_of(asked, each.of)[0], names, "Promoted"), names)
           for each in asked.clones if each.promotable),
         *(Seat(f"group {each.id}", All(tuple(Runs(member, names) for member in each.members)), names)
           for each in asked.groups if each.id not in cloned),

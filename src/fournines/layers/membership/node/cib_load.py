@@ -11,6 +11,7 @@ patch that applies only to the version that was read.
 """
 
 import copy
+import hashlib
 import json
 import subprocess
 import sys
@@ -48,7 +49,13 @@ def compare(wanted: dict[str, Element]) -> dict[str, object]:
     now = query()
     found = {name: differences(now, want) for name, want in wanted.items()}
     actions = preview(merged(now, wanted["whole"])) if found["whole"] else []
-    return {"early": found["early"], "whole": found["whole"], "preview": actions}
+    return {"early": found["early"], "whole": found["whole"], "preview": actions, "digest": digest(now)}
+
+
+def digest(cib: Element) -> str:
+    """Of all of its configuration, ours or not, in whichever way the XML is written."""
+    text = "".join(ElementTree.tostring(each, encoding="unicode") for each in cib.iterfind("configuration"))
+    return hashlib.sha256(ElementTree.canonicalize(text, strip_text=True).encode()).hexdigest()[:12]
 
 
 def load(wanted: dict[str, Element], which: str) -> int:

@@ -1,0 +1,54 @@
+"""What groups and constraints demand of single resources: who runs beside whom, and who starts first.
+
+Only what must be; a score below INFINITY and an optional order are wishes. Source: Pacemaker Explained 2.1,
+resource constraints and groups.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from itertools import pairwise, product
+
+from fournines.artifacts.pacemaker import Resources
+from fournines.blueprint.predicate import Either, Not, OnEvery
+from fournines.blueprint.resources import Runs
+
+
+@dataclass(frozen=True, slots=True)
+class Precedence:
+    """``then`` is started when ``first`` was (``verb`` start) or was promoted (``verb`` promote), and is
+    stopped before that is undone."""
+
+    first: str
+    verb: str
+    then: str
+
+
+def primitives_of(asked: Resources, name: str) -> tuple[str, ...]:
+    """Of a clone, a group or a primitive, in their order."""
+    name = next((clone.of for clone in asked.clones if clone.id == name), name)
+    return next((group.members for group in asked.groups if group.id == name), (name,))
+
+
+def together(asked: Resources, nodes: tuple[str, ...]) -> tuple[OnEvery, ...]:
+    """For each resource that has to run beside another: wherever it runs, that one does."""
+    pairs = [(Runs(later, nodes), Runs(earlier, nodes))
+             for group in asked.groups for earlier, later in pairwise(group.members)]
+    pairs += [(Runs(primitives_of(asked, each.resource)[0], nodes, each.role),
+               Runs(primitives_of(asked, each.with_resource)[0], nodes, each.with_role))
+              for each in asked.colocations if each.score == "INFINITY"]
+    return tuple(OnEvery(nodes, Either((Not(dependent), anchor))) for dependent, anchor in pairs)
+
+
+def precedences(asked: Resources) -> tuple[Precedence, ...]:
+    """Not after the start of a clone, of which any instance will do."""
+    clones = {clone.id for clone in asked.clones}
+    found = [Precedence(earlier, "start", later)
+             for group in asked.groups for earlier, later in pairwise(group.members)]
+    for order in asked.orders:
+        verb = order.first_action or "start"
+        binds = order.kind == "Mandatory" and order.symmetrical and (order.then_action or verb) == "start"
+        if binds and (verb == "promote" or (verb == "start" and order.first not in clones)):
+            found += [Precedence(first, verb, then) for first, then in
+                      product(primitives_of(asked, order.first), primitives_of(asked, order.then))]
+    return tuple(found)
