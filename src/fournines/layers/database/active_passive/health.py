@@ -10,10 +10,11 @@ from fournines.blueprint.contribution import Invariant, Members, Seat
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.in_force import InForce
 from fournines.blueprint.left_alone import LeftAlone, on_one_node
-from fournines.blueprint.predicate import Answers, Either, Not, OnEvery
+from fournines.blueprint.predicate import Answers, Either, Fact, Not, OnAny, OnEvery
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.blueprint.resources import Runs
 from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.unit_active import active
 from fournines.blueprint.volumes import Volume
 from fournines.findings import Severity
 from fournines.layers.database.active_passive.resources import MARIADB
@@ -26,7 +27,7 @@ from fournines.layers.database.artifacts import (
 )
 from fournines.layers.database.health import ACCOUNTS, parse_accounts
 
-DATA, BOOT = "database.data", "database.boot"
+DATA, BOOT, READY = "database.data", "database.boot", "database.ready"
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,6 +65,7 @@ def probes(nodes: tuple[str, ...], files: Mapping[str, Sequence[NodeFile]]) -> t
         return dict.fromkeys(nodes, Run((*NODE_PYTHON, script, "facts"), timeout_s=10))
 
     return (Probe(ACCOUNTS, run(ACCOUNTS_SCRIPT), parse_accounts), Probe(DATA, run(DATA_SCRIPT), parse_data),
+            active(READY, MARIADB_UNIT, nodes),
             left(nodes).asked(), in_force(nodes).asked(files, (SERVER_FILE, DROP_IN)))
 
 
@@ -71,6 +73,9 @@ def invariants(nodes: tuple[str, ...]) -> tuple[Invariant, ...]:
     """What ``verify`` judges."""
     return (
         on_one_node("the database", MARIADB, nodes),
+        # Pacemaker tells what its last monitor saw, and in maintenance none looks.
+        Invariant("the database is ready", OnAny(nodes, Fact(READY)),
+                  f"look at crm_mon -1, and at journalctl -u {MARIADB_UNIT} where Pacemaker has it"),
         left(nodes).invariant("systemd does not start the database"),
         in_force(nodes).invariant(),
         # Its monitor is then content with any answer: no reason to restart what serves.
