@@ -9,6 +9,8 @@ from fournines.cluster.timers.chain import Branch, Chain
 from fournines.cluster.timers.timer import Timers
 
 API_FAILS = "API that fails every request"
+MANAGEMENT_CUT, REPLICATION_CUT = "management cut", "replication cut"
+FENCED_ALIVE = "member fenced while it serves"
 VIP, SQL_STANDING, SQL_NEW = "VIP client", "SQL standing connection", "SQL new connection"
 HELD = "address of Pacemaker"
 ACTIVE_ACTIVE, ACTIVE_PASSIVE = "active-active", "active-passive"
@@ -19,7 +21,7 @@ API, AMQP, IMAGE, OTHER = "API request", "AMQP publisher", "image data", "any ot
 def chains(timers: Timers) -> tuple[Chain, ...]:
     """All of them, whichever layers the cluster has, in whichever pattern."""
     of_many = (*_node_gone("node power loss", timers), *_node_gone("silent drop", timers),
-               *_link_cut(timers), *_process_crash(timers), *_hang(timers))
+               *_link_cut(timers), *_one_network(timers), *_process_crash(timers), *_hang(timers))
     return (*(replace(chain, pattern=ACTIVE_ACTIVE) if chain.layer in ("database", "messaging") else chain
               for chain in of_many), *_one_at_a_time(timers))
 
@@ -30,6 +32,8 @@ def _one_at_a_time(timers: Timers) -> tuple[Chain, ...]:
     lost = Branch((waits.left_out(timers), waits.fenced(timers), waits.address_started(timers),
                    waits.service_started(timers)), certain=True)
     crashed = Branch((waits.resource_found_dead(timers), waits.service_started(timers)))
+    # Its Corosync or Pacemaker is gone, and clients are served until its power is.
+    alive = Branch((waits.fenced(timers), waits.address_started(timers), waits.service_started(timers)))
     # Who waits for a disk that hangs cannot be stopped.
     stuck = Branch((waits.disk_found_hung(timers), waits.fenced(timers), waits.address_started(timers),
                     waits.service_started(timers)), certain=True)
@@ -41,6 +45,8 @@ def _one_at_a_time(timers: Timers) -> tuple[Chain, ...]:
     gone = ("node power loss", "silent drop")
     return (*(Chain(fault, path, layer, (lost,), ACTIVE_PASSIVE) for fault in gone for path, layer in paths),
             *(Chain(fault, ONE_KEYSTONE, "api", (elsewhere,), ACTIVE_PASSIVE) for fault in gone),
+            *(Chain(FENCED_ALIVE, path, layer, (alive,), ACTIVE_PASSIVE)
+              for path, layer in (*paths, (ONE_KEYSTONE, "api"))),
             *(Chain(f"{service[layer]} {what}", path, layer, (branch,), ACTIVE_PASSIVE)
               for what, branch in (("crash", crashed), ("disk hang", stuck)) for path, layer in paths))
 
@@ -86,6 +92,20 @@ def _link_cut(timers: Timers) -> tuple[Chain, ...]:
         Branch((waits.isolation_found(timers), waits.address_started(timers))),)),)
 
 
+def _one_network(timers: Timers) -> tuple[Chain, ...]:
+    """Of what follows a silent node, what hangs on that network. Nothing of it is certain: roles that are on
+    other nodes go on."""
+    without = {MANAGEMENT_CUT: ("galera", "rabbitmq"), REPLICATION_CUT: ("vrrp",)}
+    found = []
+    for fault, components in without.items():
+        for chain in _node_gone(fault, timers):
+            left = tuple(replace(branch, certain=False) for branch in chain.branches
+                         if not any(term.component in components for term in branch.terms))
+            if left and chain.path in (VIP, SQL_STANDING, SQL_NEW, API, AMQP):
+                found.append(replace(chain, branches=left))
+    return tuple(found)
+
+
 def _process_crash(timers: Timers) -> tuple[Chain, ...]:
     """A process is killed; its node answers for it with refusals."""
     commits = Branch(waits.given_up(timers), certain=True)
@@ -114,6 +134,8 @@ def _hang(timers: Timers) -> tuple[Chain, ...]:
     commits = Branch(waits.given_up(timers), certain=True)
     writer = Branch((waits.database_hung(timers),))
     return (
+        Chain("keepalived hang", VIP, "loadbalancer",
+              (Branch((waits.takeover(timers), waits.syn_again(timers))),)),
         Chain("load balancer hang", API, "loadbalancer", (
             Branch((waits.balancer_check(timers, hung=True), waits.handover(timers))),)),
         Chain("database hang", SQL_STANDING, "database", (commits, writer)),
