@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 from dataclasses import dataclass, field, replace
 
 import pytest
 
 from drills.made_up import MadeUpMachine
-from fournines.blueprint.requests import Failed, UnitFacts, UnitProcesses
+from fournines.blueprint.requests import Failed, Run, UnitFacts, UnitProcesses
 from fournines.drills import acting, on_node
 from fournines.drills.drill import Act, Effect
 from fournines.drills.effects import Running
@@ -47,6 +48,17 @@ async def test_a_machine_that_is_fenced_while_it_boots_is_waited_for(place: Plac
     fencing = replace(place, machines={"ctl1": fenced}, cluster=replace(place.cluster, layers=layers))
     await acting.heal(fencing, ON)
     assert (fenced.boots, fenced.looks) == (2, [])
+
+
+async def test_a_node_that_its_fault_got_fenced_is_waited_for_and_healed_then(place: Place) -> None:
+    node = FakeNode("ctl1", unreachable="it is powered off")
+    node.script(Run, {"rc": 0, "stdout": "", "stderr": ""})
+    layers = {**place.cluster.layers, "membership": object()}
+    fencing = replace(place, nodes={"ctl1": node}, cluster=replace(place.cluster, layers=layers))
+    undo = Intervention(Act.START, "ctl1", "corosync.service")
+    asyncio.get_running_loop().call_later(0.05, setattr, node, "unreachable", "")
+    await acting.heal(fencing, undo)
+    assert node.changing == list(on_node.requests(undo))
 
 
 async def test_where_nobody_fences_a_machine_that_went_off_is_an_error(place: Place,

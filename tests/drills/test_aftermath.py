@@ -8,7 +8,7 @@ import pytest
 from fournines.blueprint.requests import Failed, FileFacts, Reply, Request, Run
 from fournines.drills.aftermath import TROUBLE, Traces, calm, left_as_found, nothing_broke, traces
 from fournines.drills.catalog import DRILLS
-from fournines.drills.checkers.owners import View
+from fournines.drills.checkers.majorities import View
 from fournines.nodes.fake import FakeNode
 
 CLEAN = Traces({"/etc/x": "1"})

@@ -8,7 +8,16 @@ import re
 import pytest
 
 from fournines.blueprint.requests import Failed
-from fournines.drills.breakdown import Entry, Step, breakdown, entries, question, step_from_data
+from fournines.drills.breakdown import (
+    ACTIONS,
+    Entry,
+    Step,
+    actions,
+    breakdown,
+    entries,
+    question,
+    step_from_data,
+)
 from fournines.drills.sampling import Offset
 
 # As Pacemaker 2.1.5 and Corosync 3.1.7 wrote them, at these seconds after the loss of node1.
@@ -65,3 +74,16 @@ def test_only_what_tells_of_steps_is_read_and_a_beginning_may_be_missing() -> No
 def test_a_step_survives_being_written_down() -> None:
     step = Step("mount mysql", "node2", 22.1, 24.0)
     assert step_from_data(json.loads(json.dumps(step.as_data()))) == step
+
+
+def test_actions_begin_where_they_are_done_and_what_failed_has_not_ended() -> None:
+    lines = (" notice: Requesting local execution of promote operation for p_drbd_mysql on node2",
+             " notice: Result of promote operation for p_drbd_mysql on node2: ok",
+             " notice: Initiating start operation p_mysql_start_0 locally on node2",
+             " notice: Requesting local execution of start operation for p_mysql on node2",
+             " notice: Result of start operation for p_mysql on node2: error (exited)",
+             " notice: Result of monitor operation for p_mysql on node2: ok")
+    found = actions(Entry(float(number), text) for number, text in enumerate(lines))
+    assert [(str(each), each.done) for each in found] == [
+        ("promote of p_drbd_mysql", False), ("promote of p_drbd_mysql", True), ("start of p_mysql", False)]
+    assert f"--grep={ACTIONS}" in question(1.0, ACTIONS).argv

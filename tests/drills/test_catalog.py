@@ -24,12 +24,16 @@ from fournines.drills.redirect import ROLES
 from fournines.drills.settings import AMQP, CINDER, GLANCE, KEYSTONE, NEUTRON, SQL_NEW, SQL_STANDING, TCP
 from fournines.errors import Refused
 from fournines.layers import SPECS
+from fournines.layers.membership.spec import FencingDevice, MembershipSpec
 from fournines.layers.storage.spec import StorageSpec
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
-EVERY = CLUSTER, GUIDE, GROUPS, ARBITRATED = tuple(
+CLUSTER, GUIDE, GROUPS, ARBITRATED = (
     load(EXAMPLES / f"{name}.yaml", SPECS)
     for name in ("three-controllers", "guide-two-node", "three-node-active-passive", "two-node-arbitrator"))
+WATCHED = replace(ARBITRATED, layers={**ARBITRATED.layers, "membership": MembershipSpec(
+    fencing=(FencingDevice("fence_watchdog", level=2),))})
+EVERY = (CLUSTER, GUIDE, GROUPS, ARBITRATED, WATCHED)
 TIMERS = derive(CLUSTER)
 UNDO = {Act.POWER_OFF: Act.POWER_ON, Act.FREEZE: Act.THAW, Act.THROTTLE: Act.UNTHROTTLE,
         Act.CUT: Act.PLUG_IN, Act.KILL: Act.START, Act.HANG: Act.CONTINUE, Act.STOP: Act.START,
@@ -37,7 +41,7 @@ UNDO = {Act.POWER_OFF: Act.POWER_ON, Act.FREEZE: Act.THAW, Act.THROTTLE: Act.UNT
         Act.DELAY: Act.HURRY, Act.LIMIT: Act.RELEASE, Act.MISCONFIGURE: Act.RESTORE,
         Act.EXPIRE_CERTIFICATE: Act.RESTORE, Act.FILL: Act.EMPTY,
         Act.SET_CLOCK: Act.CORRECT_CLOCK, Act.STANDBY: Act.ONLINE, Act.DETACH: Act.ATTACH,
-        Act.SUSPEND: Act.RESUME, Act.UNREACH: Act.REACH}
+        Act.SUSPEND: Act.RESUME, Act.UNREACH: Act.REACH, Act.UNMANAGE: Act.MANAGE}
 every = pytest.mark.parametrize("drill", DRILLS.values(), ids=DRILLS.keys())
 
 
@@ -79,7 +83,7 @@ def test_a_fault_inside_a_node_can_be_armed_there(drill: Drill) -> None:
 
 @every
 def test_its_chain_exists(drill: Drill) -> None:
-    cluster = GUIDE if drill.pattern == ACTIVE_PASSIVE else CLUSTER
+    cluster = GUIDE if drill.pattern == ACTIVE_PASSIVE or drill.layer == "membership" else CLUSTER
     bounds = predicted(derive(cluster).chains, drill.chain, lower_holds=drill.lower_holds)
     assert bool(bounds) is bool(drill.chain)
     assert all(0 <= each.lower_s <= each.upper_s <= cluster.recovery.recover_within_s
@@ -139,6 +143,16 @@ def test_what_a_cluster_has_not_is_not_broken_in_it() -> None:
     assert "kill-glance" in broken(CLUSTER)
     assert not {"kill-glance", "power-off-then-kill-haproxy", "kill-qdevice"} & broken(GUIDE)
     assert {"kill-qnetd", "hang-qdevice", "power-off-arbitrator"} <= broken(ARBITRATED)
+    assert broken(WATCHED) - broken(ARBITRATED) == {"kill-sbd-on-vip-holder", "hang-sbd-on-vip-holder"}
+
+
+def test_of_one_network_only_what_hangs_on_it_is_waited_for() -> None:
+    def components(drill: str) -> set[str]:
+        return {term.component for chain in TIMERS.chains if chain.fault == DRILLS[drill].chain
+                for branch in chain.branches for term in branch.terms}
+
+    management, replication = map(components, ("cut-management-of-vip-holder", "cut-replication-of-writer"))
+    assert (management - replication, replication - management) == ({"vrrp"}, {"galera", "rabbitmq", "amqp"})
 
 
 def test_the_way_to_fencing_is_that_to_its_devices() -> None:
@@ -171,24 +185,28 @@ def test_a_partial_partition_is_from_one_of_the_others() -> None:
 
 def test_every_process_fails_in_every_way() -> None:
     names = [drill.name.partition("-") for family in ("processes", "attendants", "pacemaker", "arbitrator")
-             for drill in FAMILIES[family] if drill.fault.unit]
+             for drill in FAMILIES[family] if drill.fault.unit and not drill.beside]
     ways: dict[str, set[str]] = {}
     for way, _, process in names:
         ways.setdefault(process, set()).add(way)
+    # Neither is stopped or started by itself: one by its glusterd, the other with Corosync.
+    assert ways.pop("brick") == ways.pop("sbd-on-vip-holder") == {"kill", "hang"}
     assert all(found == {"kill", "hang", "stop", "restart"} for found in ways.values())
-    assert len(ways) == 28
+    assert len(ways) == 29
 
 
 def test_who_reads_what_will_be_done_sees_how_much() -> None:
     told = {name: str(deeds(DRILLS[name])[0][0]) for name in (
         "lose-packets-of-vip-holder", "delay-packets-of-vip-holder", "starve-database-writer",
-        "full-disk-of-broker", "clock-jumps-ahead")}
+        "full-disk-of-broker", "clock-jumps-ahead", "full-disk-of-images", "kill-brick")}
     assert told == {
         "lose-packets-of-vip-holder": "lose (20 % of what passes between it and 192.168.42.12, "
                                       "192.168.42.13, 10.0.42.12, 10.0.42.13)",
         "delay-packets-of-vip-holder": "delay (by 200 ms what leaves from 192.168.42.11)",
         "starve-database-writer": "limit mariadb.service (CPUQuota=2%)",
-        "full-disk-of-broker": "fill /var/lib/rabbitmq/mnesia", "clock-jumps-ahead": "set clock (by 120 s)"}
+        "full-disk-of-broker": "fill /var/lib/rabbitmq/mnesia", "clock-jumps-ahead": "set clock (by 120 s)",
+        "full-disk-of-images": "fill /srv/fournines/images",
+        "kill-brick": "kill glusterfsd of glusterd.service"}
 
 
 def test_of_a_volume_that_moves_what_is_mounted_is_filled_or_suspended() -> None:

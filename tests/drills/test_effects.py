@@ -63,6 +63,13 @@ def test_a_unit_is_read_from_two_replies() -> None:
     assert running(UNIT, [replies[0], Failed("no agent")]) == "no agent"
 
 
+def test_of_one_program_the_other_processes_of_its_unit_do_not_count() -> None:
+    listed: Reply = {"10": {"name": "glusterd", "state": "S", "started": 100},
+                     "11": {"name": "glusterfsd", "state": "T", "started": 101}}
+    assert running(UNIT, [{UNIT: {"active": "active"}}, listed], "glusterfsd") == Running(
+        f"glusterfsd in {UNIT}", "active", {("11", 101): "T"})
+
+
 def counter(packets: int) -> Reply:
     text = json.dumps({"nftables": [{"metainfo": {}}, {"counter": {"name": "dropped", "packets": packets}}]})
     return {"rc": 0, "stdout": text, "stderr": ""}

@@ -7,12 +7,17 @@ from dataclasses import replace
 import pytest
 
 from drills.histories import TIMELINE, probes
+from fournines.blueprint.constraints import Precedence
 from fournines.drills.catalog import DRILLS
-from fournines.drills.checkers.owners import Sample, View
+from fournines.drills.checkers.actions import IN_ORDER, UNTOUCHED, Action
+from fournines.drills.checkers.majorities import QUESTIONS, View
+from fournines.drills.checkers.owners import Sample
 from fournines.drills.effects import Sight
+from fournines.drills.evidence import Evidence
 from fournines.drills.foreseen import Foreseen
-from fournines.drills.judge import WHOLE_AGAIN, Evidence, judge, took_effect
+from fournines.drills.judge import WHOLE_AGAIN, judge, took_effect
 from fournines.drills.operation import History, Operation
+from fournines.drills.sampler import BROKERS, COROSYNC
 from fournines.drills.settings import SQL_NEW, SQL_REGISTER
 
 NODES = ("ctl1", "ctl2")
@@ -107,3 +112,29 @@ def test_of_a_fault_that_was_not_seen_no_prediction_comes_true_or_false() -> Non
                                foreseen={SQL_NEW: Foreseen(4.0, 5.0, "x", "w", "y")})
     assert findings == []
     assert "not shown: nobody looked" in {item.because for item in found}
+
+
+@pytest.mark.parametrize("group", [BROKERS, COROSYNC])
+def test_every_group_that_was_to_be_watched_has_a_verdict(group: str) -> None:
+    def judged(**views: tuple[View, ...]) -> bool | None:
+        return verdicts(replace(EVIDENCE, majorities={group: views}))[QUESTIONS[group]]
+
+    def alone(name: str) -> tuple[View, ...]:
+        return tuple(replace(view, members=frozenset({name})) for view in said(30.0))
+
+    assert QUESTIONS[group] not in verdicts(EVIDENCE)
+    assert judged(ctl1=said(30.0), ctl2=said(30.0)) is True
+    assert judged(ctl1=alone("ctl1"), ctl2=alone("ctl2")) is False
+    assert judged(ctl1=(), ctl2=()) is None
+    assert judged(ctl1=said(9.0), ctl2=said(9.0)) is None
+
+
+def test_what_pacemaker_did_is_judged() -> None:
+    """In maintenance clients may be served by whatever still runs."""
+    early = {"ctl1": (), "ctl2": (Action(12.0, "start", "p_fs"), Action(12.1, "start", "p_mysql"))}
+    found = verdicts(replace(EVIDENCE, faults=DRILLS["kill-database-in-maintenance"].faults, blocks=True,
+                             controllers=NODES, actions=early,
+                             orders=(Precedence("p_fs", "start", "p_mysql"),)))
+    assert (found[IN_ORDER], found[UNTOUCHED]) == (False, False)
+    assert not any("is served before" in question for question in found)
+    assert not {IN_ORDER, UNTOUCHED} & set(verdicts(replace(EVIDENCE, blocks=True)))

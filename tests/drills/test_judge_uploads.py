@@ -10,7 +10,8 @@ from drills.histories import TIMELINE, probes
 from fournines.drills.catalog import DRILLS
 from fournines.drills.checkers.gaps import LEAST_BASELINE
 from fournines.drills.effects import Sight
-from fournines.drills.judge import Evidence, judge
+from fournines.drills.evidence import Evidence
+from fournines.drills.judge import judge
 from fournines.drills.operation import History
 from fournines.drills.result import Row
 from fournines.drills.settings import IMAGES, PERIOD_S, in_time_s

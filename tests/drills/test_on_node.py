@@ -53,11 +53,11 @@ def test_the_whole_unit_is_hit() -> None:
 def test_a_unit_that_gave_up_is_forgiven_and_started_if_it_is_systemds(
         tmp_path: Path, boots: bool, starts: bool, done: int) -> None:
     """One that is not loaded cannot be forgiven; one that does not start at boot is Pacemaker's. What was
-    stopped with it, because it requires it, is started too."""
+    stopped with it, because it requires it, is started too, and brings along what nobody else may start."""
     said = tmp_path / "said"
     (tmp_path / "systemctl").write_text(
         f'#!/bin/sh\necho "$*" >> {said}\ncase $1 in reset-failed) exit 1;; '
-        f'show) echo pacemaker.service;; '
+        'show) case $* in *RequiredBy*) echo pacemaker.service sbd.service;; *sbd*) echo yes;; esac;; '
         f'is-enabled) exit {0 if boots else 1};; start) exit {0 if starts else 5};; esac\n')
     (tmp_path / "systemctl").chmod(0o755)
     (request,) = on_node.requests(Intervention(Act.START, "ctl1", "x.service"))
@@ -66,8 +66,8 @@ def test_a_unit_that_gave_up_is_forgiven_and_started_if_it_is_systemds(
     assert ended.returncode == done
     started = [line for unit in ("x.service", "pacemaker.service") for line in (
         f"is-enabled --quiet -- {unit}", *([f"start -- {unit}"] if boots else []))]
-    assert said.read_text().splitlines() == [
-        "reset-failed -- x.service", "show --property=RequiredBy --value -- x.service", *started]
+    assert [line for line in said.read_text().splitlines() if not line.startswith("show")] == [
+        "reset-failed -- x.service", *started]
 
 
 def test_continuing_where_nothing_is_left_is_no_failure() -> None:
@@ -189,7 +189,7 @@ def in_a_mount_namespace(script: str) -> str:
 @pytest.mark.skipif(os.getuid() != 0, reason="mounts a file system")
 @pytest.mark.parametrize(("directory", "mounted"), [
     ("/var/lib/mysql", "/var/lib/mysql"), ("/var/lib/rabbitmq/mnesia", "/var/lib/rabbitmq/mnesia"),
-    ("/var/lib/rabbitmq/mnesia", "/var/lib/rabbitmq")])
+    ("/var/lib/rabbitmq/mnesia", "/var/lib/rabbitmq"), ("/var/images/brick", "/var/images/brick")])
 def test_a_disk_is_filled_and_emptied(directory: str, mounted: str) -> None:
     deed = Intervention(Act.FILL, "ctl1", setting=directory)
     fill, empty = run(on_node.requests(deed)[0]).argv, on_node.by_itself(replace(deed, act=Act.EMPTY))
@@ -237,11 +237,14 @@ def test_where_no_volume_is_mounted_nothing_is_suspended(tmp_path: Path) -> None
     assert (done.returncode, done.stderr) == (1, f"no volume is mounted at {tmp_path}\n")
 
 
-def test_what_is_not_only_data_is_not_filled() -> None:
-    fill = run(on_node.requests(Intervention(Act.FILL, "ctl1", setting="/"))[0]).argv
-    done = subprocess.run(fill, capture_output=True, text=True, timeout=20, check=False)
+@pytest.mark.parametrize("directory", ["/", "/dev"])
+def test_what_is_not_only_data_is_not_filled(directory: str) -> None:
+    """No file may grow meanwhile: a mistake would fill the disk of whoever runs this."""
+    fill = run(on_node.requests(Intervention(Act.FILL, "ctl1", setting=directory))[0]).argv
+    done = subprocess.run(("prlimit", "--fsize=0", *fill), capture_output=True, text=True, timeout=20,
+                          check=False)
     assert done.returncode == 1
-    assert done.stderr.startswith("needs a capability: / is on no file system of its own")
+    assert done.stderr.startswith(f"needs a capability: {directory} is on no file system of its own")
 
 
 @pytest.mark.parametrize(("setting", "released"), [("CPUQuota=2%", "CPUQuota="),

@@ -14,7 +14,8 @@ import pytest
 from drills.made_up import VIP, Namespace
 from fournines.cli.opened import open_cluster
 from fournines.drills import sampler
-from fournines.drills.place import mounts_of
+from fournines.drills.majorities import majorities_of
+from fournines.drills.place import mounts_of, resources_of
 from fournines.drills.sampling import Session
 
 
@@ -53,7 +54,7 @@ def test_volumes_are_the_mounts_asked_for_and_what_is_primary_here() -> None:
             " 1: cs:Connected ro:Secondary/Primary ds:UpToDate/UpToDate C r-----\n 2: cs:Unconfigured\n"
             " 7: cs:Connected ro:Primary/Primary ds:UpToDate/UpToDate C r-----\n")   # somebody else's
     opened = open_cluster(Path(__file__).parents[2] / "examples" / "guide-two-node.yaml")
-    assert sampler.volumes(mounts_of(opened.cluster, opened.timers), mountinfo, drbd) == [
+    assert sampler.volumes(mounts_of(resources_of(opened.cluster, opened.timers)), mountinfo, drbd) == [
         "the mount of /var/lib/mysql", "the Primary role of /dev/drbd0"]
 
 
@@ -91,6 +92,26 @@ def test_the_members_of_a_view_are_heard_as_they_are_told() -> None:
         told = sampler.view({"status": answer})
         assert told is not None
         session.hear({"t": 1.0, **told}, 2.0)
-    assert session.said == [(1.0, "u:7", frozenset({"a:0", "b:0"})), (1.0, "u:7", frozenset()),
-                            (1.0, "", frozenset())]
+    assert session.said == {sampler.DATABASE: [
+        (1.0, "u:7", frozenset({"a:0", "b:0"})), (1.0, "u:7", frozenset()), (1.0, "", frozenset())]}
     assert sampler.view({"status": {}}) is None
+
+
+def test_of_corosync_the_last_word_counts_and_the_arbitrator_is_no_member() -> None:
+    """Or two sides that both had its vote would have a member in common."""
+    outputs = Path(__file__).parents[1] / "layers" / "membership" / "outputs"
+    whole, cut_off = ((outputs / name).read_text() for name in ("quorum-arbitrated", "quorum-cut-off"))
+    assert sampler.partition(cut_off + whole) == {"view": "1.9", "members": ["1", "2"]}
+    assert sampler.partition(whole + cut_off) == {"view": "", "members": []}
+    assert sampler.partition(whole + cut_off[:cut_off.index("Membership")]) is None
+    assert sampler.partition("") is None
+
+
+@pytest.mark.parametrize(("example", "groups"), [
+    ("three-controllers", {sampler.DATABASE, sampler.BROKERS}), ("guide-two-node", set()),
+    ("two-node-arbitrator", {sampler.COROSYNC}), ("three-node-active-passive", set(sampler.WATCHERS))])
+def test_whatever_has_a_majority_is_watched(example: str, groups: set[str]) -> None:
+    opened = open_cluster(Path(__file__).parents[2] / "examples" / f"{example}.yaml")
+    found = majorities_of(opened.cluster, opened.blueprint_with_placeholders())
+    assert set(found) == groups
+    assert all(list(nodes) == [node.name for node in opened.cluster.controllers] for nodes in found.values())

@@ -7,12 +7,16 @@ longer promise than the example's: the machine has other work.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import asyncio
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import pytest
 
 from fournines.cli.opened import open_cluster
+from fournines.cli.reaching import Via, doors_of, leave
+from fournines.drills.sampler import COROSYNC
+from fournines.drills.sampling import sampling
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, one_at_a_time, up_and_applied
 
@@ -64,6 +68,29 @@ def test_the_password_of_the_bmc_is_in_no_configuration_and_no_log(plane: Contro
         assert password not in on(plane.lab, name, "cibadmin", "--query")
         assert password not in on(plane.lab, name, "journalctl", "--no-pager")
         assert on(plane.lab, name, "stat", "-c", "%a %U", "/etc/corosync/authkey") == "400 root"
+
+
+async def test_samplers_tell_who_has_quorum_and_leave_nothing_running(plane: ControlPlane) -> None:
+    leaves = next(name for name in NODES if name not in holders(plane))
+    stay = [name for name in NODES if name != leaves]
+    doors = doors_of(open_cluster(plane.file), Via.LAB, None)
+    async with sampling(doors, [ADDRESS], majorities={COROSYNC: dict.fromkeys(NODES, "")}) as samples:
+        async def until_all_of(nodes: Sequence[str]) -> None:
+            def seen() -> bool:
+                views = samples.views(COROSYNC)
+                return all(views[name] and len(views[name][-1].members) == len(nodes) for name in nodes)
+
+            await asyncio.to_thread(eventually, seen, f"{', '.join(nodes)} tell of a quorum of their own")
+
+        await until_all_of(NODES)
+        await asyncio.to_thread(on, plane.lab, leaves, "systemctl", "stop", "corosync")
+        await until_all_of(stay)
+        await asyncio.to_thread(on, plane.lab, leaves, "systemctl", "start", "pacemaker")
+        await until_all_of(NODES)
+    await leave({}, doors)
+    eventually(lambda: not any("corosync-quorum" in on(plane.lab, name, "ps", "-eo", "comm=")
+                               for name in NODES), "no monitor of the quorum is left")
+    plane.become_whole()
 
 
 def test_the_holder_of_the_vip_loses_power(plane: ControlPlane) -> None:

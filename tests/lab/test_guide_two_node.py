@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from fournines.drills.checkers.actions import UNTOUCHED
 from fournines.lab.lab import Lab
 from lab.agents_on_node import ocf_tester
 from lab.both_loads import BothLoads, lose_all_power
@@ -172,6 +173,18 @@ def test_a_power_loss_of_the_active_node_loses_nothing_acknowledged(plane: Contr
     both.lose_nothing()
     for seat in SEATS:
         assert holder(plane, seat) != active   # which is whole again, and gets nothing back
+
+
+def test_a_drill_in_maintenance_sees_nothing_recovered_and_no_volume_twice(plane: ControlPlane) -> None:
+    said = plane.say("drill", "run", "kill-database-in-maintenance", "--watch", "10s", "--json")
+    assert said.out, said.err
+    truths = {item["question"]: item["truth"] for item in said.data["verdicts"]}  # type: ignore[attr-defined]
+    assert next(iter(truths.values())) == "true", said.out   # that the fault took effect
+    assert truths[UNTOUCHED] == "true", said.out
+    # A node that is too busy to say what it holds makes them unknown.
+    assert "false" not in (truths["never two owners of the mount of /var/lib/mysql"],
+                           truths["never two owners of the Primary role of /dev/drbd0"])
+    plane.become_whole()
 
 
 def test_both_sides_are_the_same_again(plane: ControlPlane) -> None:

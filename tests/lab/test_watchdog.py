@@ -12,6 +12,8 @@ from pathlib import Path
 
 import pytest
 
+from fournines.drills.checkers.majorities import QUESTIONS
+from fournines.drills.sampler import COROSYNC
 from fournines.errors import CommandFailed
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, up_and_applied
@@ -74,9 +76,15 @@ def test_who_is_cut_off_resets_itself_where_no_switch_answers(plane: ControlPlan
     assert float(on(lab, lost, "sed", "-n", "s/^btime //p", "/proc/stat")) < taken_at
 
 
-def test_who_no_longer_feeds_its_watchdog_is_reset(plane: ControlPlane) -> None:
-    """The last one: the lab is left to become whole, or to be taken down."""
-    (hung,) = holders(plane)
-    before = booted(plane, hung)
-    on(plane.lab, hung, "pkill", "-STOP", "-f", "sbd: inquisitor")
-    eventually(lambda: booted(plane, hung) not in ("", before), f"{hung} is reset")
+@pytest.mark.parametrize("drill", ["hang-sbd-on-vip-holder", "kill-sbd-on-vip-holder"])
+def test_who_no_longer_feeds_its_watchdog_is_reset(plane: ControlPlane, drill: str) -> None:
+    (hit,) = holders(plane)
+    before = booted(plane, hit)
+    said = plane.say("drill", "run", drill, "--json")
+    assert said.out, said.err
+    truths = {item["question"]: item["truth"] for item in said.data["verdicts"]}  # type: ignore[attr-defined]
+    assert next(iter(truths.values())) == "true", said.out   # that the fault took effect
+    assert truths[QUESTIONS[COROSYNC]] == "true", said.out
+    assert truths[f"never two owners of {ADDRESS}"] != "false", said.out
+    plane.become_whole()
+    assert booted(plane, hit) != before

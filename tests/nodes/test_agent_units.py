@@ -46,7 +46,7 @@ async def test_the_processes_of_a_unit_are_those_of_its_control_group(node: Pipe
         began = ProcessId.of(inside.pid)
         assert began is not None
         assert await mapping(node, UnitProcesses(unit)) == {
-            str(inside.pid): {"state": "S", "started": began.started}}
+            str(inside.pid): {"name": "sleep", "state": "S", "started": began.started}}
         inside.send_signal(signal.SIGSTOP)
         stopped = (await mapping(node, UnitProcesses(unit)))[str(inside.pid)]
         assert isinstance(stopped, dict)

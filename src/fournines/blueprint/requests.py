@@ -177,8 +177,8 @@ class UnitFacts(Request):
 
 @dataclass(frozen=True, slots=True)
 class UnitProcesses(Request):
-    """Every living process in the control group of a systemd unit: ``{pid: {"state", "started"}}``, pid as
-    text; ``state`` is the letter of proc(5) (T: stopped), ``started`` in clock ticks since boot."""
+    """Every living process in the control group of a systemd unit: ``{pid: {"name", "state", "started"}}``,
+    pid as text; ``state`` is the letter of proc(5) (T: stopped), ``started`` in clock ticks since boot."""
 
     verb: ClassVar[str] = "unit_processes"
     unit: str

@@ -41,11 +41,13 @@ def refuse_if_nothing_is_allowed(planned: Sequence[Planned], opened: Opened) -> 
 async def place_of(opened: Opened, via: Via, ssh_config: Path | None) -> AsyncIterator[Place]:
     """Nodes are connected when they are first asked, and left at the end. In a lab everything may be done
     that its machines can; on real hosts what the cluster file allows."""
+    from fournines.blueprint.constraints import precedences
     from fournines.cluster.timers.waits import give_up_s
     from fournines.drills.aftermath import configuration_of
     from fournines.drills.aim import finding
-    from fournines.drills.deaf import state_urls, working
-    from fournines.drills.place import Place, health_of, mounts_of
+    from fournines.drills.deaf import working
+    from fournines.drills.majorities import majorities_of
+    from fournines.drills.place import Place, health_of, mounts_of, resources_of
     from fournines.drills.targets import clients_of
     from fournines.lab.lab import Lab
     from fournines.nodes.pipe import PipeNode
@@ -55,6 +57,7 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None) -> AsyncIt
     lab = Lab(opened.cluster) if is_lab(opened, via) else None
     doors = doors_of(opened, via, ssh_config)
     nodes = {node: PipeNode(door) for node, door in doors.items()}
+    resources = resources_of(opened.cluster, opened.timers)
     try:
         yield Place(
             opened.cluster, doors, nodes, health_of(blueprint, nodes),
@@ -65,8 +68,8 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None) -> AsyncIt
             timers={timer.name: timer.shown for timer in opened.timers.values()}, chains=opened.timers.chains,
             views_apart_s=give_up_s(opened.timers),
             find=finding(blueprint, nodes), work=working(blueprint, nodes),
-            state_urls=state_urls(blueprint), configuration=configuration_of(blueprint),
+            majorities=majorities_of(opened.cluster, blueprint), configuration=configuration_of(blueprint),
             made_of={name: driver.value for name, driver in lab.drivers.items()} if lab else {},
-            mounts=mounts_of(opened.cluster, opened.timers))
+            mounts=mounts_of(resources), orders=precedences(resources))
     finally:
         await leave(nodes, doors)

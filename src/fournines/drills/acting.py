@@ -10,7 +10,7 @@ from functools import partial
 from typing import TypeVar
 
 from fournines.blueprint.predicate import Judgement
-from fournines.blueprint.requests import Failed, Reply, Request
+from fournines.blueprint.requests import Failed, Reply, Request, UnitFacts
 from fournines.drills import effects, on_node
 from fournines.drills.drill import CABLE_ACTS, MACHINE_ACTS, Act, Effect
 from fournines.drills.effects import Running, Sight
@@ -18,6 +18,7 @@ from fournines.drills.intervention import Intervention
 from fournines.drills.place import Machine, Place
 from fournines.engine.wait import wait_until
 from fournines.errors import DrillError, GateTimeout, LabError, Unreachable
+from fournines.layers.membership.units import PACEMAKER_UNIT
 
 Done = TypeVar("Done")
 UP_TIMEOUT_S = 120.0
@@ -47,13 +48,13 @@ async def inject(place: Place, deed: Intervention) -> None:
     if is_outside(deed.act):
         await asyncio.to_thread(_to_machine, place.machines[deed.target], deed)
     else:
-        await _ask(place, deed.target, on_node.requests(deed))
+        await _ask(place, deed.target, on_node.requests(deed), str(deed))
 
 
 async def arm(place: Place, undo: Intervention, after_s: float) -> None:
     """Let the node undo it by itself after ``after_s``; nothing to do for what is done from outside."""
     if undo.timer:
-        await _ask(place, undo.target, (on_node.arm(undo, after_s),))
+        await _ask(place, undo.target, (on_node.arm(undo, after_s),), f"arm the timer to {undo}")
 
 
 async def heal(place: Place, undo: Intervention) -> None:
@@ -64,9 +65,11 @@ async def heal(place: Place, undo: Intervention) -> None:
         if undo.act in MACHINE_ACTS:
             await _come_up(machine, may_be_fenced=place.has_pacemaker)
         return
-    await _ask(place, undo.target, on_node.requests(undo))
+    if place.has_pacemaker:
+        await _answers_again(place, undo.target)
+    await _ask(place, undo.target, on_node.requests(undo), str(undo))
     if undo.timer:
-        replies = await _ask(place, undo.target, on_node.disarm(undo))
+        replies = await _ask(place, undo.target, on_node.disarm(undo), f"stop the timer {undo.timer}")
         facts = replies[-1]
         state = facts.get(f"{undo.timer}.timer") if isinstance(facts, dict) else None
         if isinstance(state, dict) and state.get("active") == "active":
@@ -92,14 +95,30 @@ async def _come_up(machine: Machine, *, may_be_fenced: bool) -> None:
                          max(1.0, end_s - time.monotonic()))
 
 
-async def unit_now(place: Place, node: str, unit: str) -> Running | str:
-    """The unit as its node sees it; a text says why that is not known."""
+async def _answers_again(place: Place, node: str) -> None:
+    """A fault may get its node fenced, or reset by its watchdog. Where it does not come back, whoever asks it
+    next says so."""
+    async def answers() -> Judgement:
+        try:
+            (reply,) = await place.nodes[node].ask([UnitFacts((PACEMAKER_UNIT,))])
+        except Unreachable as problem:
+            return Judgement(False, problem.message)
+        if isinstance(reply, Failed):   # its systemd does not listen yet
+            return Judgement(False, reply.reason)
+        return Judgement(True, f"{node} answers")
+
+    with contextlib.suppress(GateTimeout):
+        await wait_until(answers, f"{node} is back", UP_TIMEOUT_S)
+
+
+async def unit_now(place: Place, node: str, unit: str, program: str) -> Running | str:
+    """The unit, or that program of it, as its node sees it; a text says why that is not known."""
     deed = Intervention(Act.HANG, node, unit)
     try:
         replies = await place.nodes[node].ask(on_node.look(Effect.PROCESSES_STOPPED, deed))
     except Unreachable as problem:
         return problem.message
-    return effects.running(unit, replies)
+    return effects.running(unit, replies, program)
 
 
 async def look(place: Place, effect: Effect, deed: Intervention, before: Running | None) -> Sight:
@@ -132,7 +151,7 @@ async def look(place: Place, effect: Effect, deed: Intervention, before: Running
 
 
 async def _of_unit(place: Place, effect: Effect, deed: Intervention, before: Running) -> Sight:
-    now = await unit_now(place, deed.target, deed.unit)
+    now = await unit_now(place, deed.target, deed.unit, deed.program)
     return Sight(False, now) if isinstance(now, str) else effects.of_unit(effect, before, now)
 
 
@@ -157,7 +176,7 @@ async def forgive(place: Place) -> str:
     went wrong, as where something is still being started; no result is to be lost for it."""
     for name in (node.name for node in place.cluster.controllers):
         try:
-            await _ask(place, name, (on_node.FORGIVE,))
+            await _ask(place, name, (on_node.FORGIVE,), on_node.FORGIVE.describe())
         except Unreachable:
             continue
         except DrillError as problem:
@@ -182,10 +201,11 @@ def _to_machine(machine: Machine, deed: Intervention) -> None:
             machine.heal(network)
 
 
-async def _ask(place: Place, node: str, requests: Sequence[Request]) -> list[Reply]:
+async def _ask(place: Place, node: str, requests: Sequence[Request], what: str) -> list[Reply]:
+    """``what`` they are for, in words: many of them are whole scripts."""
     replies = await place.nodes[node].ask(requests)
-    for request, reply in zip(requests, replies, strict=True):
+    for reply in replies:
         if isinstance(reply, Failed):
-            raise DrillError(f"{node}: {request.describe()}: {reply.reason}",
+            raise DrillError(f"{node}: {what}: {reply.reason}",
                              hint=f"see 'fournines status', and journalctl on {node}")
     return replies

@@ -12,7 +12,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 
 from fournines.blueprint.requests import Failed, FileFacts, JsonValue, Reply, Request, Run
-from fournines.drills.checkers.owners import View
+from fournines.drills.checkers.majorities import View
 from fournines.drills.drill import Act, Fault
 from fournines.drills.on_node import TABLE, TIMER_PREFIX
 from fournines.drills.verdict import Verdict
@@ -20,6 +20,7 @@ from fournines.engine.compile import Blueprint
 from fournines.errors import Unreachable
 from fournines.layers.database.artifacts import MARIADB_UNIT
 from fournines.layers.membership.units import COROSYNC_UNIT, PACEMAKER_UNIT
+from fournines.layers.membership.watchdog import UNIT as SBD_UNIT
 from fournines.nodes.node import Node
 
 FULL_PERCENT = 95
@@ -176,10 +177,10 @@ def calm(faults: Sequence[Fault], views: Mapping[str, Sequence[View]]) -> Verdic
 
 def views_explained(fault: Fault) -> int:
     """None where the fault hits processes of something else than the database, and its node lives on: one
-    that loses its Corosync or its Pacemaker is fenced."""
+    that loses its Corosync, its Pacemaker or its sbd is fenced."""
     process = {Act.KILL, Act.HANG, Act.STOP, Act.RESTART, Act.LIMIT, Act.MISCONFIGURE,
                Act.EXPIRE_CERTIFICATE}
-    fences = fault.inject in (Act.KILL, Act.HANG) and fault.unit in (COROSYNC_UNIT, PACEMAKER_UNIT)
+    fences = fault.inject in (Act.KILL, Act.HANG) and fault.unit in (COROSYNC_UNIT, PACEMAKER_UNIT, SBD_UNIT)
     if fault.inject in process and fault.unit != MARIADB_UNIT and not fences:
         return 0
     return _VIEWS_OF_A_MEMBER

@@ -16,6 +16,7 @@ from fournines.drills.targets import is_one
 from fournines.engine.wait import wait_until
 from fournines.errors import Refused
 from fournines.layers.api.spec import ApiSpec
+from fournines.layers.membership import watchdog
 
 Progress = Callable[[str], None]
 
@@ -62,6 +63,7 @@ def _services(cluster: Cluster) -> set[str]:
     api = cluster.spec(ApiSpec)
     return {*(api.services if api is not None else ()), *(("qdevice",) if cluster.arbitrated else ()),
             *(("qnetd",) if cluster.arbitrators else ()),
+            *(("sbd",) if watchdog.entry(cluster) is not None else ()),
             *(("vip-witness",) if len(cluster.controllers) > 2 else ())}
 
 

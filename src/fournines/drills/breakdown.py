@@ -12,6 +12,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
 
 from fournines.blueprint.requests import Failed, Reply, Run
+from fournines.drills.checkers.actions import Action
 from fournines.drills.plain import Data, number
 from fournines.drills.sampling import Offset
 
@@ -22,7 +23,8 @@ _FENCED = re.compile(r"Peer (\S+) was terminated \(\w+\) by .*: OK")
 _BEGUN = re.compile(r"Initiating (promote|start) operation (\S+)_(?:promote|start)_0 (?:locally )?on (\S+)")
 _DONE = re.compile(r"Result of (promote|start) operation for (\S+) on (\S+): ok")
 # What of the journal is read: all that they write in two minutes may be more than an answer holds.
-_READ = r"state is now lost|was terminated \(|(Initiating|Result of) (promote|start) operation"
+STEPS = r"state is now lost|was terminated \(|(Initiating|Result of) (promote|start) operation"
+ACTIONS = r"(Requesting local execution|Result) of (start|stop|promote|demote) operation for (\S+) on \S+"
 _WORDS = (("p_drbd_", "promote"), ("p_ip_", "address"), ("p_fs_", "mount"))
 MOST_S = 1e6   # of a journal that is asked: an hour of a drill is less
 JOURNAL_TIMEOUT_S = 60.0
@@ -55,12 +57,13 @@ def step_from_data(data: Data) -> Step:
     return Step(str(data["what"]), str(data["node"]), number(data, "began_s"), number(data, "ended_s"))
 
 
-def question(since_s: float) -> Run:
-    """What the cluster's own daemons wrote of it in the last ``since_s`` seconds of this boot."""
+def question(since_s: float, about: str = STEPS) -> Run:
+    """What the cluster's own daemons wrote ``about`` it in the last ``since_s`` seconds of this boot; where
+    that is nothing, journalctl ends with 1."""
     names = (word for name in _TELLING for word in ("--identifier", name))
     return Run(("journalctl", "--quiet", "--boot", "--output=json", "--output-fields=MESSAGE",
-                since(since_s), f"--grep={_READ}", *names),
-               timeout_s=JOURNAL_TIMEOUT_S)
+                since(since_s), f"--grep={about}", *names),
+               check=False, timeout_s=JOURNAL_TIMEOUT_S)
 
 
 def since(since_s: float) -> str:
@@ -107,6 +110,15 @@ def breakdown(journals: Mapping[str, Sequence[Entry]], injected_s: float, ended_
             if since_s is not None and what:
                 found.setdefault((what, node), Step(what, node, since_s, at_s))
     return tuple(sorted(found.values(), key=lambda step: step.ended_s))
+
+
+def actions(told: Iterable[Entry]) -> tuple[Action, ...]:
+    """What one node's controller began and ended, in the order in which it says so. What failed has not
+    ended."""
+    found = ((entry, re.search(ACTIONS, entry.text)) for entry in sorted(told, key=lambda each: each.at_s))
+    return tuple(Action(entry.at_s, said[2], _plain(said[3]), done=said[1] == "Result")
+                 for entry, said in found
+                 if said and (said[1] != "Result" or entry.text[said.end():].startswith(" ok")))
 
 
 def _plain(resource: str) -> str:

@@ -41,6 +41,8 @@ class Act(StrEnum):
     CORRECT_CLOCK = "correct_clock"
     STANDBY = "standby"     # Pacemaker moves everything away, as for maintenance
     ONLINE = "online"
+    UNMANAGE = "unmanage"   # Pacemaker leaves everything as it is, and recovers nothing: maintenance-mode
+    MANAGE = "manage"
     DETACH = "detach"       # the disks below the node's side of every volume, as a disk that fails
     ATTACH = "attach"
     SUSPEND = "suspend"     # what is written to a volume: neither done nor refused, as by a disk that hangs
@@ -134,6 +136,7 @@ class Effect(StrEnum):
     IS_FULL = "is full"                     # the file system says so
     CLOCK_IS_WRONG = "clock is wrong"       # by about as much as was asked
     IS_STANDBY = "is in standby"            # Pacemaker says so
+    IS_UNMANAGED = "is in maintenance"      # Pacemaker says so of the cluster
     IS_DISKLESS = "is diskless"             # DRBD says so
     IS_SUSPENDED = "is suspended"           # a write to the volume does not end
     NO_ROUTE = "has no route"               # the kernel says so
@@ -154,7 +157,8 @@ class Fault:
     ``unit`` is whose processes are hit; ``networks`` whose cables are cut (none: all), or whose packets are
     dropped, in ``direction`` and of so many ``peers`` (0: of all others). ``amount`` is per cent of packets,
     milliseconds of delay or seconds of clock, ``setting`` a property of a unit, the lines of a drop-in, a
-    directory, or a port. ``faults.py`` has one function for each kind.
+    directory, or a port. With ``program`` only those of the unit's processes are hit that have this name.
+    ``faults.py`` has one function for each kind.
     """
 
     inject: Act
@@ -168,6 +172,7 @@ class Fault:
     peers: int = 0
     amount: int = 0
     setting: str = ""
+    program: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -184,9 +189,9 @@ class Drill:
     whole, ``then_layer`` the layer of its target. ``rolling``: the same fault on each of the other
     controllers too, in turns, each when the cluster is whole. ``blocks``: nothing may be served while the
     fault is there (no write, where a node is left alone), for whoever served then would not know that he is
-    the only one; the promise counts from when it is taken away. ``mended``: the node itself ends the fault
-    while it is watched, so that it is looked at once only. How many nodes are hit is the target's affair, and
-    what follows from it is in ``extent.py``.
+    the only one, or nothing may be recovered, in maintenance; the promise counts from when it is taken away.
+    ``mended``: the node itself ends the fault while it is watched, so that it is looked at once only. How
+    many nodes are hit is the target's affair, and what follows from it is in ``extent.py``.
     """
 
     @property
@@ -230,9 +235,9 @@ class Drill:
                 "undo": fault.undo.value, "effect": fault.effect.value, "unit": fault.unit,
                 "networks": list(fault.networks), "needs": sorted(self.needs), "layer": self.layer,
                 "pattern": self.pattern, "service": self.service, "predicted_by": self.chain,
-                "amount": fault.amount, "setting": fault.setting, "then_layer": self.then_layer,
-                "then": _second(self.then), "beside": _second(self.beside), "rolling": self.rolling,
-                "blocks": self.blocks, "mended": self.mended}
+                "amount": fault.amount, "setting": fault.setting, "program": fault.program,
+                "then_layer": self.then_layer, "then": _second(self.then), "beside": _second(self.beside),
+                "rolling": self.rolling, "blocks": self.blocks, "mended": self.mended}
 
 
 def _second(fault: Fault | None) -> dict[str, object] | None:

@@ -19,7 +19,7 @@ from fournines.drills.on_node import drop_in
 FULL_PERCENT = 99
 TOLD_BY_A_TEXT = frozenset({Effect.IS_MISCONFIGURED, Effect.HAS_EXPIRED, Effect.IS_THROTTLED,
                             Effect.PACKETS_DELAYED, Effect.IS_FULL, Effect.CLOCK_IS_WRONG, Effect.IS_STANDBY,
-                            Effect.IS_DISKLESS, Effect.IS_SUSPENDED, Effect.NO_ROUTE})
+                            Effect.IS_UNMANAGED, Effect.IS_DISKLESS, Effect.IS_SUSPENDED, Effect.NO_ROUTE})
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,8 +53,9 @@ class Running:
         return tuple(pid for (pid, _), state in self.processes.items() if state == "T")
 
 
-def running(unit: str, replies: Sequence[Reply]) -> Running | str:
-    """From the replies to ``UnitFacts`` and ``UnitProcesses``; a text says why they do not tell."""
+def running(unit: str, replies: Sequence[Reply], program: str = "") -> Running | str:
+    """From the replies to ``UnitFacts`` and ``UnitProcesses``, with ``program`` of its processes of that name
+    only; a text says why they do not tell."""
     for reply in replies:
         if isinstance(reply, Failed):
             return reply.reason
@@ -64,8 +65,9 @@ def running(unit: str, replies: Sequence[Reply]) -> Running | str:
     mine = facts.get(unit)
     active = str(mine["active"]) if isinstance(mine, dict) else "unknown"
     processes = {(pid, int(str(each["started"]))): str(each["state"])
-                 for pid, each in listed.items() if isinstance(each, dict)}
-    return Running(unit, active, processes)
+                 for pid, each in listed.items()
+                 if isinstance(each, dict) and program in ("", each.get("name"))}
+    return Running(f"{program} in {unit}" if program else unit, active, processes)
 
 
 def of_unit(effect: Effect, before: Running, now: Running) -> Sight:
@@ -126,6 +128,8 @@ def of_text(effect: Effect, reply: Reply, deed: Intervention, now_s: float) -> S
             return Sight(abs(off_s) > deed.amount / 2, f"its clock is {off_s:.0f} s away from ours")
         case Effect.IS_STANDBY:
             return Sight(text.strip() == "on", f"Pacemaker has its standby {text.strip() or 'nowhere'}")
+        case Effect.IS_UNMANAGED:
+            return Sight(text.strip() == "true", f"Pacemaker has maintenance-mode {text.strip() or 'unset'}")
         case Effect.IS_DISKLESS:
             sides = re.findall(r" ds:(\w+)/", text)
             gone = sides.count("Diskless")

@@ -27,15 +27,17 @@ def cut(target: Target, *networks: str) -> Fault:
                  networks=networks)
 
 
-def kill(target: Target, unit: str) -> Fault:
-    """Every process of the unit is killed; systemd may start it again. The undo is for where it does not."""
-    return Fault(Act.KILL, Act.START, target, frozenset({Capability.PROCESSES}), Effect.PROCESSES_GONE, unit)
+def kill(target: Target, unit: str, program: str = "") -> Fault:
+    """Every process of the unit is killed, or those of that name; systemd may start it again. The undo is for
+    where it does not."""
+    return Fault(Act.KILL, Act.START, target, frozenset({Capability.PROCESSES}), Effect.PROCESSES_GONE, unit,
+                 program=program)
 
 
-def hang(target: Target, unit: str) -> Fault:
-    """Every process of the unit stands still: the kernel still accepts for it, and nobody answers."""
+def hang(target: Target, unit: str, program: str = "") -> Fault:
+    """The same stand still: the kernel still accepts for them, and nobody answers."""
     return Fault(Act.HANG, Act.CONTINUE, target, frozenset({Capability.PROCESSES}), Effect.PROCESSES_STOPPED,
-                 unit)
+                 unit, program=program)
 
 
 def stop(target: Target, unit: str) -> Fault:
@@ -113,7 +115,7 @@ def read_only(target: Target, unit: str, directory: str) -> Fault:
 
 def fill(target: Target, directory: str) -> Fault:
     """The file system of the directory has no byte left. It must hold nothing but data, so that nothing but
-    the service is hit."""
+    the service is hit. ``{brick}`` stands for where a node keeps its copy of the images."""
     return Fault(Act.FILL, Act.EMPTY, target, frozenset({Capability.DISKS}), Effect.IS_FULL,
                  setting=directory)
 
@@ -127,6 +129,11 @@ def set_clock(target: Target, seconds: int) -> Fault:
 def standby(target: Target) -> Fault:
     """An operator takes everything off the node."""
     return Fault(Act.STANDBY, Act.ONLINE, target, frozenset({Capability.CLUSTER}), Effect.IS_STANDBY)
+
+
+def unmanage(target: Target) -> Fault:
+    """From that node, an operator tells Pacemaker to leave the whole cluster alone."""
+    return Fault(Act.UNMANAGE, Act.MANAGE, target, frozenset({Capability.CLUSTER}), Effect.IS_UNMANAGED)
 
 
 def detach(target: Target) -> Fault:

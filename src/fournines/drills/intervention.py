@@ -10,6 +10,7 @@ from ipaddress import IPv4Address
 from fournines.cluster.topology import Cluster
 from fournines.drills.drill import Act, Direction, Fault
 from fournines.errors import Refused
+from fournines.layers.images.spec import ImagesSpec
 from fournines.layers.membership.fencing import devices
 from fournines.layers.membership.spec import MembershipSpec
 
@@ -17,9 +18,9 @@ from fournines.layers.membership.spec import MembershipSpec
 @dataclass(frozen=True, slots=True)
 class Intervention:
     """``unit``: whose processes. ``networks``: whose cables. ``peers``: addresses whose packets, in
-    ``direction``. ``amount`` and ``setting`` as the fault has them; ``addresses`` are the target's own on the
-    networks. ``timer`` names the unit on the node that does this by itself if nobody comes, empty where
-    there is none."""
+    ``direction``. ``amount``, ``setting`` and ``program`` as the fault has them; ``addresses`` are the
+    target's own on the networks. ``timer`` names the unit on the node that does this by itself if nobody
+    comes, empty where there is none."""
 
     act: Act
     target: str
@@ -31,6 +32,7 @@ class Intervention:
     amount: int = 0
     setting: str = ""
     addresses: tuple[str, ...] = ()
+    program: str = ""
 
     def __str__(self) -> str:
         """``hang mariadb.service``, ``cut management``, ``power off``."""
@@ -39,6 +41,8 @@ class Intervention:
     def _object(self) -> tuple[str, ...]:
         if self.act in (Act.UNREACH, Act.REACH):
             return self.addresses
+        if self.program and self.act in (Act.KILL, Act.HANG):
+            return (f"{self.program} of {self.unit}",)
         if self.unit:
             return (f"{self.unit}{f' ({self.setting})' if self.setting else ''}",)
         if self.amount and self.addresses:
@@ -66,7 +70,7 @@ def from_data(data: Mapping[str, object]) -> Intervention:
                         _texts(data.get("networks", ())), _texts(data.get("peers", ())),
                         None if direction is None else Direction(str(direction)), str(data.get("timer", "")),
                         _whole(data.get("amount", 0)), str(data.get("setting", "")),
-                        _texts(data.get("addresses", ())))
+                        _texts(data.get("addresses", ())), str(data.get("program", "")))
 
 
 def _whole(value: object) -> int:
@@ -102,10 +106,10 @@ def injection(fault: Fault, cluster: Cluster, target: str) -> Intervention:
                             amount=fault.amount)
     if fault.inject is Act.UNREACH:
         return Intervention(fault.inject, target, addresses=fencing_addresses(cluster))
-    setting = fault.setting
-    if "{vip}" in setting:
-        setting = setting.replace("{vip}", str(cluster.service_vip.address))
-    return Intervention(fault.inject, target, fault.unit, amount=fault.amount, setting=setting)
+    setting = fault.setting.replace("{vip}", str(cluster.service_vip.address))
+    setting = setting.replace("{brick}", (cluster.spec(ImagesSpec) or ImagesSpec()).brick)
+    return Intervention(fault.inject, target, fault.unit, amount=fault.amount, setting=setting,
+                        program=fault.program)
 
 
 def fencing_addresses(cluster: Cluster) -> tuple[str, ...]:

@@ -6,21 +6,39 @@ import contextlib
 import math
 import time
 from collections.abc import Mapping
+from dataclasses import dataclass, field
 
-from fournines.drills.breakdown import Step, breakdown, entries, question
+from fournines.blueprint.requests import Reply
+from fournines.drills.breakdown import ACTIONS, STEPS, Step, actions, breakdown, entries, question
+from fournines.drills.checkers.actions import Actions
 from fournines.drills.sampling import Sampling
 from fournines.drills.schedule import Timeline
 from fournines.errors import Unreachable
 from fournines.nodes.node import Node
 
 
-async def told_by_pacemaker(nodes: Mapping[str, Node], samples: Sampling,
-                            timeline: Timeline) -> tuple[Step, ...]:
+@dataclass(frozen=True, slots=True)
+class Told:
+    """``steps`` are those of the takeover, for people; ``actions`` all that was done, for the checkers."""
+
+    steps: tuple[Step, ...] = ()
+    actions: Actions = field(default_factory=dict)
+
+
+async def told_by_pacemaker(nodes: Mapping[str, Node], samples: Sampling, timeline: Timeline) -> Told:
     """From the nodes that were there all the time; the others' journals are of another boot."""
-    journals = {}
+    journals, done = {}, {}
     for name, sessions in samples.sessions.items():
         if len(sessions) == 1 and not math.isinf(sessions[0].offset.lo_s):
-            asked = question(time.monotonic() - timeline.began_s)
+            asked = [question(time.monotonic() - timeline.began_s, about) for about in (STEPS, ACTIONS)]
             with contextlib.suppress(Unreachable):
-                journals[name] = entries((await nodes[name].ask([asked]))[0], sessions[0].offset)
-    return breakdown(journals, timeline.injected_s, timeline.ended_s)
+                of_steps, of_actions = await nodes[name].ask(asked)
+                journals[name] = entries(of_steps, sessions[0].offset)
+                if _was_read(of_actions):
+                    done[name] = actions(entries(of_actions, sessions[0].offset))
+    return Told(breakdown(journals, timeline.injected_s, timeline.ended_s), done)
+
+
+def _was_read(reply: Reply) -> bool:
+    """Also where nothing was found in it, of which journalctl makes no words."""
+    return isinstance(reply, dict) and (reply["rc"] == 0 or not str(reply["stderr"]).strip())

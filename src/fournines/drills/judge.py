@@ -4,32 +4,28 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 
-from fournines.drills.aftermath import Everywhere, calm, left_as_found, nothing_broke
-from fournines.drills.checkers.bank import Books, balanced
+from fournines.drills.aftermath import calm, left_as_found, nothing_broke
+from fournines.drills.checkers.actions import in_order, untouched
+from fournines.drills.checkers.bank import balanced
 from fournines.drills.checkers.deaf import no_deaf_connection
 from fournines.drills.checkers.fencing import fenced_first
 from fournines.drills.checkers.gaps import measure, recovered_by_itself, recovered_within
 from fournines.drills.checkers.images import images_kept
-from fournines.drills.checkers.owners import (
-    SILENCE_S,
-    Sample,
-    View,
-    one_answers,
-    one_component,
-    one_owner,
-    was_held,
-)
+from fournines.drills.checkers.majorities import APART_S, View, one_majority
+from fournines.drills.checkers.owners import SILENCE_S, one_answers, one_owner, was_held
 from fournines.drills.checkers.register import register
 from fournines.drills.checkers.writers import MOST_CHANGES, one_writer
 from fournines.drills.checkers.writes import Writes, compare, kept
-from fournines.drills.drill import Fault
+from fournines.drills.drill import Act
 from fournines.drills.effects import Sight
+from fournines.drills.evidence import Evidence
 from fournines.drills.foreseen import Foreseen, if_possible, too_slow
-from fournines.drills.operation import History, Operation, Outcome
+from fournines.drills.operation import Operation, Outcome
 from fournines.drills.result import Row, row
-from fournines.drills.schedule import Timeline, Window
+from fournines.drills.sampler import DATABASE
+from fournines.drills.schedule import Window
 from fournines.drills.settings import (
     AMQP,
     ARP,
@@ -52,58 +48,6 @@ INSERTS = (SQL_STANDING, SQL_NEW)
 WRITING = (*INSERTS, AMQP)
 POOLED = (SQL_STANDING,)   # paths whose clients keep connections for later
 SILENT_AFTER_S = 2.0   # what may still arrive of a machine that is off
-
-
-@dataclass(frozen=True, slots=True)
-class Evidence:
-    """All that was recorded. ``views``: what each node said of its database's component, empty where there
-    are none; ``views_apart_s``: how long two may differ. ``rows`` maps each node to what it has in the run's
-    table, ``bank`` to its accounts, None where it could not be asked. ``faults`` are all that were made, one
-    for each node. ``traces_before`` and ``traces_after`` are what was on the nodes. ``role`` is what made
-    each of the ``targets`` one (``held 192.0.2.1``); ``served`` how that was seen before the fault, None
-    where only the samples of the address tell. ``effect`` is what was seen of the fault, which ``silences``
-    the machines or not; ``whole_again`` whether the cluster converged, None where it was never known not to
-    have, and ``convergence`` how that was seen. ``finished`` says whether the clients ended well. ``others``
-    are machines that a fault beside the first has hit. ``silent_until_s``: when the targets may speak again
-    although nobody has taken the fault away. ``blocks``: nothing may be served meanwhile; ``beyond``: more
-    was lost at once than the promise is about; ``said_meanwhile`` is what ``verify`` found while the fault
-    was there. ``off_s`` is when Pacemaker had fenced a node. ``elsewhere``: of each other VIP, and of the
-    ``volumes``, what was seen of it. ``complete`` is false for a run of before ``rows``, ``bank`` and the
-    traces were kept."""
-
-    history: History
-    timeline: Timeline
-    targets: tuple[str, ...]
-    address: str
-    samples: Mapping[str, Sequence[Sample]]
-    views: Mapping[str, Sequence[View]]
-    views_apart_s: float
-    rows: Mapping[str, Sequence[str] | None]
-    bank: Mapping[str, Books | None]
-    traces_before: Everywhere
-    traces_after: Everywhere
-    faults: Sequence[Fault]
-    role: str
-    served: Sight | None
-    effect: Sight
-    silences: bool
-    whole_again: bool | None
-    convergence: str
-    finished: bool
-    others: frozenset[str] = frozenset()
-    silent_until_s: float | None = None
-    blocks: bool = False
-    beyond: bool = False
-    said_meanwhile: Sequence[str] = ()
-    off_s: Mapping[str, float] = field(default_factory=dict)
-    elsewhere: Mapping[str, Mapping[str, Sequence[Sample]]] = field(default_factory=dict)
-    volumes: Sequence[str] = ()
-    complete: bool = True
-
-    @property
-    def target(self) -> str:
-        """All of them, in words."""
-        return ", ".join(self.targets)
 
 
 def took_effect(evidence: Evidence) -> Verdict:
@@ -166,8 +110,13 @@ def judge(evidence: Evidence, *, recover_within_s: float, slow_s: float,
     verdicts += _owners(evidence)
     verdicts += [no_deaf_connection(path, evidence.history.pooled.get(path))
                  for path in evidence.history.paths if path in POOLED]
+    verdicts += [_of_majority(group, views, APART_S, evidence)
+                 for group, views in evidence.majorities.items()]
+    verdicts += filter(None, [in_order(evidence.actions, evidence.orders)])
     if evidence.blocks:
-        verdicts += _blocked(evidence)
+        verdicts += [_held_back(evidence),
+                     Verdict("verify says what is wrong meanwhile", bool(evidence.said_meanwhile),
+                             next(iter(evidence.said_meanwhile), "it found nothing"))]
     verdicts.append(Verdict(WHOLE_AGAIN, evidence.whole_again, evidence.convergence))
     return verdicts, rows, [finding for finding in findings if finding is not None]
 
@@ -212,19 +161,20 @@ def _owners(evidence: Evidence) -> list[Verdict]:
     return found if fenced is None else [*found, fenced]
 
 
-def _blocked(evidence: Evidence) -> list[Verdict]:
-    """Where nobody can know whether he is the only one: nobody serves, and ``verify`` says what is wrong. A
+def _held_back(evidence: Evidence) -> Verdict:
+    """In maintenance nothing is recovered. Where nobody can know whether he is the only one, nobody serves; a
     node that nothing was done to may answer what needs no majority, and takes no write."""
+    if any(fault.inject is Act.UNMANAGE for fault in evidence.faults):
+        return untouched(evidence.actions, evidence.controllers,
+                         Window(evidence.timeline.injected_s, evidence.timeline.healed_s))
     window = Window(evidence.timeline.injected_s + SILENT_AFTER_S, evidence.timeline.healed_s)
     only_writes = bool(set(evidence.samples) - {*evidence.targets, *evidence.others})
     served = [item for item in evidence.history.operations if item.outcome is Outcome.OK
               and (item.path in WRITING if only_writes else item.path not in CHECKED_ONLY)
               and item.sent_s is not None and item.sent_s in window]
     what = "no write" if only_writes else "nothing"
-    return [Verdict(f"{what} is served before the fault is taken away", not served,
-                    f"{len(served)} requests were answered" if served else "no request was answered"),
-            Verdict("verify says what is wrong meanwhile", bool(evidence.said_meanwhile),
-                    next(iter(evidence.said_meanwhile), "it found nothing"))]
+    return Verdict(f"{what} is served before the fault is taken away", not served,
+                   f"{len(served)} requests were answered" if served else "no request was answered")
 
 
 def _stores(evidence: Evidence) -> dict[str, Writes]:
@@ -263,7 +213,7 @@ def _checked(evidence: Evidence) -> list[Verdict]:
     if inserts:
         found.append(_seen_later(one_writer(inserts, MOST_CHANGES * len(evidence.faults)), inserts, evidence))
     if evidence.views:   # a database that is one process has none
-        found.append(_of_components(evidence))
+        found.append(_of_majority(DATABASE, evidence.views, evidence.views_apart_s, evidence))
         if not evidence.beyond:   # members that have lost their majority look for one in many steps
             found.append(calm(evidence.faults, evidence.views))
     if operations := history.of(SQL_REGISTER):
@@ -288,11 +238,12 @@ def _seen_later(verdict: Verdict, operations: Sequence[Operation], evidence: Evi
     return replace(verdict, truth=None, because="nothing was acknowledged after the fault")
 
 
-def _of_components(evidence: Evidence) -> Verdict:
-    verdict = one_component(evidence.views, evidence.views_apart_s)
-    spoke = [node for node, views in evidence.views.items()
+def _of_majority(group: str, said: Mapping[str, Sequence[View]], apart_s: float,
+                 evidence: Evidence) -> Verdict:
+    verdict = one_majority(group, said, apart_s)
+    spoke = [node for node, views in said.items()
              if any(item.lo_s >= evidence.timeline.injected_s for item in views)]
-    if verdict.truth is not True or len(spoke) >= min(2, len(evidence.views)):
+    if verdict.truth is not True or len(spoke) >= min(2, len(said)):
         return verdict
     who = " and ".join(spoke) or "nobody"
     return replace(verdict, truth=None, because=f"after the fault only {who} said in which component it was")

@@ -16,20 +16,22 @@ from fournines.cluster.timers.waits import give_up_s
 from fournines.drills.aim import role
 from fournines.drills.breakdown import FENCING
 from fournines.drills.checkers.gaps import measure
-from fournines.drills.checkers.owners import View
+from fournines.drills.checkers.majorities import View
 from fournines.drills.convergence import Redundancy
 from fournines.drills.drill import SILENCING, Drill, Target
 from fournines.drills.effects import Sight
+from fournines.drills.evidence import Evidence
 from fournines.drills.expectation import Seen, parse
 from fournines.drills.extent import Extent
 from fournines.drills.folder import DURING, OBSERVED, SPEC
-from fournines.drills.judge import NOT_KEPT, WHOLE_AGAIN, Evidence, judge
+from fournines.drills.judge import NOT_KEPT, WHOLE_AGAIN, judge
 from fournines.drills.observed import Observed, observed_from_data
 from fournines.drills.plain import Data, objects
 from fournines.drills.prediction import derivation_of, predicted_for
 from fournines.drills.processors import overloaded
 from fournines.drills.recorded import Record, read_record, read_result, read_values
 from fournines.drills.result import Result, Row
+from fournines.drills.sampler import DATABASE
 from fournines.drills.schedule import Window
 from fournines.drills.settings import IMAGES, SQL_BANK, allowed_s, in_time_s
 from fournines.drills.spec import drill_from_data
@@ -125,7 +127,9 @@ def _evidence(record: Record, drill: Drill, observed: Observed, said_meanwhile: 
         off_s={step.node: record.timeline.injected_s + step.ended_s for step in observed.steps
                if step.what == FENCING},
         elsewhere=elsewhere, volumes=[what for what in elsewhere if what not in _vips(record).values()],
-        complete=complete)
+        majorities={group: record.sampling.views(group) for group in spec.majorities if group != DATABASE},
+        actions=observed.actions, orders=spec.orders,
+        controllers=[node.name for node in spec.cluster.controllers], complete=complete)
 
 
 def _silent_until_s(record: Record, healed_s: float, *, blocks: bool) -> float:
@@ -138,7 +142,7 @@ def _silent_until_s(record: Record, healed_s: float, *, blocks: bool) -> float:
 
 def _views(record: Record, *, complete: bool) -> tuple[Mapping[str, Sequence[View]], float]:
     """What the members of the database said, and how long two may differ; nothing where there are none."""
-    said, apart_s = record.sampling.views(), record.spec.views_apart_s
+    said, apart_s = record.sampling.views(DATABASE), record.spec.views_apart_s
     if not complete and any(said.values()):
         timers = derivation_of(record.spec).timers
         apart_s = None if timers is None else give_up_s(timers)

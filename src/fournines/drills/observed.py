@@ -14,6 +14,7 @@ from typing import TypeVar
 
 from fournines.drills.aftermath import Everywhere, Traces
 from fournines.drills.breakdown import Step, step_from_data
+from fournines.drills.checkers.actions import Action, Actions
 from fournines.drills.checkers.bank import Books
 from fournines.drills.convergence import Redundancy, redundancy_from_data
 from fournines.drills.effects import Sight
@@ -30,8 +31,8 @@ class Observed:
     node to what it has in the run's table, ``bank`` to its accounts, None where it could not be asked;
     ``before`` and ``after`` are what was on each node. ``whole_again``: whether the cluster converged, None
     where it was never known not to have, and ``convergence`` how that was seen; ``redundancy`` when.
-    ``finished`` says whether the clients ended well, ``steps`` what Pacemaker did, ``processors`` how busy
-    the computer of a lab was."""
+    ``finished`` says whether the clients ended well, ``steps`` and ``actions`` what Pacemaker did,
+    ``processors`` how busy the computer of a lab was."""
 
     targets: tuple[str, ...]
     effect: Sight
@@ -45,6 +46,7 @@ class Observed:
     after: Everywhere = field(default_factory=dict)
     steps: tuple[Step, ...] = ()
     processors: tuple[Reading, ...] = ()
+    actions: Actions = field(default_factory=dict)
 
     def as_data(self) -> dict[str, object]:
         """Plain data; digests of files are numbers in it, the same for the same."""
@@ -58,7 +60,8 @@ class Observed:
             "rows": _together(self.rows, list), "bank": _together(self.bank, asdict),
             "before": _together(before, asdict), "after": _together(changed, asdict),
             "steps": [step.as_data() for step in self.steps],
-            "processors": [asdict(reading) for reading in self.processors]}
+            "processors": [asdict(reading) for reading in self.processors],
+            "actions": {node: [asdict(action) for action in done] for node, done in self.actions.items()}}
 
 
 def observed_from_data(data: Data) -> Observed:
@@ -72,7 +75,8 @@ def observed_from_data(data: Data) -> Observed:
         bank=_apart(data, "bank", lambda item: _books(object_(item, "has"))),
         before=before, after={**before, **changed},
         steps=tuple(map(step_from_data, objects(data, "steps"))),
-        processors=tuple(map(_reading, objects(data, "processors"))) if "processors" in data else ())
+        processors=tuple(map(_reading, objects(data, "processors"))) if "processors" in data else (),
+        actions=_actions(object_(data, "actions")) if "actions" in data else {})
 
 
 def _numbered(everywhere: Everywhere, numbers: dict[str, str]) -> Everywhere:
@@ -113,6 +117,11 @@ def _sight(data: Data) -> Sight:
 def _reading(data: Data) -> Reading:
     return Reading(number(data, "at_s"),
                    *(int(number(data, key)) for key in ("idle_ticks", "stolen_ticks", "all_ticks")))
+
+
+def _actions(data: Data) -> Actions:
+    return {node: tuple(Action(number(item, "at_s"), str(item["verb"]), str(item["resource"]),
+                               item["done"] is True) for item in objects(data, node)) for node in data}
 
 
 def _books(data: Data) -> Books:

@@ -27,11 +27,17 @@ UNLIMITED = {"MemoryMax": "infinity"}   # CPUQuota is taken away by an empty val
 # Scripts of sh(1): what a node does by itself has to be one command. Their arguments never are part of them.
 # A unit that was killed too often is not started before it is forgiven. One that systemd does not start at
 # boot is Pacemaker's, which may have it elsewhere by now. What requires a unit was stopped with it, as
-# Pacemaker is with Corosync.
+# Pacemaker is with Corosync; sbd is started by nobody but those.
 _START = ('systemctl reset-failed -- "$1" 2>/dev/null; done=0; '
           'for unit in "$1" $(systemctl show --property=RequiredBy --value -- "$1"); do '
+          '[ "$(systemctl show --property=RefuseManualStart --value -- "$unit")" = yes ] || '
           '! systemctl is-enabled --quiet -- "$unit" || systemctl start -- "$unit" || done=$?; done; '
           'exit $done')
+# Of that name and in the unit's control group: on a lab's computer, or beside containers, others have it too.
+_SIGNAL_PROGRAM = ('found=1; for process in /proc/[0-9]*; do '
+                   '{ read -r name < "$process/comm"; } 2>/dev/null && [ "$name" = "$3" ] && '
+                   'grep -qsF "/$2" "$process/cgroup" && kill -s "$1" "${process#/proc/}" && found=0; '
+                   'done; exit $found')
 # Without limit at once, and then with the one that it had: systemd keeps what was set in a file of its own.
 _RELEASE = ('systemctl set-property --runtime -- "$1" "$2" && '
             'rm -f -- "/run/systemd/system.control/$1.d/50-${2%%=*}.conf" && systemctl daemon-reload && '
@@ -48,12 +54,16 @@ _DELAY = (f'tc qdisc add dev "{_INTERFACE}" root netem delay "$2" || '
           '{ echo "needs a capability: no netem in the kernel of this node" >&2; exit 1; }')
 _HURRY = ('for a; do set -- "$a"; '
           f'tc qdisc del dev "{_INTERFACE}" root netem 2>/dev/null; done; true')
-# A whole file system that is mounted for the service, at its directory or above. That of /var has the logs
-# and Pacemaker's state too, and a directory that is bound there shares its own with whatever is beside it.
-_FILL = ('case "$(findmnt -n -r -o FSROOT,TARGET -T "$1")" in "/ /var/lib/"?*) ;; *) '
+# A whole file system that is mounted for the service: below /var/lib, or at its very directory unless that is
+# the root or lies in it. That of /var has the logs and Pacemaker's state too, and a directory that is bound
+# there shares its own with whatever is beside it.
+# The end is written: the service goes on writing, and who reserves a byte more than there is may get none.
+_LAST_BYTES = 32 << 20
+_FILL = ('case "$1:$(findmnt -n -r -o FSROOT,TARGET -T "$1")" in *":/ /var/lib/"?*|/?*/?*":/ $1") ;; *) '
          'echo "needs a capability: $1 is on no file system of its own, and no other is filled" >&2; '
          'exit 1;; esac; '
-         f'fallocate -l "$(df --output=avail -B1 -- "$1" | tail -n 1)" -- "$1/{FILLER}"')
+         f'fallocate -l "$(($(df --output=avail -B1 -- "$1" | tail -n 1) - {_LAST_BYTES}))" '
+         f'-- "$1/{FILLER}" 2> /dev/null; cat /dev/zero >> "$1/{FILLER}" 2> /dev/null; [ -s "$1/{FILLER}" ]')
 _CORRECT_CLOCK = 'systemctl start -- "$1" && sleep 2 && chronyc makestep'
 _THROTTLED = ('cat "/sys/fs/cgroup/system.slice/$1/cpu.stat" "/sys/fs/cgroup/cpu/system.slice/$1/cpu.stat" '
               '"/sys/fs/cgroup/cpu,cpuacct/system.slice/$1/cpu.stat" 2>/dev/null | grep nr_throttled')
@@ -61,6 +71,7 @@ _THROTTLED = ('cat "/sys/fs/cgroup/system.slice/$1/cpu.stat" "/sys/fs/cgroup/cpu
 # has already is behind it until then.
 _UNREACH = 'for a; do ip route prepend unreachable "$a/32"; done'
 _REACH = 'for a; do ip route del unreachable "$a/32" 2>/dev/null; done; true'
+_MAINTENANCE = ("crm_attribute", "--name", "maintenance-mode")
 _DETACH = ("drbdadm", "detach", "--force", "all")
 _ATTACH = ("drbdadm", "adjust", "all")   # attaches what is detached, and leaves the rest
 # Where nothing is mounted the directory is on the root's file system, without which nobody could undo it.
@@ -77,7 +88,7 @@ def requests(deed: Intervention) -> tuple[Request, ...]:
     """Those that carry it out. What mends does no harm where nothing is broken."""
     match deed.act:
         case Act.KILL | Act.HANG:
-            return (_signal("KILL" if deed.act is Act.KILL else "STOP", deed.unit),)
+            return (_signal("KILL" if deed.act is Act.KILL else "STOP", deed.unit, deed.program),)
         case Act.STOP | Act.RESTART:
             return (Unit(deed.act.value, deed.unit),)
         case Act.START:
@@ -103,6 +114,8 @@ def requests(deed: Intervention) -> tuple[Request, ...]:
             return (Unit("stop", TIME_UNIT), Run(("date", f"--set=now + {deed.amount} seconds")))
         case Act.STANDBY:
             return (Run(("crm_standby", "--update", "on"), timeout_s=CLUSTER_TIMEOUT_S),)
+        case Act.UNMANAGE:
+            return (Run((*_MAINTENANCE, "--update", "true"), timeout_s=CLUSTER_TIMEOUT_S),)
         case Act.DETACH:
             return (Run(_DETACH, timeout_s=CLUSTER_TIMEOUT_S),)
         case Act.SUSPEND:   # after all that is in memory was written
@@ -111,7 +124,7 @@ def requests(deed: Intervention) -> tuple[Request, ...]:
             return (Run(by_itself(deed), check=False),)   # fails where nothing is suspended
         case Act.UNREACH:
             return (Run(("sh", "-c", _UNREACH, "sh", *deed.addresses)),)
-        case Act.ONLINE | Act.ATTACH:
+        case Act.ONLINE | Act.MANAGE | Act.ATTACH:
             return (Run(by_itself(deed), timeout_s=CLUSTER_TIMEOUT_S),)
         case Act.REACH | Act.ACCEPT | Act.RELEASE | Act.RESTORE | Act.HURRY | Act.EMPTY | Act.CORRECT_CLOCK:
             return (Run(by_itself(deed)),)
@@ -138,6 +151,8 @@ def by_itself(undo: Intervention) -> tuple[str, ...]:
             return ("rm", "-f", "--", f"{undo.setting}/{FILLER}")
         case Act.ONLINE:
             return ("crm_standby", "--delete")
+        case Act.MANAGE:
+            return (*_MAINTENANCE, "--delete")
         case Act.ATTACH:
             return _ATTACH
         case Act.RESUME:
@@ -196,6 +211,8 @@ def look(effect: Effect, deed: Intervention) -> tuple[Request, ...]:
             return (Run(("date", "+%s")),)
         case Effect.IS_STANDBY:
             return (Run(("crm_standby", "--query", "--quiet"), check=False, timeout_s=CLUSTER_TIMEOUT_S),)
+        case Effect.IS_UNMANAGED:
+            return (Run((*_MAINTENANCE, "--query", "--quiet"), check=False, timeout_s=CLUSTER_TIMEOUT_S),)
         case Effect.IS_DISKLESS:
             return (Run(("cat", "/proc/drbd")),)
         case Effect.IS_SUSPENDED:
@@ -226,5 +243,7 @@ def _chain(hook: str, field: str, addresses: Iterable[str], which: str) -> str:
             f"  ip {field} {{ {', '.join(addresses)} }} {which}counter name {COUNTER} drop\n }}\n")
 
 
-def _signal(name: str, unit: str) -> Run:
+def _signal(name: str, unit: str, program: str = "") -> Run:
+    if program:
+        return Run(("sh", "-c", _SIGNAL_PROGRAM, "sh", name, unit, program))
     return Run(("systemctl", "kill", f"--signal={name}", "--kill-who=all", "--", unit))

@@ -6,6 +6,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Protocol
 
+from fournines.blueprint.constraints import Precedence
+from fournines.blueprint.resources import Resources
 from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.volumes import FILE_SYSTEM
 from fournines.cluster.timers import Chain, Timers
@@ -13,6 +15,7 @@ from fournines.cluster.topology import Cluster
 from fournines.drills.aim import Find
 from fournines.drills.deaf import LookAtWork, no_work
 from fournines.drills.drill import Capability, Target
+from fournines.drills.majorities import Majorities
 from fournines.drills.settings import ClientSettings
 from fournines.engine.compile import Blueprint, exchange
 from fournines.engine.observe import observe
@@ -92,10 +95,10 @@ class Place:
     command, to start them where the clients of the cloud are. ``clients`` makes their settings for a run's
     name. ``timers`` are those in force, for the record: name -> value as written; ``chains`` what follows
     from them, and ``views_apart_s`` how long Galera may take to give a member up. ``find`` asks who is a
-    drill's target, ``work`` who consumes and who has sessions. ``state_urls``: node -> where its database
-    says in which component it is; ``configuration``: node -> the files that we keep there. ``made_of``:
-    node -> what a lab's driver made its machine of, none where they are real hosts. ``mounts``: directory ->
-    device of the volumes that one node at a time may have."""
+    drill's target, ``work`` who consumes and who has sessions. ``majorities`` are watched.
+    ``configuration``: node -> the files that we keep there. ``made_of``: node -> what a lab's driver made its
+    machine of, none where they are real hosts. ``mounts``: directory -> device of the volumes that one node
+    at a time may have. ``orders``: what Pacemaker has to start before what."""
 
     cluster: Cluster
     doors: Mapping[str, Door]
@@ -110,10 +113,11 @@ class Place:
     views_apart_s: float = 3.0   # at a promise of 5 s
     find: Find = nobody
     work: LookAtWork = no_work
-    state_urls: Mapping[str, str] = field(default_factory=dict)
+    majorities: Majorities = field(default_factory=dict)
     configuration: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     made_of: Mapping[str, str] = field(default_factory=dict)
     mounts: Mapping[str, str] = field(default_factory=dict)
+    orders: tuple[Precedence, ...] = ()
 
     @property
     def has_pacemaker(self) -> bool:
@@ -121,12 +125,16 @@ class Place:
         return "membership" in self.cluster.layers
 
 
-def mounts_of(cluster: Cluster, timers: Timers) -> dict[str, str]:
-    """directory -> device of the file systems that Pacemaker mounts."""
+def resources_of(cluster: Cluster, timers: Timers) -> Resources:
+    """All that the layers ask Pacemaker to run."""
     asked = exchange(cluster, timers, LAYERS)
-    primitives = (asked.resources + asked.service_resources).primitives
+    return asked.resources + asked.service_resources
+
+
+def mounts_of(asked: Resources) -> dict[str, str]:
+    """directory -> device of the file systems that Pacemaker mounts."""
     return {each.parameters["directory"]: each.parameters["device"]
-            for each in primitives if each.agent == FILE_SYSTEM}
+            for each in asked.primitives if each.agent == FILE_SYSTEM}
 
 
 def health_of(blueprint: Blueprint, nodes: Mapping[str, Node]) -> LookAtHealth:

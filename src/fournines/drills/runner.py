@@ -13,7 +13,6 @@ from fournines.drills import acting
 from fournines.drills.aftermath import Traces, traces
 from fournines.drills.aim import draw, role
 from fournines.drills.beforehand import Progress, refuse_what_cannot_be, silently, wait_whole
-from fournines.drills.breakdown import Step
 from fournines.drills.checkers.bank import Books
 from fournines.drills.convergence import converge
 from fournines.drills.crowd import Crowd, crowd
@@ -25,7 +24,7 @@ from fournines.drills.extent import Extent
 from fournines.drills.folder import OBSERVED, SPEC, TIMELINE, VERDICT, RunFolder
 from fournines.drills.history import HistoryWriter
 from fournines.drills.intervention import injection
-from fournines.drills.journals import told_by_pacemaker
+from fournines.drills.journals import Told, told_by_pacemaker
 from fournines.drills.judged import judged
 from fournines.drills.observed import Observed
 from fournines.drills.place import Health, Place
@@ -35,6 +34,7 @@ from fournines.drills.processors import Reading, watching_processors
 from fournines.drills.reading import books_everywhere, drop, rows_everywhere
 from fournines.drills.redirect import redirected, target_of
 from fournines.drills.result import Result
+from fournines.drills.sampler import DATABASE
 from fournines.drills.sampling import START_TIMEOUT_S, Sampling, sampling
 from fournines.drills.schedule import Timeline
 from fournines.drills.strike import Blow, Striker
@@ -67,7 +67,8 @@ async def run(drill: Drill, place: Place, runs: Path, progress: Progress = silen
         "drill": asdict(drill), "cluster": place.cluster, "timers": place.timers, "named": node,
         "seed": seed, "machines": place.made_of, "expect": [item.text for item in expect],
         "predicted": predicted(place.chains, drill.chain, lower_holds=drill.lower_holds and not node),
-        "views_apart_s": place.views_apart_s if place.state_urls else None})
+        "views_apart_s": place.views_apart_s if DATABASE in place.majorities else None,
+        "majorities": list(place.majorities), "orders": [asdict(order) for order in place.orders]})
     with terminated_is_cancelled():
         return await _Run(drill, place, folder, progress, node, seed).run(whole)
 
@@ -112,7 +113,7 @@ class _Run:
         with (HistoryWriter(self._folder.history) as asked, HistoryWriter(self._folder.samples) as seen,
               watching_processors(is_lab=bool(self._place.made_of)) as processors):
             async with sampling(self._place.doors, self._addresses, seen,
-                                self._place.state_urls, self._place.mounts) as samples:
+                                self._place.majorities, self._place.mounts) as samples:
                 silent = await samples.first_of_each(START_TIMEOUT_S)
                 if silent:
                     raise DrillError(f"no samples from {', '.join(silent)}",
@@ -153,9 +154,9 @@ class _Run:
         finished = await clients.stop()
         rows, bank = await self._read_back()
         traces_after = await self._traces(time.monotonic() - began_s)
-        steps: tuple[Step, ...] = ()
+        told = Told()
         if self._place.has_pacemaker:
-            steps = await told_by_pacemaker(self._place.nodes, samples, timeline)
+            told = await told_by_pacemaker(self._place.nodes, samples, timeline)
             if not_forgiven := await acting.forgive(self._place):
                 self._tell(not_forgiven)
         for name in targets:
@@ -164,7 +165,8 @@ class _Run:
                                       "deeds": self._striker.deeds})
         self._folder.write(OBSERVED, Observed(
             targets, effect, converged.truth, converged.because, finished, converged.redundancy(timeline),
-            rows, bank, traces_before, traces_after, steps, tuple(processors)).as_data(), indent=None)
+            rows, bank, traces_before, traces_after, told.steps, tuple(processors),
+            told.actions).as_data(), indent=None)
         return began_s
 
     async def _traces(self, since_s: float) -> dict[str, Traces | None]:
@@ -246,7 +248,7 @@ class _Run:
         """The unit that will be hit, as it is now. What does not run cannot be shown to have failed."""
         if not fault.unit:
             return None
-        seen = await acting.unit_now(self._place, target, fault.unit)
+        seen = await acting.unit_now(self._place, target, fault.unit, fault.program)
         if isinstance(seen, str) or not seen.serves:
             state = seen if isinstance(seen, str) else f"{seen.active}, {len(seen.stopped)} processes stopped"
             raise DrillError(f"{target}: {fault.unit} does not serve ({state})",

@@ -1,12 +1,13 @@
 """Runs on a node during a drill and tells, many times a second, which addresses and volumes the node holds,
-and twice a second in which primary component its database says that it is.
+and once or twice a second of which majority its database, its broker and its Corosync take themselves to be.
 
 Sent like the agent and never installed; standard library only, Python 3.9 or newer. One line of JSON comes in
-first: {"addresses": [...], "mounts": {directory: device}, "period_s": 0.1, "state_url": ""}. Out go
-{"t": seconds, "view": "uuid:number", "members": [...]}, {"t": seconds, "held": [...], "quiet": bool}, and
-{"pong": n, "t": seconds} for every line "n" that comes in; "t" is the node's monotonic clock. "quiet" says
-that the kernel has told of no change of an address since the line before, however long ago that was, and the
-volumes are the same: this was held all along. Ends when its input does.
+first: {"addresses": [...], "mounts": {directory: device}, "period_s": 0.1, "majorities": {group: where}}. Out
+go {"t": seconds, "of": group, "view": name, "members": [...]}, {"t": seconds, "held": [...], "quiet": bool},
+and {"pong": n, "t": seconds} for every line "n" that comes in; "t" is the node's monotonic clock. A view
+without a name is no majority. "quiet" says that the kernel has told of no change of an address since the line
+before, however long ago that was, and the volumes are the same: this was held all along. Ends when its input
+does.
 """
 
 from __future__ import annotations
@@ -17,13 +18,26 @@ import os
 import re
 import select
 import socket
+import subprocess
 import sys
 import threading
 import time
 
 READY = b"\n\x00fournines-sampler-ready\x00\n"
 ROUTES, MOUNTS, DRBD = "/proc/net/fib_trie", "/proc/self/mountinfo", "/proc/drbd"
+DATABASE, BROKERS, COROSYNC = "database", "brokers", "corosync"
 STATE_PERIOD_S = 0.5
+BROKER_PERIOD_S, BROKER_TIMEOUT_S = 1.0, 5   # a question costs node and broker about 8 ms
+# Of a broker that boots nothing but the boot state may be asked, see layers/messaging/node/status.erl.
+BROKER_QUESTION = """
+Running = case rabbit_boot_state:get() of ready -> rabbit_nodes:all_running(); _ -> [] end,
+Running =/= [] andalso 2 * length(Running) > length(rabbit_nodes:all())
+    andalso io:put_chars(lists:join(" ", lists:map(fun erlang:atom_to_list/1, Running))).
+"""
+# It prints the whole state at every change, and ends with Corosync; with us, too.
+QUORUM_MONITOR = ("setpriv", "--pdeathsig", "KILL", "stdbuf", "-oL", "corosync-quorumtool", "-m", "-i")
+QUORUM_BEGINS = "Quorum information"
+AGAIN_S = 1.0   # until it is started anew
 ADDRESSES = 0x10   # rtnetlink(7): RTMGRP_IPV4_IFADDR
 
 
@@ -90,29 +104,76 @@ def view(state: dict[str, object]) -> dict[str, object] | None:
             "members": list(filter(None, members))}
 
 
-def watch_component(url: str, period_s: float) -> None:
-    """For ever, in a thread of its own: an answer that does not come holds up nothing else."""
+def watch_database(url: str) -> None:
+    """For ever, in a thread of its own like the others: an answer that does not come holds up nothing."""
     import urllib.request  # only here: it takes longer to load than all the rest, and no sample waits for it
 
     proxies = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     while True:
         try:
-            with proxies.open(url, timeout=period_s) as answer:
+            with proxies.open(url, timeout=STATE_PERIOD_S) as answer:
                 state = json.load(answer)
             seen = view(state)
             if seen is not None:
-                say({"t": time.monotonic() - float(state["age_s"]), **seen})
+                say({"t": time.monotonic() - float(state["age_s"]), "of": DATABASE, **seen})
         except (OSError, ValueError, KeyError, TypeError):
             pass
-        time.sleep(period_s)
+        time.sleep(STATE_PERIOD_S)
+
+
+def watch_brokers(address: str) -> None:
+    """Always by the same name, for each new one would stay in the broker's table of atoms."""
+    argv = ["erl_call", "-address", address, "-h", "fournines_sampler", "-timeout", str(BROKER_TIMEOUT_S),
+            "-fetch_stdout", "-no_result_term", "-e"]
+    while True:
+        try:
+            members = sorted(subprocess.run(
+                argv, input=BROKER_QUESTION, capture_output=True, text=True, check=True,
+                timeout=BROKER_TIMEOUT_S + 1, user="rabbitmq", group="rabbitmq",
+                env={"HOME": "/var/lib/rabbitmq", "PATH": "/usr/bin:/bin"}).stdout.split())
+            say({"t": time.monotonic(), "of": BROKERS, "view": ",".join(members), "members": members})
+        except (subprocess.SubprocessError, OSError):
+            pass
+        time.sleep(BROKER_PERIOD_S)
+
+
+def partition(printed: str) -> dict[str, object] | None:
+    """The ring and its members' numbers, from the last state that corosync-quorumtool(8) has printed; empty
+    without quorum, None where it has not told that yet. The arbitrator's line has the number 0."""
+    state = printed.rpartition(QUORUM_BEGINS)[2]
+    ring, quorate = (re.search(rf"(?m)^{name}: +(\S+)\n", state) for name in ("Ring ID", "Quorate"))
+    members = re.findall(r"(?m)^ +([1-9]\d*) +\d+ ", state)
+    if ring is None or quorate is None or not members:
+        return None
+    return {"view": ring[1], "members": members} if quorate[1] == "Yes" else {"view": "", "members": []}
+
+
+def watch_corosync(_where: str) -> None:
+    """What Corosync has last told its clients holds until it tells something else: so Pacemaker takes it."""
+    while True:
+        with subprocess.Popen(QUORUM_MONITOR, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                              stderr=subprocess.DEVNULL) as monitor:
+            assert monitor.stdout is not None
+            printed = ""
+            while monitor.poll() is None:
+                while select.select([monitor.stdout], [], [], 0)[0] and (
+                        piece := os.read(monitor.stdout.fileno(), 65536)):
+                    printed += piece.decode(errors="replace")
+                printed = printed[max(0, printed.rfind(QUORUM_BEGINS)):]
+                if (seen := partition(printed)) is not None:
+                    say({"t": time.monotonic(), "of": COROSYNC, **seen})
+                time.sleep(STATE_PERIOD_S)
+        time.sleep(AGAIN_S)
+
+
+WATCHERS = {DATABASE: watch_database, BROKERS: watch_brokers, COROSYNC: watch_corosync}
 
 
 def main() -> None:
     os.write(1, READY)
     wanted = json.loads(sys.stdin.buffer.readline())
-    if wanted.get("state_url"):
-        threading.Thread(target=watch_component, args=(wanted["state_url"], STATE_PERIOD_S),
-                         daemon=True).start()
+    for group, where in wanted.get("majorities", {}).items():
+        threading.Thread(target=WATCHERS[group], args=(where,), daemon=True).start()
     told, mounts = listener(), wanted.get("mounts")
     before: list[str] | None = None
     due = time.monotonic()

@@ -14,9 +14,11 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from importlib import resources
 
-from fournines.drills.checkers.owners import Sample, View
+from fournines.drills.checkers.majorities import View
+from fournines.drills.checkers.owners import Sample
 from fournines.drills.history import HistoryWriter
-from fournines.drills.sampler import READY
+from fournines.drills.majorities import Majorities
+from fournines.drills.sampler import DATABASE, READY
 from fournines.errors import Unreachable
 from fournines.nodes.channel import Channel, Door
 from fournines.nodes.pipe import send_program
@@ -56,7 +58,7 @@ class Session:
     offset: Offset = Offset()
     seen: list[tuple[float, frozenset[str], bool]] = field(default_factory=list)
     asked: dict[int, float] = field(default_factory=dict)
-    said: list[tuple[float, str, frozenset[str]]] = field(default_factory=list)
+    said: dict[str, list[tuple[float, str, frozenset[str]]]] = field(default_factory=dict)
 
     def hear(self, line: Mapping[str, object], now_s: float) -> None:
         """Take in one line of the sampler, received at ``now_s``."""
@@ -71,7 +73,9 @@ class Session:
             members = line.get("members", [])
             if not isinstance(members, list):
                 raise ValueError(f"{members!r} is not a list of members")
-            self.said.append((theirs_s, str(line["view"]), frozenset(map(str, members))))
+            group = str(line.get("of", DATABASE))   # older runs watched no other
+            self.said.setdefault(group, []).append(
+                (theirs_s, str(line["view"]), frozenset(map(str, members))))
             return
         held = line["held"]
         if not isinstance(held, list):
@@ -85,13 +89,12 @@ class Session:
         return [Sample(theirs_s + self.offset.lo_s, theirs_s + self.offset.hi_s, address in held, quiet)
                 for theirs_s, held, quiet in self.seen]
 
-
-    def views(self) -> list[View]:
-        """The components that it was in, on our clock."""
+    def views(self, group: str) -> list[View]:
+        """The majorities of that group that it was in, on our clock."""
         if math.isinf(self.offset.lo_s):
             return []
         return [View(theirs_s + self.offset.lo_s, theirs_s + self.offset.hi_s, view, members)
-                for theirs_s, view, members in self.said]
+                for theirs_s, view, members in self.said.get(group, ())]
 
 
 class Sampling:
@@ -112,9 +115,9 @@ class Sampling:
         return sorted({what for sessions in self.sessions.values() for session in sessions
                        for _, held, _ in session.seen for what in held})
 
-    def views(self) -> dict[str, tuple[View, ...]]:
-        """node -> every primary component that it said it was in."""
-        return {node: tuple(view for session in sessions for view in session.views())
+    def views(self, group: str) -> dict[str, tuple[View, ...]]:
+        """node -> every majority of that group that it said it was in."""
+        return {node: tuple(view for session in sessions for view in session.views(group))
                 for node, sessions in self.sessions.items()}
 
     def clocks(self) -> dict[str, list[dict[str, float | None]]]:
@@ -184,13 +187,15 @@ async def _ask_the_time(session: Session, channel: Channel) -> None:
 @asynccontextmanager
 async def sampling(doors: Mapping[str, Door], addresses: Sequence[str],
                    record: HistoryWriter | None = None,
-                   state_urls: Mapping[str, str] = NOWHERE,
+                   majorities: Majorities | None = None,
                    mounts: Mapping[str, str] = NOWHERE) -> AsyncIterator[Sampling]:
-    """Samples every node for as long as the context lasts. ``state_urls``: node -> where its database's
-    health endpoint answers, for nodes that have one; ``mounts``: directory -> device of each volume."""
+    """Samples every node for as long as the context lasts. ``mounts``: directory -> device of each
+    volume."""
     found = Sampling(record)
     wanted = {"addresses": list(addresses), "mounts": dict(mounts), "period_s": PERIOD_S}
-    following = [asyncio.create_task(found.follow(door, {**wanted, "state_url": state_urls.get(name, "")}),
+    asked = {name: {group: where[name] for group, where in (majorities or {}).items() if name in where}
+             for name in doors}
+    following = [asyncio.create_task(found.follow(door, {**wanted, "majorities": asked[name]}),
                                      name=f"samples of {name}")
                  for name, door in doors.items()]
     await asyncio.sleep(0)   # so that every node is known before anybody waits for the first samples

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, fields
 from ipaddress import IPv4Address, IPv4Network
 
+from fournines.blueprint.constraints import Precedence
 from fournines.cluster.topology import Cluster, Network, Node, Recovery, Vip
 from fournines.drills.drill import Act, Capability, Direction, Drill, Effect, Fault, Target
 from fournines.drills.foreseen import Foreseen, foreseen_from_data
@@ -25,8 +26,9 @@ class Spec:
     what a lab's driver made it of, none of real hosts; None where the run does not say. ``named``: the node
     that was hit is not the drill's own target. ``expect`` are sentences that the run is held against.
     ``predicted``: client path -> what the timers foresaw, None where the run does not say. ``views_apart_s``:
-    how long members of the database may differ in their view, None where it has none, or none is told. Of the
-    cluster's layers only the names are real: their settings are not read back."""
+    how long members of the database may differ in their view, None where it has none, or none is told.
+    ``majorities`` are the groups that were watched, ``orders`` what Pacemaker had to keep. Of the cluster's
+    layers only the names are real: their settings are not read back."""
 
     drill: str
     summary: str
@@ -45,6 +47,8 @@ class Spec:
     expect: tuple[str, ...] = ()
     predicted: Mapping[str, Foreseen] | None = None
     views_apart_s: float | None = None
+    majorities: tuple[str, ...] = ()
+    orders: tuple[Precedence, ...] = ()
 
     @property
     def address(self) -> str:
@@ -72,7 +76,10 @@ def spec_from_data(data: Data) -> Spec:
         expect=tuple(map(str, items(data, "expect"))) if "expect" in data else (),
         predicted={path: foreseen_from_data(item) for path, item in named_objects(data, "predicted").items()}
         if "predicted" in data else None,
-        views_apart_s=None if data.get("views_apart_s") is None else number(data, "views_apart_s"))
+        views_apart_s=None if data.get("views_apart_s") is None else number(data, "views_apart_s"),
+        majorities=tuple(map(str, items(data, "majorities"))) if "majorities" in data else (),
+        orders=tuple(Precedence(*(str(item[key]) for key in ("first", "verb", "then")))
+                     for item in objects(data, "orders")) if "orders" in data else ())
 
 
 def drill_from_data(data: Data) -> Drill:
@@ -90,6 +97,7 @@ def _fault(data: Data) -> Fault:
         Act(str(data["inject"])), Act(str(data["undo"])), _target(str(data["target"])),
         frozenset(Capability(str(each)) for each in items(data, "needs")), Effect(str(data["effect"])),
         unit=str(data.get("unit", "")), setting=str(data.get("setting", "")),
+        program=str(data.get("program", "")),
         networks=tuple(map(str, items(data, "networks"))) if "networks" in data else (),
         direction=None if direction is None else Direction(str(direction)),
         peers=int(number(data, "peers")) if "peers" in data else 0,

@@ -2,8 +2,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fournines.drills.checkers.owners import View, one_answers, one_component
+from fournines.drills.checkers.majorities import View, one_majority
+from fournines.drills.checkers.owners import one_answers
 from fournines.drills.operation import Operation, Outcome
+from fournines.drills.sampler import DATABASE
 
 ASKED = [Operation("ARP", "who has", number, str(number), float(number), float(number), number + 0.15,
                    Outcome.OK, result="02:00:00:00:00:01") for number in range(4)]
@@ -34,36 +36,36 @@ def stay(view: str, start: int, end: int, *members: str) -> tuple[View, ...]:
 def test_members_that_notice_a_change_at_different_moments() -> None:
     views = {"ctl1": (*stay("u:1", 0, 10), *stay("u:2", 11, 20)),
              "ctl2": (*stay("u:1", 0, 12), *stay("u:2", 13, 20))}
-    assert one_component(views, 2.0).truth is True
+    assert one_majority(DATABASE, views, 2.0).truth is True
 
 
 def test_two_components_for_longer_than_that() -> None:
     views = {"ctl1": (*stay("u:1", 0, 10), *stay("u:2", 11, 20)), "ctl2": stay("u:1", 0, 20)}
-    assert one_component(views, 2.0).truth is False
+    assert one_majority(DATABASE, views, 2.0).truth is False
     just = {"ctl1": stay("u:2", 0, 10), "ctl2": stay("u:1", 8, 20)}
-    assert one_component(just, 2.0).truth is True
-    assert one_component(just, 1.5).truth is False
+    assert one_majority(DATABASE, just, 2.0).truth is True
+    assert one_majority(DATABASE, just, 1.5).truth is False
 
 
 def test_halves_that_number_their_views_alike_are_two() -> None:
     views = {"ctl1": stay("u:6", 0, 20, "a"), "ctl2": stay("u:6", 0, 20, "b", "c")}
-    assert one_component(views, 2.0).truth is False
+    assert one_majority(DATABASE, views, 2.0).truth is False
 
 
 def test_who_was_hung_goes_on_in_a_view_that_the_others_have_left() -> None:
     views = {"ctl1": stay("u:5", 0, 20, "a", "b", "c"), "ctl2": stay("u:6", 0, 20, "b", "c")}
-    assert one_component(views, 2.0).truth is True
+    assert one_majority(DATABASE, views, 2.0).truth is True
 
 
 def test_who_is_in_no_component_is_in_no_second_one() -> None:
-    assert one_component({"ctl1": stay("u:2", 0, 20), "ctl2": stay("", 0, 20)}, 2.0).truth is True
+    assert one_majority(DATABASE, {"ctl1": stay("u:2", 0, 20), "ctl2": stay("", 0, 20)}, 2.0).truth is True
 
 
 def test_a_node_that_falls_silent_is_not_taken_to_stay() -> None:
     views = {"ctl1": stay("u:2", 5, 20), "ctl2": (*stay("u:1", 0, 4), *stay("u:2", 15, 20))}
-    assert one_component(views, 2.0).truth is True
+    assert one_majority(DATABASE, views, 2.0).truth is True
 
 
 def test_nobody_said_anything() -> None:
-    assert one_component({}, 2.0).truth is None
-    assert one_component({"ctl1": ()}, 2.0).truth is None
+    assert one_majority(DATABASE, {}, 2.0).truth is None
+    assert one_majority(DATABASE, {"ctl1": ()}, 2.0).truth is None

@@ -36,6 +36,7 @@ def test_a_fault_ends_though_its_drill_was_killed(plane: ControlPlane) -> None:
 
 @pytest.mark.parametrize("drill", ["power-off-vip-holder", "cut-management-of-vip-holder",
                                    "cut-replication-of-writer",   # of which the images have to be healed
+                                   "kill-brick",                  # which nobody but its guard starts again
                                    pytest.param("hang-database-writer", marks=pytest.mark.long)])
 def test_a_drill_hits_heals_and_loses_nothing(plane: ControlPlane, drill: str) -> None:
     """Seconds belong to benchmarks/failover; here is judged what no busy computer excuses."""

@@ -26,7 +26,8 @@ class Process:
     """One that can end in every way. ``name`` ends the names of its drills, ``what`` begins their summaries.
     ``layer`` is in the cluster file, in that ``pattern`` if it has several, and ``service`` among those of it
     that not every such cluster has. ``crash_chain`` and ``hang_chain`` are what the chains call its failures;
-    empty where they have none. ``watched``: systemd kills it when it hangs."""
+    empty where they have none. ``watched``: systemd kills it when it hangs. ``vital``: its node is fenced
+    when it dies."""
 
     name: str
     what: str
@@ -38,10 +39,11 @@ class Process:
     service: str = ""
     pattern: str = ""
     watched: bool = False
+    vital: bool = False
 
     def drills(self) -> Iterator[Drill]:
         """Of every way to end."""
-        yield self._drill("kill", "is killed", kill, self.crash_chain)
+        yield self._drill("kill", "is killed", kill, self.crash_chain, mended=self.vital)
         yield self._drill("hang", "hangs", hang, self.hang_chain, mended=self.watched)
         # Who leaves with a farewell is missed for less than who is killed: that is the most that may pass.
         yield self._drill("stop", "is stopped, as for maintenance", stop, self.crash_chain, lower_holds=False)
@@ -66,7 +68,8 @@ _PROCESSES = (
     Process("haproxy-on-vip-holder", "the load balancer that everything goes through", Target.VIP_HOLDER,
              HAPROXY_UNIT, "loadbalancer", "load balancer crash", "load balancer hang"),
     Process("keepalived-on-vip-holder", "what moves the service address, where the address is,",
-             Target.VIP_HOLDER, KEEPALIVED_UNIT, "loadbalancer", "keepalived crash", watched=True),
+             Target.VIP_HOLDER, KEEPALIVED_UNIT, "loadbalancer", "keepalived crash", "keepalived hang",
+             watched=True),
     Process("broker", "the broker that leads the publisher's queue", Target.QUEUE_LEADER, BROKER_UNIT,
              "messaging", "broker crash", "broker hang"),
     _api("keystone", "Keystone", KEYSTONE),

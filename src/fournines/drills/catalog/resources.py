@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fournines.cluster.timers.chains import API_FAILS
+from fournines.cluster.timers.chains import ACTIVE_ACTIVE, API_FAILS
 from fournines.drills.drill import Drill, Target
 from fournines.drills.faults import (
     delay,
@@ -24,6 +24,7 @@ from fournines.layers.messaging.artifacts import DATADIR as BROKER_VOLUME
 
 BROKER_DATA, GLANCE_DATA = "/var/lib/rabbitmq", "/var/lib/glance"
 _WRONG_PASSWORD = "Environment=OS_DATABASE__CONNECTION=mysql+pymysql://keystone:wrong@{vip}/keystone"  # noqa: S105
+_WRONG_COOKIE = "Environment=RABBITMQ_ERLANG_COOKIE=wrong"
 
 DRILLS = (
     Drill("lose-packets-of-vip-holder",
@@ -43,6 +44,10 @@ DRILLS = (
           read_only(Target.API, GLANCE, GLANCE_DATA), layer="images", service="glance"),
     Drill("wrong-password-of-keystone", "one Keystone is restarted with a wrong password for its database",
           misconfigure(Target.API, KEYSTONE, _WRONG_PASSWORD), layer="api", chain=API_FAILS),
+    Drill("wrong-cookie-of-broker",
+          "the broker that leads the publisher's queue is restarted with a cookie that the others refuse",
+          misconfigure(Target.QUEUE_LEADER, BROKER_UNIT, _WRONG_COOKIE), layer="messaging",
+          pattern=ACTIVE_ACTIVE, chain="broker crash"),
     Drill("expired-certificate-of-qdevice",
           "the certificate by which one member proves to the arbitrator who it is has expired",
           expired_certificate(Target.ONE, QDEVICE_UNIT, NSS["member"]), layer="membership",
@@ -58,6 +63,8 @@ DRILLS = (
           fill(Target.DATABASE_WRITER, DATADIR), layer="database"),
     Drill("full-disk-of-broker", "the disk of the broker that leads the publisher's queue is full",
           fill(Target.QUEUE_LEADER, BROKER_VOLUME), layer="messaging"),
+    Drill("full-disk-of-images", "the disk of one copy of the images is full", fill(Target.ONE, "{brick}"),
+          layer="images"),
     Drill("clock-jumps-ahead", "the clock of a controller jumps two minutes ahead",
           set_clock(Target.ONE, 120)),
 )

@@ -8,7 +8,7 @@ enough, or the node was told of every change and there was none: a machine that 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from itertools import combinations, pairwise
 
 from fournines.drills.operation import Operation, Outcome
@@ -179,60 +179,3 @@ def one_answers(address: str, operations: Sequence[Operation]) -> Verdict:
     if not heard:
         return Verdict(question, None, "no request was answered")
     return Verdict(question, True, f"{len(heard)} of {len(operations)} requests were answered, by one each")
-
-
-@dataclass(frozen=True, slots=True)
-class View:
-    """At some moment in [lo_s, hi_s] the node said that it was in this view of a primary component; empty: in
-    none. ``members`` are those of the view, where it told them."""
-
-    lo_s: float
-    hi_s: float
-    view: str
-    members: frozenset[str] = frozenset()
-
-
-def one_component(views: Mapping[str, Sequence[View]], apart_s: float) -> Verdict:
-    """Whether the database was never in two primary components. ``views``: node -> what it said. Two have no
-    member in common: both halves of a split count their views on from the same number, and one that was hung
-    goes on in its old view, of which the others were members. Where members were not told, two views count.
-    Nodes notice a change at different moments, so both must certainly have been held for longer than
-    ``apart_s``, which Galera may take to give a member up."""
-    question = "the database is never in two primary components"
-    if not any(views.values()):
-        return Verdict(question, None, "no node said in which component it was")
-    held = [holding for node, of_node in views.items()
-            for holding in _stays(node, of_node, apart_s)]
-    for one, other in combinations(held, 2):
-        together_s = min(one.end_s, other.end_s) - max(one.start_s, other.start_s)
-        if _two(one, other) and together_s > apart_s:
-            return Verdict(question, False, f"{one.node} was in {one.view} and {other.node} in {other.view} "
-                                            f"for {together_s:.1f} s")
-    return Verdict(question, True, f"seen to within {apart_s:g} s")
-
-
-@dataclass(frozen=True, slots=True)
-class _Stay:
-    node: str
-    view: str
-    members: frozenset[str]
-    start_s: float
-    end_s: float
-
-
-def _two(one: _Stay, other: _Stay) -> bool:
-    if one.members and other.members:
-        return not one.members & other.members
-    return one.view != other.view
-
-
-def _stays(node: str, views: Sequence[View], apart_s: float) -> list[_Stay]:
-    found: list[_Stay] = []
-    for item in sorted(views, key=lambda each: each.lo_s):
-        last = found[-1] if found else None
-        if (last and (last.view, last.members) == (item.view, item.members)
-                and item.lo_s - last.end_s <= apart_s):
-            found[-1] = replace(last, end_s=item.lo_s)
-        else:
-            found.append(_Stay(node, item.view, item.members, item.hi_s, item.lo_s))
-    return [stay for stay in found if stay.view]

@@ -54,11 +54,12 @@ def unit_processes(batch: Batch, unit: str) -> dict[str, Facts]:
             with open(f"/proc/{pid}/cgroup") as file:
                 groups = re.split(r"[/\n]", file.read())
             with open(f"/proc/{pid}/stat") as file:
-                fields = file.read().rpartition(")")[2].split()   # the name before it may contain anything
+                before, _, after = file.read().rpartition(")")   # the name before it may contain anything
         except (FileNotFoundError, ProcessLookupError):   # it ended meanwhile
             continue
+        fields = after.split()
         if unit in groups and fields[0] not in "ZX":
-            found[pid] = {"state": fields[0], "started": int(fields[19])}
+            found[pid] = {"name": before.partition("(")[2], "state": fields[0], "started": int(fields[19])}
     return found
 
 
