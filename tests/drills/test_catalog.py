@@ -223,6 +223,8 @@ def test_a_network_that_is_not_there_is_refused() -> None:
     single = replace(CLUSTER, networks={"management": CLUSTER.networks["management"]})
     with pytest.raises(Refused, match="no network replication"):
         injection(DRILLS["cut-replication-of-writer"].fault, single, "ctl1")
+    cut = DRILLS["cut-management-of-vip-holder"]   # which is all that it has
+    assert not predicted(derive(single).chains, cut.chain, lower_holds=True)
 
 
 @pytest.mark.parametrize("data", [{"act": "explode", "target": "ctl1"}, {"target": "ctl1"},

@@ -96,11 +96,15 @@ def _one_network(timers: Timers) -> tuple[Chain, ...]:
     """Of what follows a silent node, what hangs on that network. Nothing of it is certain: roles that are on
     other nodes go on."""
     without = {MANAGEMENT_CUT: ("galera", "rabbitmq"), REPLICATION_CUT: ("vrrp",)}
+    # A writer that is cut off from its group answers the balancers' checks until it knows that.
+    stranded = Branch((*waits.given_up(timers), waits.marked_down(timers, "database", "refused")))
     found = []
     for fault, components in without.items():
         for chain in _node_gone(fault, timers):
             left = tuple(replace(branch, certain=False) for branch in chain.branches
                          if not any(term.component in components for term in branch.terms))
+            if fault == REPLICATION_CUT and chain.layer == "database":
+                left = (*left, stranded)
             if left and chain.path in (VIP, SQL_STANDING, SQL_NEW, API, AMQP):
                 found.append(replace(chain, branches=left))
     return tuple(found)

@@ -18,7 +18,7 @@ from fournines.cluster.timers import (
     vrrp,
 )
 from fournines.cluster.timers.chain import Chain
-from fournines.cluster.timers.chains import ACTIVE_ACTIVE, chains
+from fournines.cluster.timers.chains import ACTIVE_ACTIVE, MANAGEMENT_CUT, REPLICATION_CUT, chains
 from fournines.cluster.timers.definition import Definition, Given
 from fournines.cluster.timers.overrides import read_overrides
 from fournines.cluster.timers.relations import broken_relations
@@ -73,7 +73,10 @@ def _timers(cluster: Cluster, target_s: float, overrides: Mapping[str, float]) -
 
 
 def _chains(cluster: Cluster, timers: Timers) -> tuple[Chain, ...]:
+    """Who has one network only loses a node with it."""
+    cannot_be = () if "replication" in cluster.networks else (MANAGEMENT_CUT, REPLICATION_CUT)
     return tuple(chain for chain in chains(timers) if chain.layer in cluster.layers
+                 and chain.fault not in cannot_be
                  and chain.pattern in ("", cluster.pattern(chain.layer) or ACTIVE_ACTIVE))
 
 
