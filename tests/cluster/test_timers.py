@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
-from ipaddress import IPv4Address
+from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 
 import pytest
@@ -24,7 +24,7 @@ from fournines.cluster.timers import (
 from fournines.cluster.timers.formulas import FIRST_SYN_S
 from fournines.cluster.timers.kernel import silent_peer_s, unanswered_syn_s
 from fournines.cluster.timers.waits import marked_down
-from fournines.cluster.topology import Cluster, Node, Recovery, Vip
+from fournines.cluster.topology import Cluster, Network, Node, Recovery, Vip
 from fournines.errors import ClusterFileError
 
 GOLDEN = Path(__file__).parent / "golden"
@@ -37,8 +37,11 @@ def cluster(recover_within_s: float = 5.0, *, controllers: int = 3, layers: tupl
     """A cluster file's worth of topology; override names are written with __ for the dot."""
     nodes = tuple(Node(f"ctl{number}", {"management": IPv4Address(f"192.168.42.{10 + number}")})
                   for number in range(1, controllers + 1))
+    networks = {name: Network(name, IPv4Network(cidr), "", None)
+                for name, cidr in (("management", "192.168.42.0/24"), ("replication", "10.0.42.0/24"))}
     return Cluster(
-        name="demo", release="zed", distro="debian-12", recovery=Recovery(recover_within_s), networks={},
+        name="demo", release="zed", distro="debian-12", recovery=Recovery(recover_within_s),
+        networks=networks,
         vips={"internal": Vip("internal", IPv4Address("192.168.42.101"), "management")}, nodes=nodes,
         layers=dict.fromkeys(layers, object()),
         overrides={name.replace("__", "."): text for name, text in overrides.items()})
@@ -174,8 +177,8 @@ def test_an_override_is_marked_and_followed_by_what_depends_on_it() -> None:
 
 def test_an_override_that_breaks_the_promise_warns_with_chain_and_excess() -> None:
     timers = derive(cluster(5, galera__suspect_timeout="4s"))
-    assert ("galera.suspect_timeout breaks the promise: after node power loss: SQL standing connection up to "
-            "5.5 s may pass, 500 ms more than recover_within 5 s"
+    assert ("galera.suspect_timeout breaks the promise: after replication cut: SQL standing connection up to "
+            "6 s may pass, 1 s more than recover_within 5 s"
             ) in [item.summary for item in timers.warnings]
     assert {item.where for item in timers.warnings} == {"overrides.galera.suspect_timeout"}
 

@@ -58,7 +58,7 @@ async def test_a_node_that_its_fault_got_fenced_is_waited_for_and_healed_then(pl
     undo = Intervention(Act.START, "ctl1", "corosync.service")
     asyncio.get_running_loop().call_later(0.05, setattr, node, "unreachable", "")
     await acting.heal(fencing, undo)
-    assert node.changing == list(on_node.requests(undo))
+    assert node.changing() == list(on_node.requests(undo))
 
 
 async def test_where_nobody_fences_a_machine_that_went_off_is_an_error(place: Place,

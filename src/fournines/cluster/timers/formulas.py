@@ -6,7 +6,6 @@ upper): how soon it may be over, and how late. Sources are at the components' ta
 
 from __future__ import annotations
 
-from math import ceil
 from typing import TypeAlias
 
 from fournines.cluster.timers.kernel import RTO_MIN_S
@@ -42,8 +41,9 @@ def repeated_s(gap_s: float, first_s: float) -> float:
 
 
 def keepalive_s(gap_s: float, first_s: float, interval_s: float) -> float:
-    """The first keepalive probe after a gap."""
-    return first_s + max(0, ceil((gap_s - first_s) / interval_s)) * interval_s
+    """The first keepalive probe after a gap, at the latest: probes count from the connection's last packet,
+    which may be older than the gap."""
+    return round(max(first_s, gap_s + interval_s), 6)
 
 
 def keepalives_s(first_s: float, interval_s: float, probes: int) -> float:
