@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from fournines.blueprint.requests import HttpGet
-from fournines.cluster.timers.chains import ACTIVE_ACTIVE
 from fournines.cluster.topology import Cluster
 from fournines.drills.sampler import BROKERS, COROSYNC, DATABASE
+from fournines.drills.targets import is_one
 from fournines.engine.compile import Blueprint
 from fournines.layers.database.health import STATE
 from fournines.layers.messaging.artifacts import DISTRIBUTION_PORT
@@ -21,7 +21,7 @@ def majorities_of(cluster: Cluster, blueprint: Blueprint) -> Majorities:
     controllers = cluster.controllers
     found = {DATABASE: {node: request.url for probe in blueprint.probes if probe.name == STATE
                         for node, request in probe.requests.items() if isinstance(request, HttpGet)}}
-    if "messaging" in cluster.layers and (cluster.pattern("messaging") or ACTIVE_ACTIVE) == ACTIVE_ACTIVE:
+    if "messaging" in cluster.layers and not is_one(cluster, "messaging"):
         found[BROKERS] = {node.name: f"{node.replication}:{DISTRIBUTION_PORT}" for node in controllers}
     if "membership" in cluster.layers and (len(controllers) > 2 or cluster.arbitrated):
         found[COROSYNC] = {node.name: "" for node in controllers}
