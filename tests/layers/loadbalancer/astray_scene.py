@@ -63,6 +63,9 @@ def main() -> None:
             while second == first and time.monotonic() < end:
                 after.close()
                 time.sleep(0.1)   # the databases keep each connection, and HAProxy has room for so many
+                # A choice made before the two have met gives way to what the older one teaches, and they meet
+                # after a random delay. The next client makes the second one choose again.
+                connect(THERE)[0].close()
                 after, second = connect(HERE)
             print(json.dumps({"first": first, "other": other, "second": second,
                               "before_ended": is_ended(before, ENDED_S),
