@@ -47,7 +47,7 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None) -> AsyncIt
     from fournines.drills.aim import finding
     from fournines.drills.deaf import working
     from fournines.drills.majorities import majorities_of
-    from fournines.drills.place import Place, health_of, mounts_of, resources_of
+    from fournines.drills.place import Place, health_of, mounts_of, recheck_of, resources_of
     from fournines.drills.targets import clients_of
     from fournines.lab.lab import Lab
     from fournines.nodes.pipe import PipeNode
@@ -70,6 +70,6 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None) -> AsyncIt
             find=finding(blueprint, nodes), work=working(blueprint, nodes),
             majorities=majorities_of(opened.cluster, blueprint), configuration=configuration_of(blueprint),
             made_of={name: driver.value for name, driver in lab.drivers.items()} if lab else {},
-            mounts=mounts_of(resources), orders=precedences(resources))
+            mounts=mounts_of(resources), orders=precedences(resources), recheck=recheck_of(blueprint, nodes))
     finally:
         await leave(nodes, doors)

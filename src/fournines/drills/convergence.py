@@ -10,9 +10,10 @@ from __future__ import annotations
 import asyncio
 import math
 import time
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import asdict, dataclass, replace
 
+from fournines.blueprint.contribution import Invariant
 from fournines.drills.deaf import Work, deaf, unheard_of
 from fournines.drills.drill import Target
 from fournines.drills.folder import RunFolder
@@ -21,7 +22,7 @@ from fournines.drills.plain import Data
 from fournines.drills.schedule import Timeline
 from fournines.drills.settings import ClientSettings
 
-LOOK_AGAIN_S = 3.0
+LOOK_AGAIN_S = 2.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,12 +83,18 @@ class Convergence:
 
 async def converge(place: Place, settings: ClientSettings, before: Work, folder: RunFolder, healed_s: float,
                    within_s: float) -> Convergence:
-    """Look again and again until nothing is missing, or ``within_s`` after ``healed_s``."""
+    """Look again and again until nothing is missing, or ``within_s`` after ``healed_s``. While
+    something is, only that is asked for; the first look and the last are at everything."""
     missing_s, last = None, ""
+    wanting: Sequence[Invariant] = ()
     while True:
         asked_s = time.monotonic()
-        health = await place.health()
-        folder.write_health("after.json", health)
+        is_last = asked_s - healed_s > within_s
+        health = None if is_last else await place.recheck(wanting)
+        if health is None:
+            health = await place.health()
+            folder.write_health("after.json", health)
+        wanting = health.wanting
         missing, certain = _first(health), health.certain
         if not missing:
             missing, certain = await _deaf(place, settings, before, healed_s)
@@ -97,7 +104,7 @@ async def converge(place: Place, settings: ClientSettings, before: Work, folder:
             return Convergence(f"whole again {seen_s - healed_s:.1f} s after the undo{ending}", missing_s,
                                seen_s, last)
         missing_s, last = asked_s if certain else missing_s, missing
-        if seen_s - healed_s > within_s:
+        if is_last:
             return Convergence(f"not within {within_s:g} s: {missing}", missing_s, None, missing, certain)
         await asyncio.sleep(LOOK_AGAIN_S)
 

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
-from typing import Protocol
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Protocol, TypeAlias
 
 from fournines.blueprint.constraints import Precedence
+from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.resources import Resources
 from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.volumes import FILE_SYSTEM
@@ -18,8 +19,8 @@ from fournines.drills.drill import Capability, Target
 from fournines.drills.majorities import Majorities
 from fournines.drills.settings import ClientSettings
 from fournines.engine.compile import Blueprint, exchange
-from fournines.engine.observe import observe
-from fournines.engine.verify import verify
+from fournines.engine.observe import consulted, observe
+from fournines.engine.verify import Checked, verify
 from fournines.findings import Finding, Severity
 from fournines.layers import LAYERS
 from fournines.nodes.channel import Door
@@ -65,11 +66,13 @@ class Machine(Protocol):
 @dataclass(frozen=True, slots=True)
 class Health:
     """The cluster at one moment: what is wrong with it, and what was seen. ``certain``: something that must
-    not be is known to be, and not only not known to be absent."""
+    not be is known to be, and not only not known to be absent. ``wanting`` are the invariants that must hold
+    and have not been seen to."""
 
     findings: tuple[Finding, ...]
     snapshot: Snapshot
     certain: bool = False
+    wanting: tuple[Invariant, ...] = ()
 
     @property
     def broken(self) -> tuple[Finding, ...]:
@@ -81,6 +84,16 @@ class LookAtHealth(Protocol):
     """Looks at the whole cluster; ``gently`` while clients are measured, which takes longer."""
 
     async def __call__(self, *, gently: bool = True) -> Health: ...
+
+
+Recheck: TypeAlias = Callable[[Sequence[Invariant]], Awaitable[Health | None]]
+"""Asks only what these invariants depend on, one after the other: the health as far as the first tells that
+still does not hold. None where all do, which says nothing of any other."""
+
+
+async def no_recheck(wanting: Sequence[Invariant]) -> Health | None:
+    """For a place that can only be looked at as a whole."""
+    return None
 
 
 async def nobody(target: Target, settings: ClientSettings) -> tuple[str, ...]:
@@ -98,7 +111,8 @@ class Place:
     drill's target, ``work`` who consumes and who has sessions. ``majorities`` are watched.
     ``configuration``: node -> the files that we keep there. ``made_of``: node -> what a lab's driver made its
     machine of, none where they are real hosts. ``mounts``: directory -> device of the volumes that one node
-    at a time may have. ``orders``: what Pacemaker has to start before what."""
+    at a time may have. ``orders``: what Pacemaker has to start before what. ``recheck`` is a cheaper look
+    than ``health``, at what that found wanting."""
 
     cluster: Cluster
     doors: Mapping[str, Door]
@@ -118,6 +132,7 @@ class Place:
     made_of: Mapping[str, str] = field(default_factory=dict)
     mounts: Mapping[str, str] = field(default_factory=dict)
     orders: tuple[Precedence, ...] = ()
+    recheck: Recheck = no_recheck
 
     @property
     def has_pacemaker(self) -> bool:
@@ -141,10 +156,27 @@ def health_of(blueprint: Blueprint, nodes: Mapping[str, Node]) -> LookAtHealth:
     """Looks at everything that ``verify`` looks at."""
     async def look(*, gently: bool = True) -> Health:
         snapshot = await observe(nodes, blueprint.probes, gently=gently)
-        checked = verify(blueprint, snapshot)
-        findings = (item.finding for item in checked)
-        return Health(tuple(finding for finding in findings if finding is not None), snapshot,
-                      any(item.judgement.truth is False and item.invariant.severity is Severity.ERROR
-                          for item in checked))
+        return _health(verify(blueprint, snapshot), snapshot)
 
     return look
+
+
+def recheck_of(blueprint: Blueprint, nodes: Mapping[str, Node]) -> Recheck:
+    """For who waits: a look at everything starts a dozen programs on every node, also on one that boots."""
+    async def recheck(wanting: Sequence[Invariant]) -> Health | None:
+        for index, invariant in enumerate(wanting):
+            snapshot = await observe(nodes, blueprint.probes, consulted([invariant.holds], "", nodes))
+            health = _health([Checked(invariant, invariant.holds.judge(snapshot, ""))], snapshot)
+            if health.broken:
+                return replace(health, wanting=tuple(wanting[index:]))
+        return None
+
+    return recheck
+
+
+def _health(checked: Sequence[Checked], snapshot: Snapshot) -> Health:
+    wanting = [item for item in checked
+               if not item.judgement.truth and item.invariant.severity is Severity.ERROR]
+    return Health(tuple(item.finding for item in checked if item.finding is not None), snapshot,
+                  any(item.judgement.truth is False for item in wanting),
+                  tuple(item.invariant for item in wanting))
