@@ -121,7 +121,7 @@ def _blamed(cluster: Cluster, timers: Timers, chain: Chain) -> tuple[str, ...]:
 
 def _broken_promise(cluster: Cluster, names: Sequence[str], late: Sequence[Chain]) -> Finding:
     target_s, worst, others = cluster.recovery.recover_within_s, late[0], late[1:]
-    also = f"; too long after {', '.join(f'{chain.name} ({shown(chain.upper_s)})' for chain in others)}, too"
+    also = f"; also too long after {', '.join(f'{chain.name} ({shown(chain.upper_s)})' for chain in others)}"
     return Finding(
         Severity.WARNING,
         f"{' and '.join(names)} breaks the promise: after {worst.name} up to {shown(worst.upper_s)} "
