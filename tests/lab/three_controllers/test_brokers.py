@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from dataclasses import replace
 
 import pytest
@@ -51,14 +52,20 @@ def test_a_broker_that_is_short_of_disk_holds_nobody_back_and_returns_when_there
     plane.become_whole()
 
 
-def test_a_partition_that_is_over_is_forgotten(plane: ControlPlane) -> None:
+def test_a_partition_that_is_over_is_forgotten_once_no_other_broker_is_leaving(plane: ControlPlane) -> None:
     """Mnesia tells of one as two brokers find each other again, and RabbitMQ keeps that in mind."""
+    def acted() -> bool:
+        return broker_guard.WAS_APART in on(plane.lab, "ctl2", "journalctl", "--unit=fournines-broker-guard")
+
     noted = "rabbit_node_monitor:partitions()."
+    assert on(plane.lab, "ctl3", "rabbitmqctl", "eval", broker_guard.TURN).startswith("true")
     on(plane.lab, "ctl2", "rabbitmqctl", "eval", "rabbit_node_monitor ! {mnesia_system_event, "
        "{inconsistent_database, running_partitioned_network, 'rabbit@ctl1'}}.")
     assert "rabbit@ctl1" in on(plane.lab, "ctl2", "rabbitmqctl", "eval", noted)
-    eventually(lambda: "was apart from the others" in on(
-        plane.lab, "ctl2", "journalctl", "--unit=fournines-broker-guard", "--no-pager"), "its guard acts")
+    time.sleep(2 * broker_guard.APART_S)
+    assert not acted()
+    on(plane.lab, "ctl3", "rabbitmqctl", "eval", "persistent_term:erase(fournines_leaving).")
+    eventually(acted, "its guard acts")
     plane.become_whole()
     assert on(plane.lab, "ctl2", "rabbitmqctl", "eval", noted).strip() == "[]"
 

@@ -114,6 +114,13 @@ def test_those_that_were_apart_are_restarted_one_after_the_other() -> None:
     assert seen(*looks, (APART_S + 20, together), broker="rabbit@ctl2") == [False] * 4
 
 
+def test_who_is_apart_only_from_one_that_serves_alone_stays() -> None:
+    """That one has hung, and is being stopped by its own guard, which takes a busy machine 20 s."""
+    woken, away = replace(apart("ctl1", "ctl2", "ctl3", running=2), astray=1), apart(serving=1, running=2)
+    looks = ((0, woken), (APART_S, woken), (2 * APART_S, woken), (30, away), (60, apart()))
+    assert seen(*looks, broker="rabbit@ctl1") == seen(*looks, broker="rabbit@ctl2") == [False] * 5
+
+
 def test_who_was_apart_for_a_moment_is_left_alone() -> None:
     there, away = apart("ctl2"), apart("ctl2", serving=1)
     assert seen((0, there), (APART_S - 1, away), (APART_S, there), (2 * APART_S - 1, there), (30, apart()),

@@ -22,7 +22,8 @@ and is killed.
 Where packets are lost, two may part for a moment while both reach the third, and none of them pauses. Their
 databases stay apart, what one of them declares the other never learns, and nobody ends it. Or they are
 together again, and one notes a partition that is over: ``rabbitmqctl cluster_status`` shows it until a broker
-goes. Once all serve, those that were apart for some time are restarted, one after the other.
+goes. Once all serve, those that were apart for some time are restarted, one after the other. One that serves
+alone does not count: it is about to go, and the others, which are apart from it only, have to stay.
 
 One broker whose disk is short holds back the publishers of all. Where all serve and the others have plenty of
 room it is stopped, which ends its alarm, and started when its disk has room again. Where theirs are filling
@@ -63,6 +64,9 @@ case rabbit_boot_state:get() of
                          Seen <- [Ask(Node, mnesia, system_info, [running_db_nodes])], is_list(Seen),
                          Noted <- [Ask(Node, rabbit_node_monitor, partitions, [])], is_list(Noted),
                          Noted =/= [] orelse [node() | Serving] -- Seen =/= []],
+        Joined = [Node || Node <- Serving,
+                          Seen <- [Ask(Node, mnesia, system_info, [running_db_nodes])], is_list(Seen),
+                          2 * length(Seen) > length(rabbit_nodes:all())],
         Disk = fun(Node, Name) -> Ask(Node, rabbit_disk_monitor, Name, []) end,
         Roomy = fun(Node) ->
                     {Free, Limit} = {Disk(Node, get_disk_free), Disk(Node, get_disk_free_limit)},
@@ -74,9 +78,9 @@ case rabbit_boot_state:get() of
                     false -> 0
                 end,
         io:format("{\\"running\\": ~b, \\"members\\": ~b, \\"reached\\": [~s], \\"serving\\": ~b, "
-                  "\\"apart\\": [~s], \\"lacks\\": ~b}",
+                  "\\"astray\\": ~b, \\"apart\\": [~s], \\"lacks\\": ~b}",
                   [length(rabbit_nodes:all_running()), length(rabbit_nodes:all()), Names(nodes()),
-                   length(Serving), Names(Apart), Lacks]);
+                   length(Serving), length(Serving -- Joined), Names(Apart), Lacks]);
     _ ->
         Calls = [{Module, Name} || Process <- erlang:processes(),
                                    {_, Stack} <- [erlang:process_info(Process, current_stacktrace)],
@@ -90,20 +94,33 @@ case rabbit_boot_state:get() of
                   [Waits(Agreeing), Waits(Paused), Names(nodes()), Names(Beyond)])
 end.
 """
+# A broker that is told to stop goes on serving for seconds. So it is marked first, and then the others are
+# asked: of two that do so at once, at least one sees the other's mark. That ends with the virtual machine.
+TURN = """
+persistent_term:put(fournines_leaving, true),
+Stays = fun(Node) -> rpc:call(Node, persistent_term, get, [fournines_leaving, false], 1000) =:= false
+                     andalso rpc:call(Node, rabbit_boot_state, get, [], 1000) =:= ready end,
+Turn = lists:all(Stays, rabbit_nodes:all() -- [node()]),
+persistent_term:put(fournines_leaving, Turn),
+io:format("~s", [Turn]).
+"""
+WAS_APART = "was apart from the others, and all serve"
 
 
 @dataclass(frozen=True)
 class Answer:
     """What a broker says of itself, and whose virtual machines it has ``reached``. One that serves: how many
-    it sees ``running``, of how many ``members``, how many of those that it reached are ``serving``, and who
-    of them all is ``apart``: does not see one that serves, or notes a partition; it ``lacks`` a reserve of so
-    many bytes on its disk, while nothing else is short anywhere. One that does not: whether it waits for an
-    agreement about names, or has ``paused`` itself, and who is ``beyond``: reached by those that it reached.
+    it sees ``running``, of how many ``members``, how many of those that it reached are ``serving``, how many
+    of these are ``astray``: not known to see a majority; who of them all is ``apart``: does not see one that
+    serves, or notes a partition; it ``lacks`` a reserve of so many bytes on its disk, while nothing else is
+    short anywhere. One that does not: whether it waits for an agreement about names, or has ``paused``
+    itself, and who is ``beyond``: reached by those that it reached.
     """
 
     running: int | None = None
     members: int = 0
     serving: int = 0
+    astray: int = 0
     apart: Collection[str] = ()
     lacks: int = 0
     agreeing: bool = False
@@ -124,20 +141,32 @@ class Answer:
                 and 2 * self.serving > self.members)
 
 
-def ask(address: str) -> Answer:
-    """What it says; nothing where it does not answer.
+def evaluate(address: str, expressions: str) -> str:
+    """What the broker prints of them; empty where it does not answer.
 
     The name given to erl_call is always the same: each new one would stay in the broker's table of atoms.
     """
     argv = ["erl_call", "-address", address, "-h", "fournines_guard", "-timeout", "5",
             "-fetch_stdout", "-no_result_term", "-e"]
     try:
-        done = subprocess.run(argv, input=QUESTION, capture_output=True, text=True, check=True,
+        return subprocess.run(argv, input=expressions, capture_output=True, text=True, check=True,
                               timeout=ASK_TIMEOUT_S, user="rabbitmq", group="rabbitmq",
-                              env={"HOME": "/var/lib/rabbitmq", "PATH": "/usr/bin:/bin"})
-        return Answer(**json.loads(done.stdout))
-    except (subprocess.SubprocessError, OSError, ValueError, TypeError):
+                              env={"HOME": "/var/lib/rabbitmq", "PATH": "/usr/bin:/bin"}).stdout
+    except (subprocess.SubprocessError, OSError, ValueError):
+        return ""
+
+
+def ask(address: str) -> Answer:
+    """What it says; nothing where it does not answer."""
+    try:
+        return Answer(**json.loads(evaluate(address, QUESTION)))
+    except (ValueError, TypeError):
         return Answer()
+
+
+def take_turn(address: str) -> bool:
+    """Whether all others serve and stay; then none of them has its turn until this one is back."""
+    return evaluate(address, TURN).strip() == "true"
 
 
 @dataclass
@@ -165,7 +194,7 @@ class Watch:
         self.agreeing_since_s = _since(self.agreeing_since_s, answer.agreeing, now_s)
         heir = enough and bool(unheard) and not {*unheard} & {*answer.beyond}
         self.heir_since_s = _since(self.heir_since_s, heir, now_s)
-        all_serve = answer.running is not None and answer.serving + 1 == answer.members
+        all_serve = answer.running is not None and answer.serving - answer.astray + 1 == answer.members
         self.apart_since_s = _since(self.apart_since_s, all_serve and self.broker in answer.apart, now_s)
         if self.apart_since_s is not None and now_s - self.apart_since_s >= APART_S:
             self.was_apart = True
@@ -177,7 +206,7 @@ class Watch:
             away_s = now_s - self.heir_since_s
             return f"waits, though nobody has reached {', '.join(unheard)} for {away_s:.0f} s"
         if self.was_apart and all_serve and not {*answer.apart} & {*self._seniors}:
-            return "was apart from the others, and all serve"
+            return WAS_APART
         if self.agreeing_since_s is not None and now_s - self.agreeing_since_s >= HUNG_S:
             waited_s = now_s - self.agreeing_since_s
             return f"has not agreed with the others on Erlang's global names for {waited_s:.0f} s"
@@ -191,10 +220,10 @@ def _since(before_s: float | None, true: bool, now_s: float) -> float | None:
     return now_s if before_s is None else before_s
 
 
-def restart(*, serves: bool) -> None:
-    """One that does not serve has nothing to end in good order, and if it is hung would be asked in vain to,
-    for a minute and a half."""
-    if not serves:
+def restart(*, in_good_order: bool) -> None:
+    """Good order is for a member of the majority. One that is hung would be asked for it in vain, for a
+    minute and a half; one that serves alone would go on taking clients meanwhile (20 s were seen)."""
+    if not in_good_order:
         systemctl(*KILL)
     systemctl("restart")
 
@@ -229,15 +258,16 @@ def main(arguments: list[str]) -> int:
             systemctl("start", "--no-block")
             SHORT.unlink()
         answer = ask(address)
+        reason = watch.wrong(answer, time.monotonic())
         if answer.in_the_way:
             print(f"this broker holds all publishers back, for {DATA} has less than {answer.lacks // 10**6} "
                   "MB free: stopping it until there is room", flush=True)
             SHORT.write_text(str(answer.lacks), encoding="ascii")
             stop()
             watch = Watch(broker, brokers)
-        elif reason := watch.wrong(answer, time.monotonic()):
+        elif reason and (reason != WAS_APART or take_turn(address)):
             print(f"this broker {reason}: restarting it", flush=True)
-            restart(serves=answer.running is not None)
+            restart(in_good_order=reason == WAS_APART)
             watch = Watch(broker, brokers)
         time.sleep(float(poll_s))
 
