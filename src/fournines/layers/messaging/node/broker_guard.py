@@ -60,13 +60,12 @@ case rabbit_boot_state:get() of
     ready ->
         Ask = fun(Node, Module, Name, Arguments) -> rpc:call(Node, Module, Name, Arguments, 1000) end,
         Serving = [Node || Node <- nodes(), Ask(Node, rabbit_boot_state, get, []) =:= ready],
-        Apart = [Node || Node <- [node() | Serving],
-                         Seen <- [Ask(Node, mnesia, system_info, [running_db_nodes])], is_list(Seen),
+        Views = [{Node, Seen} || Node <- [node() | Serving],
+                                 Seen <- [Ask(Node, mnesia, system_info, [running_db_nodes])], is_list(Seen)],
+        Apart = [Node || {Node, Seen} <- Views,
                          Noted <- [Ask(Node, rabbit_node_monitor, partitions, [])], is_list(Noted),
                          Noted =/= [] orelse [node() | Serving] -- Seen =/= []],
-        Joined = [Node || Node <- Serving,
-                          Seen <- [Ask(Node, mnesia, system_info, [running_db_nodes])], is_list(Seen),
-                          2 * length(Seen) > length(rabbit_nodes:all())],
+        Joined = [Node || {Node, Seen} <- Views, 2 * length(Seen) > length(rabbit_nodes:all())],
         Disk = fun(Node, Name) -> Ask(Node, rabbit_disk_monitor, Name, []) end,
         Roomy = fun(Node) ->
                     {Free, Limit} = {Disk(Node, get_disk_free), Disk(Node, get_disk_free_limit)},
@@ -259,15 +258,16 @@ def main(arguments: list[str]) -> int:
             SHORT.unlink()
         answer = ask(address)
         reason = watch.wrong(answer, time.monotonic())
+        in_good_order = reason == WAS_APART
         if answer.in_the_way:
             print(f"this broker holds all publishers back, for {DATA} has less than {answer.lacks // 10**6} "
                   "MB free: stopping it until there is room", flush=True)
             SHORT.write_text(str(answer.lacks), encoding="ascii")
             stop()
             watch = Watch(broker, brokers)
-        elif reason and (reason != WAS_APART or take_turn(address)):
+        elif reason and (not in_good_order or take_turn(address)):
             print(f"this broker {reason}: restarting it", flush=True)
-            restart(in_good_order=reason == WAS_APART)
+            restart(in_good_order=in_good_order)
             watch = Watch(broker, brokers)
         time.sleep(float(poll_s))
 
