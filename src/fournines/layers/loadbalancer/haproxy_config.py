@@ -139,6 +139,7 @@ def _listener(site: Site, listener: Listener) -> Iterator[Line]:
 def _members_running(site: Site, listener: Listener) -> Iterator[Line]:
     """The same members, each up while it is up there (``track``), with a weight of its own."""
     yield _RETRY_ON
+    yield from _waiting(listener)
     yield from _spread(listener, site.cluster.spec(LoadbalancerSpec) or LoadbalancerSpec())
     yield ("default-server", *_at_once(listener), *_when_gone(site.timers))
     for name in listener.members:
@@ -149,6 +150,7 @@ def _members_running(site: Site, listener: Listener) -> Iterator[Line]:
 def _http(listener: Listener) -> Iterator[Line]:
     yield ("option", "httplog")
     yield ("option", "forwardfor")
+    yield from _waiting(listener)
     # A request may be sent again when no byte of an answer came, but only one that changes nothing: METH_GET
     # is GET or HEAD (7.4). Connections that failed are tried again whatever the method: nothing was sent.
     yield _RETRY_ON
@@ -158,6 +160,13 @@ def _http(listener: Listener) -> Iterator[Line]:
         yield ("option", "http-buffer-request")
         again = (*again, "or", "METH_POST", "{", "path", listener.repeatable_post, "}")
     yield ("http-request", "disable-l7-retry", "unless", *again)
+
+
+def _waiting(listener: Listener) -> Iterator[Line]:
+    """4.2 abortonclose: a request whose client has left gives up its place. Else members work through what
+    nobody waits for, and meanwhile the clients behind it leave too (decision 84)."""
+    if listener.at_once:
+        yield ("option", "abortonclose")
 
 
 def _tcp(timers: Timers, listener: Listener) -> Iterator[Line]:
