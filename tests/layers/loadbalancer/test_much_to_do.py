@@ -19,3 +19,13 @@ def test_who_has_much_to_do_is_not_taken_for_dead(example_site: Site, tmp_path: 
     text = artifacts.haproxy_text(example_site, example_site.cluster.node("ctl3"))
     told = real_haproxy.play(SCENE, text, tmp_path)
     assert told["statuses"] == [200] * told["requests"]
+
+
+@real_haproxy.needed
+def test_nobody_works_for_a_client_that_has_left_the_queue(example_site: Site, tmp_path: Path) -> None:
+    at_once = KEYSTONE_WSGI.at_once(example_site.cluster)
+    (tmp_path / "at_once").write_text(str(at_once))
+    text = artifacts.haproxy_text(example_site, example_site.cluster.node("ctl3"))
+    told = real_haproxy.play(SCENE.with_name("gone_scene.py"), text, tmp_path)
+    assert told["asked"] == {"/first": 3 * at_once, "/last": 1}
+    assert set(told["statuses"]) == {200}
