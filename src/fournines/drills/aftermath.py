@@ -88,8 +88,8 @@ def _read(replies: Sequence[Reply]) -> Traces | None:
     facts, tables, files, timers, failed, trouble, full = replies
     if isinstance(facts, Failed) or not isinstance(facts, dict):
         return None
-    found = [_lines(tables), _lines(files, silent=False), _lines(timers), _lines(failed), _lines(trouble),
-             _lines(full, silent=False)]
+    found = [lines_of(tables), lines_of(files, silent=False), lines_of(timers), lines_of(failed),
+             lines_of(trouble), lines_of(full, silent=False)]
     if any(lines is None for lines in found):
         return None
     return _traces(facts, *(lines or () for lines in found))
@@ -106,7 +106,7 @@ def _traces(facts: Mapping[str, JsonValue], tables: Lines, files: Lines, timers:
                                  if percent.rstrip("%").isdigit() and int(percent[:-1]) >= FULL_PERCENT)))
 
 
-def _lines(reply: Reply, *, silent: bool = True) -> Lines | None:
+def lines_of(reply: Reply, *, silent: bool = True) -> Lines | None:
     """None where the command did not do what it was asked for. One that found nothing, or not all of the
     directories, ends with 1; the former is ``silent``."""
     if isinstance(reply, Failed) or not isinstance(reply, dict) or reply["rc"] not in (0, 1):

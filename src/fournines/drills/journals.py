@@ -8,7 +8,7 @@ import time
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from fournines.blueprint.requests import Reply
+from fournines.drills.aftermath import lines_of
 from fournines.drills.breakdown import ACTIONS, STEPS, Step, actions, breakdown, entries, question
 from fournines.drills.checkers.actions import Actions
 from fournines.drills.sampling import Sampling
@@ -34,11 +34,6 @@ async def told_by_pacemaker(nodes: Mapping[str, Node], samples: Sampling, timeli
             with contextlib.suppress(Unreachable):
                 of_steps, of_actions = await nodes[name].ask(asked)
                 journals[name] = entries(of_steps, sessions[0].offset)
-                if _was_read(of_actions):
+                if lines_of(of_actions) is not None:
                     done[name] = actions(entries(of_actions, sessions[0].offset))
     return Told(breakdown(journals, timeline.injected_s, timeline.ended_s), done)
-
-
-def _was_read(reply: Reply) -> bool:
-    """Also where nothing was found in it, of which journalctl makes no words."""
-    return isinstance(reply, dict) and (reply["rc"] == 0 or not str(reply["stderr"]).strip())
