@@ -11,7 +11,7 @@ import pytest
 
 from fournines.blueprint.snapshot import Snapshot
 from fournines.drills import convergence
-from fournines.drills.convergence import Convergence, Redundancy, converge, redundancy_from_data
+from fournines.drills.convergence import Convergence, Redundancy, confirm, converge, redundancy_from_data
 from fournines.drills.deaf import Work
 from fournines.drills.folder import RunFolder
 from fournines.drills.place import Health, Place
@@ -35,10 +35,10 @@ def place(healths: Iterator[Health], works: Iterator[Work]) -> Place:
     return Place(small_cluster(), {}, {}, health, lambda run: ClientSettings("192.0.2.1"), work=work)
 
 
-async def converged(healths: list[Health], works: list[Work], tmp_path: Path,
+async def converged(healths: list[Health], works: list[Work],
                     within_s: float = 60.0) -> Convergence:
     return await converge(place(iter(healths), iter(works)), ClientSettings("192.0.2.1"), Work({"q": 1}, {}),
-                          RunFolder(tmp_path), 0.0 if not within_s else 1e9, within_s)
+                          0.0 if not within_s else 1e9, within_s)
 
 
 @pytest.fixture(autouse=True)
@@ -46,21 +46,20 @@ def at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(convergence, "LOOK_AGAIN_S", 0.0)
 
 
-async def test_whole_at_first_sight_says_that_nothing_was_seen_missing(tmp_path: Path) -> None:
-    found = await converged([WELL], [Work({"q": 1}, {})], tmp_path)
+async def test_whole_at_first_sight_says_that_nothing_was_seen_missing() -> None:
+    found = await converged([WELL], [Work({"q": 1}, {})])
     assert (found.truth, found.missing_s) == (True, None)
     assert found.redundancy(TIMELINE).lower_s == 0.0
-    assert (tmp_path / "after.json").is_file()
 
 
-async def test_what_came_back_by_itself_is_told_without_a_remedy(tmp_path: Path) -> None:
-    found = await converged([ILL, WELL], [Work({"q": 1}, {})], tmp_path)
+async def test_what_came_back_by_itself_is_told_without_a_remedy() -> None:
+    found = await converged([ILL, WELL], [Work({"q": 1}, {})])
     assert found.last == "no quorum (1 of 3)"
 
 
-async def test_a_deaf_service_is_not_recovered(tmp_path: Path) -> None:
+async def test_a_deaf_service_is_not_recovered() -> None:
     """Every invariant holds at the second look; the queue has its consumer again at the third."""
-    found = await converged([ILL, WELL, WELL], [Work({"q": 0}, {}), Work({"q": 1}, {})], tmp_path)
+    found = await converged([ILL, WELL, WELL], [Work({"q": 0}, {}), Work({"q": 1}, {})])
     assert found.truth is True
     assert "last to come back: the queue q has 0 of its 1 consumers" in found.because
     assert found.missing_s is not None
@@ -68,19 +67,18 @@ async def test_a_deaf_service_is_not_recovered(tmp_path: Path) -> None:
     assert found.missing_s <= found.whole_s
 
 
-async def test_what_stays_deaf_is_named(tmp_path: Path) -> None:
-    found = await converged([WELL], [Work({"q": 0}, {})], tmp_path, within_s=0.0)
+async def test_what_stays_deaf_is_named() -> None:
+    found = await converged([WELL], [Work({"q": 0}, {})], within_s=0.0)
     assert found.truth is False
     assert found.because == "not within 0 s: the queue q has 0 of its 1 consumers"
 
 
-async def test_an_agent_that_has_not_reported_since_is_waited_for_and_not_called_missing(
-        tmp_path: Path) -> None:
+async def test_an_agent_that_has_not_reported_since_is_waited_for_and_not_called_missing() -> None:
     """Its last report is of before the undo, though its API calls it alive."""
     before, healed_s = Work({}, {}, {"an agent": 4}), time.monotonic() - 20.0
     works = iter([Work({}, {}, {"an agent": 24}), Work({}, {}, {"an agent": 1})])
     here = place(iter([WELL, WELL]), works)
-    found = await converge(here, ClientSettings("192.0.2.1"), before, RunFolder(tmp_path), healed_s, 60.0)
+    found = await converge(here, ClientSettings("192.0.2.1"), before, healed_s, 60.0)
     assert (found.truth, found.missing_s) == (True, None)
     assert found.last == "an agent has not reported since the fault was taken away"
     assert next(works, None) is None
@@ -88,10 +86,9 @@ async def test_an_agent_that_has_not_reported_since_is_waited_for_and_not_called
 
 @pytest.mark.parametrize(("reports", "truth"), [({"an agent": 70}, None), ({}, False)])
 async def test_an_agent_that_stays_silent_is_missing_once_its_api_says_so(
-        reports: dict[str, int], truth: bool | None, tmp_path: Path) -> None:
+        reports: dict[str, int], truth: bool | None) -> None:
     here, before = place(iter([WELL]), iter([Work({}, {}, reports)])), Work({}, {}, {"an agent": 4})
-    found = await converge(here, ClientSettings("192.0.2.1"), before, RunFolder(tmp_path),
-                           time.monotonic() - 60.0, 0.0)
+    found = await converge(here, ClientSettings("192.0.2.1"), before, time.monotonic() - 60.0, 0.0)
     assert found.truth is truth
     assert "an agent" in found.because
 
@@ -100,8 +97,8 @@ async def test_an_agent_that_stays_silent_is_missing_once_its_api_says_so(
     (replace(ILL, certain=True), Work({"q": 1}, {}), False), (ILL, Work({"q": 1}, {}), None),
     (WELL, Work(None, {}), None)])
 async def test_what_is_only_not_known_to_be_there_is_not_known_to_be_missing(
-        health: Health, work: Work, truth: bool | None, tmp_path: Path) -> None:
-    found = await converged([health], [work], tmp_path, within_s=0.0)
+        health: Health, work: Work, truth: bool | None) -> None:
+    found = await converged([health], [work], within_s=0.0)
     assert found.truth is truth
 
 
@@ -115,3 +112,37 @@ def test_redundancy_counts_from_the_fault() -> None:
     with pytest.raises(TypeError):
         redundancy_from_data({**found.as_data(), "upper_s": "soon"})
     assert replace(found, lower_s=0.0) != found
+
+
+SEEN_WHOLE = Convergence("whole again 4.0 s after the undo", None, 34.0)
+
+
+async def confirmed(found: Convergence, healths: list[Health], tmp_path: Path,
+                    within_s: float = 60.0) -> Convergence:
+    return await confirm(place(iter(healths), iter(())), found, RunFolder(tmp_path), time.monotonic() - 1,
+                         within_s)
+
+
+@pytest.mark.parametrize(("found", "health"), [
+    (SEEN_WHOLE, WELL), (Convergence("not within 60 s: no quorum", 90.0, None, "no quorum", True), WELL),
+    (Convergence("not within 60 s: a queue has no consumer", 90.0, None), ILL)])
+async def test_a_look_at_everything_is_kept_and_makes_nothing_better(found: Convergence, health: Health,
+                                                                     tmp_path: Path) -> None:
+    assert await confirmed(found, [health], tmp_path) == found
+    assert (tmp_path / "after.json").is_file()
+
+
+async def test_what_only_a_costly_question_finds_puts_full_redundancy_off(tmp_path: Path) -> None:
+    began_s = time.monotonic()
+    found = await confirmed(SEEN_WHOLE, [replace(ILL, certain=True), WELL], tmp_path)
+    assert found.missing_s is not None
+    assert found.whole_s is not None
+    assert began_s <= found.missing_s <= found.whole_s
+    assert found.because.endswith("last to come back: no quorum (1 of 3)")
+
+
+@pytest.mark.parametrize(("certain", "truth"), [(True, False), (False, None)])
+async def test_and_where_it_stays_the_cluster_is_not_whole(certain: bool, truth: bool | None,
+                                                           tmp_path: Path) -> None:
+    found = await confirmed(SEEN_WHOLE, [replace(ILL, certain=certain)], tmp_path, within_s=0.0)
+    assert (found.truth, found.because) == (truth, "not within 0 s: no quorum (1 of 3)")

@@ -5,7 +5,6 @@ from __future__ import annotations
 import time
 from collections.abc import Sequence
 from dataclasses import replace
-from pathlib import Path
 
 import pytest
 
@@ -13,7 +12,6 @@ from fournines.blueprint.contribution import Invariant
 from fournines.drills import convergence
 from fournines.drills.convergence import converge
 from fournines.drills.deaf import Work
-from fournines.drills.folder import RunFolder
 from fournines.drills.place import Health, Place, health_of, recheck_of
 from fournines.drills.settings import ClientSettings
 from fournines.engine.apply import apply
@@ -56,8 +54,7 @@ async def test_every_invariant_is_seen_to_hold_by_what_it_alone_asks(place: Plac
     assert await place.recheck(BLUEPRINT.invariants) is None
 
 
-async def test_what_broke_while_something_else_was_waited_for_is_found(place: Place, world: World,
-                                                                       tmp_path: Path) -> None:
+async def test_what_broke_while_something_else_was_waited_for_is_found(place: Place, world: World) -> None:
     wanted: list[list[str]] = []
 
     async def recheck(wanting: Sequence[Invariant]) -> Health | None:
@@ -70,14 +67,24 @@ async def test_what_broke_while_something_else_was_waited_for_is_found(place: Pl
         return await place.recheck(wanting)
 
     found = await converge(replace(place, recheck=recheck), ClientSettings("192.0.2.1"), Work({}, {}),
-                           RunFolder(tmp_path), time.monotonic(), 60.0)
+                           time.monotonic(), 60.0)
     assert wanted == [[], [READY], [READY], [HAS_ACCOUNT], [HAS_ACCOUNT]]
     assert (found.truth, HAS_ACCOUNT in found.last) == (True, True)
 
 
-async def test_who_gives_up_has_looked_at_everything_last(place: Place, world: World, tmp_path: Path) -> None:
+async def test_who_gives_up_has_looked_at_everything_last(place: Place, world: World) -> None:
     world.changes()
-    found = await converge(place, ClientSettings("192.0.2.1"), Work({}, {}), RunFolder(tmp_path),
-                           time.monotonic(), 0.5)
+    found = await converge(place, ClientSettings("192.0.2.1"), Work({}, {}), time.monotonic(), 0.5)
     assert (found.truth, READY in found.because) == (False, True)
     assert world.nodes["ctl1"].asked[-1] == ACCOUNT
+
+
+async def test_nothing_costly_is_asked_or_judged_while_clients_are_measured(place: Place,
+                                                                            world: World) -> None:
+    probes = tuple(replace(probe, costly=probe.name == "store.account") for probe in BLUEPRINT.probes)
+    look = health_of(replace(BLUEPRINT, probes=probes), world.nodes)
+    world.accounts.clear()
+    world.changes()
+    assert [each.name for each in (await look(gently=True)).wanting] == [READY]
+    assert all(ACCOUNT not in node.asked for node in world.nodes.values())
+    assert [each.name for each in (await look(gently=False)).wanting] == [READY, HAS_ACCOUNT]

@@ -81,10 +81,10 @@ class Convergence:
                           self.last)
 
 
-async def converge(place: Place, settings: ClientSettings, before: Work, folder: RunFolder, healed_s: float,
+async def converge(place: Place, settings: ClientSettings, before: Work, healed_s: float,
                    within_s: float) -> Convergence:
     """Look again and again until nothing is missing, or ``within_s`` after ``healed_s``. While
-    something is, only that is asked for; the first look and the last are at everything."""
+    something is, only that is asked for; the first look and the last are at all that is not costly."""
     missing_s, last = None, ""
     wanting: Sequence[Invariant] = ()
     while True:
@@ -93,20 +93,45 @@ async def converge(place: Place, settings: ClientSettings, before: Work, folder:
         health = None if is_last else await place.recheck(wanting)
         if health is None:
             health = await place.health()
-            folder.write_health("after.json", health)
         wanting = health.wanting
         missing, certain = _first(health), health.certain
         if not missing:
             missing, certain = await _deaf(place, settings, before, healed_s)
         seen_s = time.monotonic()
         if not missing:
-            ending = f"; last to come back: {last}" if last else ""
-            return Convergence(f"whole again {seen_s - healed_s:.1f} s after the undo{ending}", missing_s,
-                               seen_s, last)
+            return _whole(healed_s, missing_s, seen_s, last)
         missing_s, last = asked_s if certain else missing_s, missing
         if is_last:
-            return Convergence(f"not within {within_s:g} s: {missing}", missing_s, None, missing, certain)
+            return _never(within_s, missing_s, missing, certain=certain)
         await asyncio.sleep(LOOK_AGAIN_S)
+
+
+async def confirm(place: Place, found: Convergence, folder: RunFolder, healed_s: float,
+                  within_s: float) -> Convergence:
+    """Once no client is measured any more: look at everything, also at what is costly, and keep what was
+    seen. ``found`` stands where nothing is missing; else that is waited for, for what is left of the time."""
+    missing_s, last = found.missing_s, ""
+    while True:
+        asked_s = time.monotonic()
+        health = await place.health(gently=False)
+        folder.write_health("after.json", health)
+        missing = _first(health)
+        if found.whole_s is None or not missing:
+            return _whole(healed_s, missing_s, time.monotonic(), last) if last else found
+        missing_s, last = asked_s if health.certain else missing_s, missing
+        if asked_s - healed_s > within_s:
+            return _never(within_s, missing_s, missing, certain=health.certain)
+        await asyncio.sleep(LOOK_AGAIN_S)
+
+
+def _whole(healed_s: float, missing_s: float | None, seen_s: float, last: str) -> Convergence:
+    ending = f"; last to come back: {last}" if last else ""
+    return Convergence(f"whole again {seen_s - healed_s:.1f} s after the undo{ending}", missing_s, seen_s,
+                       last)
+
+
+def _never(within_s: float, missing_s: float | None, missing: str, *, certain: bool) -> Convergence:
+    return Convergence(f"not within {within_s:g} s: {missing}", missing_s, None, missing, certain)
 
 
 async def _deaf(place: Place, settings: ClientSettings, before: Work, healed_s: float) -> tuple[str, bool]:

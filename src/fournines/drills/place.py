@@ -81,7 +81,8 @@ class Health:
 
 
 class LookAtHealth(Protocol):
-    """Looks at the whole cluster; ``gently`` while clients are measured, which takes longer."""
+    """Looks at the whole cluster; ``gently`` while clients are measured: one thing after another, and nothing
+    that is costly."""
 
     async def __call__(self, *, gently: bool = True) -> Health: ...
 
@@ -153,10 +154,17 @@ def mounts_of(asked: Resources) -> dict[str, str]:
 
 
 def health_of(blueprint: Blueprint, nodes: Mapping[str, Node]) -> LookAtHealth:
-    """Looks at everything that ``verify`` looks at."""
+    """Looks at what ``verify`` looks at; see ``LookAtHealth``."""
+    cheap = tuple(probe for probe in blueprint.probes if not probe.costly)
+    left_out = {probe.name for probe in blueprint.probes if probe.costly}
+    lighter = replace(blueprint, probes=cheap, invariants=tuple(
+        each for each in blueprint.invariants
+        if not any(probe in left_out for _, probe in consulted([each.holds], "", nodes))))
+
     async def look(*, gently: bool = True) -> Health:
-        snapshot = await observe(nodes, blueprint.probes, gently=gently)
-        return _health(verify(blueprint, snapshot), snapshot)
+        asked = lighter if gently else blueprint
+        snapshot = await observe(nodes, asked.probes, gently=gently)
+        return _health(verify(asked, snapshot), snapshot)
 
     return look
 

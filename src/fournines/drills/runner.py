@@ -14,7 +14,7 @@ from fournines.drills.aftermath import Traces, traces
 from fournines.drills.aim import draw, role
 from fournines.drills.beforehand import Progress, refuse_what_cannot_be, silently, wait_whole
 from fournines.drills.checkers.bank import Books
-from fournines.drills.convergence import converge
+from fournines.drills.convergence import confirm, converge
 from fournines.drills.crowd import Crowd, crowd
 from fournines.drills.deaf import Work
 from fournines.drills.drill import Drill, Fault, Target
@@ -147,11 +147,11 @@ class _Run:
             second, healed_s = await self._strike_in_turn(name, work, healed_s)
             effect = effect.then(second)
         self._tell(f"waiting up to {self._drill.converge_s:g} s until the cluster is whole again")
-        converged = await converge(self._place, self._settings, work, self._folder, healed_s,
-                                   self._drill.converge_s)
+        converged = await converge(self._place, self._settings, work, healed_s, self._drill.converge_s)
         timeline = Timeline(began_s, injected_s, healed_s, time.monotonic())
         self._tell("letting the last requests end, and reading back what was written")
         finished = await clients.stop()
+        converged = await confirm(self._place, converged, self._folder, healed_s, self._drill.converge_s)
         rows, bank = await self._read_back()
         traces_after = await self._traces(time.monotonic() - began_s)
         told = Told()
@@ -196,7 +196,7 @@ class _Run:
     async def _strike_in_turn(self, name: str, work: Work, healed_s: float) -> tuple[Sight, float]:
         """The same fault on the next controller, once nothing is missing of the one before."""
         self._tell("waiting until the cluster is whole, before the next")
-        converged = await converge(self._place, self._settings, work, self._folder, healed_s, TURN_TIMEOUT_S)
+        converged = await converge(self._place, self._settings, work, healed_s, TURN_TIMEOUT_S)
         if not converged.truth:
             return Sight(False, f"{name} had no turn: {converged.because}"), healed_s
         return await self._striker.strike([await self._blow(name, self._fault, "in its turn")])

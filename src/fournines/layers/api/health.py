@@ -99,8 +99,9 @@ def probes(site: Site) -> tuple[Probe, ...]:
               (errands.probe(site), *(active(companion_probe(unit), unit, site.controllers)
                                       for service in chosen(site.cluster) for unit in service.companions)))
     return (*pages, *others,
-            Probe(records.FACTS, {node.name: facts for node in nodes}, parse_records),
-            Probe(ERRANDS, {node.name: records.serve_request(site, node) for node in nodes}, parse_errands))
+            Probe(records.FACTS, {node.name: facts for node in nodes}, parse_records, costly=True),
+            Probe(ERRANDS, {node.name: records.serve_request(site, node) for node in nodes}, parse_errands,
+                  costly=True))
 
 
 def well(service: ApiService) -> Predicate:

@@ -158,9 +158,9 @@ def probes(cluster: Cluster) -> tuple[Probe, ...]:
               parse_state),
         Probe(HISTORY, {node.name: ReadFile(f"{DATADIR}/grastate.dat") for node in nodes}, parse_history),
         Probe(OWN, {node.name: Run((*NODE_PYTHON, DATA_SCRIPT, "own", DATADIR), timeout_s=10)
-                    for node in nodes}, parse_own),
+                    for node in nodes}, parse_own, costly=True),
         Probe(ACCOUNTS, {node.name: Run((*NODE_PYTHON, ACCOUNTS_SCRIPT, "facts"),
-                                        timeout_s=10) for node in nodes}, parse_accounts),
+                                        timeout_s=10) for node in nodes}, parse_accounts, costly=True),
         Probe(HEALTH_USER, {node.name: Run(("getent", "passwd", HEALTH_ACCOUNT), check=False)
                             for node in nodes}, parse_user),
         active(GUARD, GUARD_UNIT, (node.name for node in nodes)),
