@@ -35,8 +35,7 @@ def place(healths: Iterator[Health], works: Iterator[Work]) -> Place:
     return Place(small_cluster(), {}, {}, health, lambda run: ClientSettings("192.0.2.1"), work=work)
 
 
-async def converged(healths: list[Health], works: list[Work],
-                    within_s: float = 60.0) -> Convergence:
+async def converged(healths: list[Health], works: list[Work], within_s: float = 60.0) -> Convergence:
     return await converge(place(iter(healths), iter(works)), ClientSettings("192.0.2.1"), Work({"q": 1}, {}),
                           0.0 if not within_s else 1e9, within_s)
 

@@ -38,9 +38,9 @@ class Probe:
 
     ``name`` is ``layer.subject``. ``parse`` gets the successful reply and returns a frozen dataclass, a
     number, a text or a bool; it raises ``Unreadable``. A failed request becomes ``Absent`` without calling
-    it. ``requests`` maps node name to what that node is asked. What is ``costly`` takes a tenth of a second of
-    a processor or more, and tells nothing of a failover that others do not: a drill asks it only while no
-    client is measured.
+    it. ``requests`` maps node name to what that node is asked. What is ``costly`` takes a tenth of a second
+    of a processor or more, and tells nothing of a failover that others do not: a drill asks it only while
+    no client is measured.
     """
 
     name: str
