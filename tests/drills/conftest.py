@@ -53,6 +53,11 @@ def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("fournines.drills.runner.TURN_TIMEOUT_S", 1.0)
 
 
+@pytest.fixture(autouse=True)
+def made_up_clusters_settle_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("fournines.drills.runner.SETTLE_S", 0.0)
+
+
 @pytest.fixture
 def history_file(tmp_path: Path) -> Path:
     return tmp_path / "history.jsonl"

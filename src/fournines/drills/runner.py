@@ -47,6 +47,7 @@ AGAIN_LOOKS = 15
 FRESH_S = 1.0               # how old a sample may be to say who holds the address now
 PATIENCE_S = 60.0           # a busy member looks slow for a moment, and what a drill broke still heals
 TURN_TIMEOUT_S = 120.0      # until a cluster is whole again between two turns of a rolling drill
+SETTLE_S = 5.0              # clients go on after the undo, and after anything was missing: gaps have to end
 
 
 async def run(drill: Drill, place: Place, runs: Path, progress: Progress = silently, *, named: str = "",
@@ -148,6 +149,7 @@ class _Run:
             effect = effect.then(second)
         self._tell(f"waiting up to {self._drill.converge_s:g} s until the cluster is whole again")
         converged = await converge(self._place, self._settings, work, healed_s, self._drill.converge_s)
+        await asyncio.sleep(max(healed_s, converged.missing_s or healed_s) + SETTLE_S - time.monotonic())
         timeline = Timeline(began_s, injected_s, healed_s, time.monotonic())
         self._tell("letting the last requests end, and reading back what was written")
         finished = await clients.stop()
