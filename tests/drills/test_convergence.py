@@ -11,6 +11,7 @@ import pytest
 
 from fournines.blueprint.snapshot import Snapshot
 from fournines.drills import convergence
+from fournines.drills.beforehand import Progress, silently
 from fournines.drills.convergence import Convergence, Redundancy, confirm, converge, redundancy_from_data
 from fournines.drills.deaf import Work
 from fournines.drills.folder import RunFolder
@@ -117,9 +118,9 @@ SEEN_WHOLE = Convergence("whole again 4.0 s after the undo", None, 34.0)
 
 
 async def confirmed(found: Convergence, healths: list[Health], tmp_path: Path,
-                    within_s: float = 60.0) -> Convergence:
+                    within_s: float = 60.0, progress: Progress = silently) -> Convergence:
     return await confirm(place(iter(healths), iter(())), found, RunFolder(tmp_path), time.monotonic() - 1,
-                         within_s)
+                         within_s, progress)
 
 
 @pytest.mark.parametrize(("found", "health"), [
@@ -133,7 +134,10 @@ async def test_a_look_at_everything_is_kept_and_makes_nothing_better(found: Conv
 
 async def test_what_only_a_costly_question_finds_puts_full_redundancy_off(tmp_path: Path) -> None:
     began_s = time.monotonic()
-    found = await confirmed(SEEN_WHOLE, [replace(ILL, certain=True), WELL], tmp_path)
+    told: list[str] = []
+    found = await confirmed(SEEN_WHOLE, [replace(ILL, certain=True), ILL, WELL], tmp_path,
+                            progress=told.append)
+    assert ["no quorum" in line for line in told] == [True]
     assert found.missing_s is not None
     assert found.whole_s is not None
     assert began_s <= found.missing_s <= found.whole_s
@@ -143,5 +147,5 @@ async def test_what_only_a_costly_question_finds_puts_full_redundancy_off(tmp_pa
 @pytest.mark.parametrize(("certain", "truth"), [(True, False), (False, None)])
 async def test_and_where_it_stays_the_cluster_is_not_whole(certain: bool, truth: bool | None,
                                                            tmp_path: Path) -> None:
-    found = await confirmed(SEEN_WHOLE, [replace(ILL, certain=certain)], tmp_path, within_s=0.0)
+    found = await confirmed(SEEN_WHOLE, [replace(ILL, certain=certain)] * 2, tmp_path, within_s=0.0)
     assert (found.truth, found.because) == (truth, "not within 0 s: no quorum (1 of 3)")

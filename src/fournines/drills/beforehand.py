@@ -38,7 +38,7 @@ async def wait_whole(place: Place, within_s: float, progress: Progress,
         return Judgement(not health.broken, str(next(iter(health.broken), "nothing is wrong")))
 
     def tell(wrong: str, waited_s: float) -> None:
-        progress(f"waiting up to {within_s:g} s until the cluster is whole: {wrong}")
+        progress(f"waiting up to {within_s:.0f} s until the cluster is whole: {wrong}")
 
     await wait_until(look, "the cluster is whole", within_s, progress=tell)
     return looks[-1]

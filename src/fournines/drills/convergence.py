@@ -14,6 +14,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import asdict, dataclass, replace
 
 from fournines.blueprint.contribution import Invariant
+from fournines.drills.beforehand import Progress, wait_whole
 from fournines.drills.deaf import Work, deaf, unheard_of
 from fournines.drills.drill import Target
 from fournines.drills.folder import RunFolder
@@ -21,6 +22,7 @@ from fournines.drills.place import Health, Place
 from fournines.drills.plain import Data
 from fournines.drills.schedule import Timeline
 from fournines.drills.settings import ClientSettings
+from fournines.errors import GateTimeout
 
 LOOK_AGAIN_S = 2.0
 
@@ -106,22 +108,26 @@ async def converge(place: Place, settings: ClientSettings, before: Work, healed_
         await asyncio.sleep(LOOK_AGAIN_S)
 
 
-async def confirm(place: Place, found: Convergence, folder: RunFolder, healed_s: float,
-                  within_s: float) -> Convergence:
+async def confirm(place: Place, found: Convergence, folder: RunFolder, healed_s: float, within_s: float,
+                  progress: Progress) -> Convergence:
     """Once no client is measured any more: look at everything, also at what is costly, and keep what was
     seen. ``found`` stands where nothing is missing; else that is waited for, for what is left of the time."""
-    missing_s, last = found.missing_s, ""
-    while True:
-        asked_s = time.monotonic()
-        health = await place.health(gently=False)
+    looks: list[Health] = []
+
+    def keep(health: Health) -> None:
+        looks.append(health)
         folder.write_health("after.json", health)
-        missing = _first(health)
-        if found.whole_s is None or not missing:
-            return _whole(healed_s, missing_s, time.monotonic(), last) if last else found
-        missing_s, last = asked_s if health.certain else missing_s, missing
-        if asked_s - healed_s > within_s:
-            return _never(within_s, missing_s, missing, certain=health.certain)
-        await asyncio.sleep(LOOK_AGAIN_S)
+
+    asked_s = time.monotonic()
+    keep(await place.health(gently=False))
+    if found.whole_s is None or not looks[0].broken:
+        return found
+    missing_s = asked_s if looks[0].certain else found.missing_s
+    try:
+        await wait_whole(place, max(0.0, healed_s + within_s - time.monotonic()), progress, keep)
+    except GateTimeout:
+        return _never(within_s, missing_s, _first(looks[-1]), certain=looks[-1].certain)
+    return _whole(healed_s, missing_s, time.monotonic(), _first(looks[-2]))
 
 
 def _whole(healed_s: float, missing_s: float | None, seen_s: float, last: str) -> Convergence:

@@ -153,7 +153,8 @@ class _Run:
         timeline = Timeline(began_s, injected_s, healed_s, time.monotonic())
         self._tell("letting the last requests end, and reading back what was written")
         finished = await clients.stop()
-        converged = await confirm(self._place, converged, self._folder, healed_s, self._drill.converge_s)
+        converged = await confirm(self._place, converged, self._folder, healed_s, self._drill.converge_s,
+                                  self._tell)
         rows, bank = await self._read_back()
         traces_after = await self._traces(time.monotonic() - began_s)
         told = Told()
