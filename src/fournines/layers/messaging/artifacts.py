@@ -27,6 +27,7 @@ BROKER_DROP_IN = f"/etc/systemd/system/{BROKER_UNIT}.d/fournines.conf"
 EPMD_DROP_IN = f"/etc/systemd/system/{EPMD_UNIT}.d/fournines.conf"
 LOAD_CODE = "/usr/lib/fournines/rabbitmq_code.erl"
 BROKER_FILES = (COOKIE, CONFIG, ADVANCED, ENVIRONMENT, INETRC, DEFINITIONS, BROKER_DROP_IN, LOAD_CODE)
+TELL_LEADERS = "/usr/lib/fournines/rabbitmq_leaders.erl"   # of a cluster only
 EPMD_FILES = (EPMD_DROP_IN,)
 GUARD_UNIT, GUARD = "fournines-broker-guard.service", "/usr/lib/fournines/broker_guard.py"
 GUARD_UNIT_FILE = f"/etc/systemd/system/{GUARD_UNIT}"
@@ -65,6 +66,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(DEFINITIONS, accounts.encode(), 0o640, "root", "rabbitmq", secret=True),
         NodeFile(BROKER_DROP_IN, systemd.emit(_broker_drop_in(site)).encode()),
         script("messaging", LOAD_CODE, 0o644),
+        script("messaging", TELL_LEADERS, 0o644),
         NodeFile(EPMD_DROP_IN, systemd.emit(_epmd_drop_in(node)).encode()),
         NodeFile(GUARD_UNIT_FILE, systemd.emit(_guard_unit(site, node)).encode()),
         script("messaging", GUARD),
@@ -158,7 +160,7 @@ def _broker_drop_in(site: Site) -> systemd.Document:
         "Service": {
             "Restart": "on-failure",
             "RestartSec": site.timers.seconds("systemd.restart_delay"),
-            "Environment": evaluating(LOAD_CODE),
+            "Environment": evaluating(LOAD_CODE, TELL_LEADERS),
             "ExecStartPost": WRITTEN,
             "TimeoutStartSec": waiting_s + 300,
         },
