@@ -17,7 +17,7 @@ from fournines.drills import acting, on_node
 from fournines.drills.beforehand import why_not_of
 from fournines.drills.catalog import DRILLS, FAMILIES
 from fournines.drills.drill import SILENCING, Act, Drill, Effect, Target
-from fournines.drills.faults import unreach_fencing
+from fournines.drills.faults import unreach_fencing, wrong_fencing_password
 from fournines.drills.intervention import Intervention, from_data, injection, undoing
 from fournines.drills.prediction import predicted
 from fournines.drills.redirect import ROLES
@@ -41,7 +41,8 @@ UNDO = {Act.POWER_OFF: Act.POWER_ON, Act.FREEZE: Act.THAW, Act.THROTTLE: Act.UNT
         Act.DELAY: Act.HURRY, Act.LIMIT: Act.RELEASE, Act.MISCONFIGURE: Act.RESTORE,
         Act.EXPIRE_CERTIFICATE: Act.RESTORE, Act.FILL: Act.EMPTY,
         Act.SET_CLOCK: Act.CORRECT_CLOCK, Act.STANDBY: Act.ONLINE, Act.DETACH: Act.ATTACH,
-        Act.SUSPEND: Act.RESUME, Act.UNREACH: Act.REACH, Act.UNMANAGE: Act.MANAGE}
+        Act.SUSPEND: Act.RESUME, Act.UNREACH: Act.REACH, Act.UNMANAGE: Act.MANAGE,
+        Act.FALSIFY: Act.RECTIFY, Act.RAISE_ALARM: Act.CLEAR_ALARM}
 every = pytest.mark.parametrize("drill", DRILLS.values(), ids=DRILLS.keys())
 
 
@@ -163,6 +164,11 @@ def test_the_way_to_fencing_is_that_to_its_devices() -> None:
     assert asked.argv[-1] == "192.168.42.254"
     with pytest.raises(Refused, match="no fencing device"):
         injection(unreach_fencing(Target.OTHER), CLUSTER, "ctl1")
+
+
+def test_no_password_can_be_wrong_where_nothing_fences() -> None:
+    with pytest.raises(Refused, match="no fencing device with a password"):
+        injection(wrong_fencing_password(Target.OTHER), CLUSTER, "ctl1")
 
 
 def test_a_cut_without_names_is_of_every_network() -> None:

@@ -120,6 +120,8 @@ NETEM = "qdisc netem 8001: dev eth0 root refcnt 2 delay 200ms\n Sent 840 bytes {
     (Effect.IS_DISKLESS, SIDES.format("Diskless", "UpToDate"), False),
     (Effect.IS_DISKLESS, "version: 8.4.11\n", False),
     (Effect.IS_SUSPENDED, "suspended\n", True), (Effect.IS_SUSPENDED, "", False),
+    (Effect.WRONG_PASSWORDS, "wrong\nwrong\n", True), (Effect.WRONG_PASSWORDS, "wrong\nright\n", False),
+    (Effect.WRONG_PASSWORDS, "", False), (Effect.HAS_ALARM, "true", True), (Effect.HAS_ALARM, "false", False),
     (Effect.NO_ROUTE, "unreachable 192.0.2.9 metric 1024\n", True),
     (Effect.NO_ROUTE, "unreachable 192.0.2.90\n", False)])
 def test_what_one_command_tells(effect: Effect, text: str, shown: bool) -> None:

@@ -187,6 +187,17 @@ def test_a_drill_in_maintenance_sees_nothing_recovered_and_no_volume_twice(plane
     plane.become_whole()
 
 
+@pytest.mark.long
+def test_nothing_is_taken_over_while_the_password_for_fencing_is_wrong(plane: ControlPlane) -> None:
+    said = plane.say("drill", "run", "power-off-with-wrong-fencing-password", "--json")
+    assert said.out, said.err
+    truths = {item["question"]: item["truth"] for item in said.data["verdicts"]}  # type: ignore[attr-defined]
+    assert next(iter(truths.values())) == "true", said.out   # that the fault took effect
+    held_back = [truth for question, truth in truths.items() if "before the fault is taken away" in question]
+    assert held_back == ["true"], said.out
+    plane.become_whole()
+
+
 def test_both_sides_are_the_same_again(plane: ControlPlane) -> None:
     for volume in SEATS.values():
         sides = [devices(plane, node)[volume] for node in NODES]

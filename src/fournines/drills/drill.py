@@ -35,6 +35,8 @@ class Act(StrEnum):
     MISCONFIGURE = "misconfigure"   # a drop-in for a unit, and a restart
     EXPIRE_CERTIFICATE = "expire_certificate"   # that of a unit, which is restarted with it
     RESTORE = "restore"
+    RAISE_ALARM = "raise_alarm"     # a broker takes its memory for short
+    CLEAR_ALARM = "clear_alarm"
     FILL = "fill"           # the file system that a directory is on
     EMPTY = "empty"
     SET_CLOCK = "set_clock"
@@ -49,6 +51,8 @@ class Act(StrEnum):
     RESUME = "resume"
     UNREACH = "unreach"     # no route to the devices that fence
     REACH = "reach"
+    FALSIFY = "falsify"     # the passwords for those devices
+    RECTIFY = "rectify"
 
 
 MACHINE_ACTS = frozenset({Act.POWER_OFF, Act.POWER_ON, Act.FREEZE, Act.THAW, Act.THROTTLE, Act.UNTHROTTLE})
@@ -133,6 +137,7 @@ class Effect(StrEnum):
     IS_SLOW = "is slow"                     # the same of the machine
     IS_MISCONFIGURED = "is misconfigured"   # the unit runs, or tries to, with the drill's drop-in
     HAS_EXPIRED = "has expired"             # NSS says so of the certificate that the unit runs with
+    HAS_ALARM = "has a memory alarm"        # the broker says so
     IS_FULL = "is full"                     # the file system says so
     CLOCK_IS_WRONG = "clock is wrong"       # by about as much as was asked
     IS_STANDBY = "is in standby"            # Pacemaker says so
@@ -140,6 +145,7 @@ class Effect(StrEnum):
     IS_DISKLESS = "is diskless"             # DRBD says so
     IS_SUSPENDED = "is suspended"           # a write to the volume does not end
     NO_ROUTE = "has no route"               # the kernel says so
+    WRONG_PASSWORDS = "has wrong passwords"   # the kernel says that another file lies over each
 
 
 SILENCING = frozenset({Effect.IS_OFF, Effect.IS_FROZEN})

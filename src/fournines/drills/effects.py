@@ -19,7 +19,8 @@ from fournines.drills.on_node import drop_in
 FULL_PERCENT = 99
 TOLD_BY_A_TEXT = frozenset({Effect.IS_MISCONFIGURED, Effect.HAS_EXPIRED, Effect.IS_THROTTLED,
                             Effect.PACKETS_DELAYED, Effect.IS_FULL, Effect.CLOCK_IS_WRONG, Effect.IS_STANDBY,
-                            Effect.IS_UNMANAGED, Effect.IS_DISKLESS, Effect.IS_SUSPENDED, Effect.NO_ROUTE})
+                            Effect.IS_UNMANAGED, Effect.IS_DISKLESS, Effect.IS_SUSPENDED, Effect.NO_ROUTE,
+                            Effect.WRONG_PASSWORDS, Effect.HAS_ALARM})
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,6 +143,13 @@ def of_text(effect: Effect, reply: Reply, deed: Intervention, now_s: float) -> S
             left = [address for address in deed.addresses if address not in text.split()]
             return Sight(not left, f"it still has a way to {' and '.join(left)}" if left
                          else f"it has no route to {' and '.join(deed.addresses)}")
+        case Effect.WRONG_PASSWORDS:
+            files = text.split()
+            return Sight(set(files) == {"wrong"},
+                         f"{files.count('wrong')} of its {len(files)} passwords for fencing are wrong")
+        case Effect.HAS_ALARM:
+            raised = text.strip() == "true"
+            return Sight(raised, f"its broker says that it has {'a' if raised else 'no'} memory alarm")
     raise ValueError(f"{effect} is not told by a text")
 
 

@@ -96,6 +96,12 @@ def no_memory(target: Target, unit: str, megabytes: int) -> Fault:
                  unit, setting=f"MemoryMax={megabytes}M")
 
 
+def memory_alarm(target: Target, unit: str) -> Fault:
+    """The broker, which is that unit, has more memory than it may, and holds publishers back."""
+    return Fault(Act.RAISE_ALARM, Act.CLEAR_ALARM, target, frozenset({Capability.PROCESSES}),
+                 Effect.HAS_ALARM, unit)
+
+
 def misconfigure(target: Target, unit: str, lines: str) -> Fault:
     """The unit is restarted with these lines in its ``[Service]``; ``{vip}`` stands for the address."""
     return Fault(Act.MISCONFIGURE, Act.RESTORE, target, frozenset({Capability.SETTINGS}),
@@ -150,3 +156,8 @@ def suspend(target: Target, directory: str) -> Fault:
 def unreach_fencing(target: Target) -> Fault:
     """The node's way to every fencing device is gone; nothing else is."""
     return Fault(Act.UNREACH, Act.REACH, target, frozenset({Capability.ROUTES}), Effect.NO_ROUTE)
+
+
+def wrong_fencing_password(target: Target) -> Fault:
+    """The node reaches every fencing device, and each refuses it."""
+    return Fault(Act.FALSIFY, Act.RECTIFY, target, frozenset({Capability.SETTINGS}), Effect.WRONG_PASSWORDS)

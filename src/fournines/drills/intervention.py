@@ -11,7 +11,7 @@ from fournines.cluster.topology import Cluster
 from fournines.drills.drill import Act, Direction, Fault
 from fournines.errors import Refused
 from fournines.layers.images.spec import ImagesSpec
-from fournines.layers.membership.fencing import devices
+from fournines.layers.membership.fencing import SECRETS, devices, secrets
 from fournines.layers.membership.spec import MembershipSpec
 
 
@@ -106,6 +106,13 @@ def injection(fault: Fault, cluster: Cluster, target: str) -> Intervention:
                             amount=fault.amount)
     if fault.inject is Act.UNREACH:
         return Intervention(fault.inject, target, addresses=fencing_addresses(cluster))
+    if fault.inject is Act.FALSIFY:
+        if not (cluster.spec(MembershipSpec) and secrets(cluster)):
+            raise Refused("the cluster has no fencing device with a password, so there is none to be wrong")
+        return Intervention(fault.inject, target, setting=SECRETS)
+    if fault.inject is Act.RAISE_ALARM:
+        return Intervention(fault.inject, target, fault.unit,
+                            addresses=(str(cluster.node(target).replication),))
     setting = fault.setting.replace("{vip}", str(cluster.service_vip.address))
     setting = setting.replace("{brick}", (cluster.spec(ImagesSpec) or ImagesSpec()).brick)
     return Intervention(fault.inject, target, fault.unit, amount=fault.amount, setting=setting,

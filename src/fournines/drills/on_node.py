@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from fournines.blueprint.requests import Request, Run, Unit, UnitFacts, UnitProcesses, WriteFile
+from fournines.drills import alarm
 from fournines.drills.drill import Act, Direction, Effect
 from fournines.drills.expiry import EXPIRE, LOOK
 from fournines.drills.intervention import Intervention
@@ -71,6 +72,12 @@ _THROTTLED = ('cat "/sys/fs/cgroup/system.slice/$1/cpu.stat" "/sys/fs/cgroup/cpu
 # has already is behind it until then.
 _UNREACH = 'for a; do ip route prepend unreachable "$a/32"; done'
 _REACH = 'for a; do ip route del unreachable "$a/32" 2>/dev/null; done; true'
+# Mounted over each, so that no secret is copied or changed, and a boot ends it.
+_WRONG = "/run/fournines-drill-password"
+_FALSIFY = f'set -e; echo wrong > {_WRONG}; for file in "$1"/*; do mount --bind {_WRONG} "$file"; done'
+_RECTIFY = ('for file in "$1"/*; do ! mountpoint -q -- "$file" || umount --lazy -- "$file" || exit; done; '
+            f'rm -f {_WRONG}')
+_FALSIFIED = 'for file in "$1"/*; do mountpoint -q -- "$file" && echo wrong || echo right; done'
 _MAINTENANCE = ("crm_attribute", "--name", "maintenance-mode")
 _DETACH = ("drbdadm", "detach", "--force", "all")
 _ATTACH = ("drbdadm", "adjust", "all")   # attaches what is detached, and leaves the rest
@@ -93,8 +100,10 @@ def requests(deed: Intervention) -> tuple[Request, ...]:
             return (Unit(deed.act.value, deed.unit),)
         case Act.START:
             return (Run(by_itself(deed), timeout_s=START_TIMEOUT_S),)
-        case Act.CONTINUE:
-            return (Run(by_itself(deed), check=False),)   # fails where no process is left to be continued
+        case Act.CONTINUE | Act.CLEAR_ALARM:
+            return (Run(by_itself(deed), check=False),)   # fails where the process has been ended
+        case Act.RAISE_ALARM:
+            return (Run(alarm.asked(deed.addresses[0], alarm.RAISE)),)
         case Act.DROP | Act.LOSE | Act.SWALLOW:
             return (Run(("nft", "-f", "-"), stdin=rules(deed)),)
         case Act.LIMIT:
@@ -124,7 +133,9 @@ def requests(deed: Intervention) -> tuple[Request, ...]:
             return (Run(by_itself(deed), check=False),)   # fails where nothing is suspended
         case Act.UNREACH:
             return (Run(("sh", "-c", _UNREACH, "sh", *deed.addresses)),)
-        case Act.ONLINE | Act.MANAGE | Act.ATTACH:
+        case Act.FALSIFY:
+            return (Run(("sh", "-c", _FALSIFY, "sh", deed.setting)),)
+        case Act.ONLINE | Act.MANAGE | Act.ATTACH | Act.RECTIFY:
             return (Run(by_itself(deed), timeout_s=CLUSTER_TIMEOUT_S),)
         case Act.REACH | Act.ACCEPT | Act.RELEASE | Act.RESTORE | Act.HURRY | Act.EMPTY | Act.CORRECT_CLOCK:
             return (Run(by_itself(deed)),)
@@ -159,6 +170,10 @@ def by_itself(undo: Intervention) -> tuple[str, ...]:
             return ("fsfreeze", "--unfreeze", undo.setting)
         case Act.REACH:
             return ("sh", "-c", _REACH, "sh", *undo.addresses)
+        case Act.RECTIFY:
+            return ("sh", "-c", _RECTIFY, "sh", undo.setting)
+        case Act.CLEAR_ALARM:
+            return alarm.asked(undo.addresses[0], alarm.CLEAR)
         case Act.CORRECT_CLOCK:
             return ("sh", "-c", _CORRECT_CLOCK, "sh", TIME_UNIT)
     raise ValueError(f"{undo.act} takes nothing away on a node")
@@ -219,6 +234,10 @@ def look(effect: Effect, deed: Intervention) -> tuple[Request, ...]:
             return (Run(("sh", "-c", _IS_SUSPENDED, "sh", deed.setting)),)
         case Effect.NO_ROUTE:
             return (Run(("ip", "-4", "route", "show", "type", "unreachable")),)
+        case Effect.WRONG_PASSWORDS:
+            return (Run(("sh", "-c", _FALSIFIED, "sh", deed.setting)),)
+        case Effect.HAS_ALARM:
+            return (Run(alarm.asked(deed.addresses[0], alarm.LOOK)),)
     if effect is Effect.PACKETS_DROPPED:
         return (Run(("nft", "--json", "list", "counter", "inet", TABLE, COUNTER)),)
     return (UnitFacts((deed.unit,)), UnitProcesses(deed.unit))

@@ -6,7 +6,17 @@ from __future__ import annotations
 from fournines.cluster.timers.chains import ACTIVE_PASSIVE, FENCED_ALIVE
 from fournines.drills.catalog.processes import Process
 from fournines.drills.drill import Drill, Target
-from fournines.drills.faults import detach, hang, kill, power_off, standby, suspend, unmanage, unreach_fencing
+from fournines.drills.faults import (
+    detach,
+    hang,
+    kill,
+    power_off,
+    standby,
+    suspend,
+    unmanage,
+    unreach_fencing,
+    wrong_fencing_password,
+)
 from fournines.layers.database.artifacts import DATADIR as DATABASE_VOLUME
 from fournines.layers.database.artifacts import MARIADB_UNIT
 from fournines.layers.membership.units import COROSYNC_UNIT, PACEMAKER_UNIT
@@ -46,5 +56,9 @@ DRILLS = (
     Drill("power-off-with-fencing-unreachable",
           "the active node loses its power, and the other cannot reach the device that would make sure of it",
           power_off(Target.VIP_HOLDER), beside=unreach_fencing(Target.OTHER), observe_s=60.0,
+          layer="storage", blocks=True),
+    Drill("power-off-with-wrong-fencing-password",
+          "the active node loses its power, and the device that would make sure of it refuses the other",
+          power_off(Target.VIP_HOLDER), beside=wrong_fencing_password(Target.OTHER), observe_s=60.0,
           layer="storage", blocks=True),
 )
