@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import time
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
 from fournines.blueprint.requests import Failed
 from fournines.cli.opened import open_cluster
+from fournines.drills import alarm
 from fournines.layers.messaging import health
 from fournines.layers.messaging.artifacts import BROKER_UNIT
 from fournines.layers.messaging.node import broker_guard
@@ -49,6 +51,44 @@ def test_a_broker_that_is_short_of_disk_holds_nobody_back_and_returns_when_there
     eventually(lambda: state() in ("inactive", "failed"), "its guard has stopped it")
     assert on(plane.lab, "ctl1", "rabbitmqctl", "eval", "rabbit_alarm:get_alarms().").strip() == "[]"
     on(plane.lab, "ctl3", "sh", "-c", f"echo 1 > {broker_guard.SHORT}")
+    plane.become_whole()
+
+
+def test_a_broker_that_is_short_of_memory_is_restarted_unless_messages_are_only_there(
+        plane: ControlPlane) -> None:
+    address = str(open_cluster(plane.file).cluster.node("ctl3").replication)
+
+    def ask(expressions: str) -> str:
+        return on(plane.lab, "ctl3", *alarm.asked(address, expressions))
+
+    def acted() -> bool:
+        return "short of memory" in on(plane.lab, "ctl3", "journalctl", "--unit=fournines-broker-guard")
+
+    name = 'rabbit_misc:r(<<"/">>, queue, <<"only here">>)'
+    ask(f'rabbit_amqqueue:declare({name}, false, false, [{{<<"x-queue-type">>, longstr, <<"classic">>}}], '
+        'none, <<"test">>), rabbit_basic:publish(rabbit_misc:r(<<"/">>, exchange, <<>>), <<"only here">>, '
+        '[], <<"kept">>).')
+    ask(alarm.RAISE)
+    time.sleep(4 * open_cluster(plane.file).timers.seconds("rabbitmq.net_ticktime"))
+    assert (ask(alarm.LOOK), acted()) == ("true", False)
+    ask(alarm.CLEAR)
+    eventually(lambda: ask(alarm.LOOK) == "false", "the alarm is over")
+    ask(f'{{ok, Q}} = rabbit_amqqueue:lookup({name}), rabbit_amqqueue:delete(Q, false, false, <<"test">>).')
+    ask(alarm.RAISE)
+    eventually(acted, "its guard acts")
+    plane.become_whole()
+
+
+def test_a_channel_that_began_before_an_election_is_served_after_it(plane: ControlPlane) -> None:
+    """RabbitMQ alone nacks all its messages until the broker that led is back."""
+    cluster = open_cluster(plane.file).cluster
+    script = Path(__file__).with_name("first_message_on_node.py").read_text()
+    try:
+        told = on(plane.lab, "ctl3", "python3", "-c", script, str(cluster.node("ctl3").management),
+                  str(cluster.node("ctl1").management), "rabbit@ctl2")
+    finally:
+        on(plane.lab, "ctl3", "systemctl", "start", "--no-block", BROKER_UNIT)
+    assert told.split() == ["nacked", "confirmed"]
     plane.become_whole()
 
 

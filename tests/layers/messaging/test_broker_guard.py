@@ -138,6 +138,18 @@ def test_who_is_short_of_disk_is_stopped_only_where_the_others_go_on(answer: Ans
     assert answer.in_the_way is stopped
 
 
+SWOLLEN = replace(SHORT, lacks=0, swollen=True)
+
+
+@pytest.mark.parametrize(("answers", "restarted"), [
+    ((WHOLE, SWOLLEN, SWOLLEN), True), ((SWOLLEN, WHOLE, SWOLLEN), False),
+    ((WHOLE, SWOLLEN, replace(SWOLLEN, serving=1)), False), ((BOOTING, SWOLLEN, SWOLLEN), False)],
+    ids=["it lasts", "for a moment", "another is away", "a start has not helped"])
+def test_who_is_short_of_memory_is_restarted_where_that_helps(answers: tuple[Answer, ...],
+                                                              restarted: bool) -> None:
+    assert seen(*enumerate(answers)) == [False, False, restarted]
+
+
 def test_it_is_started_only_where_it_was_stopped_for_a_disk_that_has_room_now(tmp_path: Path) -> None:
     short = tmp_path / "short"
     assert not has_room_again(short, tmp_path)

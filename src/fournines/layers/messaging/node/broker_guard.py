@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Restarts this node's broker when it serves alone, waits though it could go on, or never ends its start;
-stops it while its disk alone is full.
+"""Restarts this node's broker when it serves alone, waits though it could go on, never ends its start, or
+alone is short of memory; stops it while its disk alone is full.
 
     broker_guard.py ADDRESS:PORT POLL_S BROKER MEMBER...
 
@@ -27,7 +27,8 @@ alone does not count: it is about to go, and the others, which are apart from it
 
 One broker whose disk is short holds back the publishers of all. Where all serve and the others have plenty of
 room it is stopped, which ends its alarm, and started when its disk has room again. Where theirs are filling
-too, messages are the cause, and holding publishers back is the cure.
+too, messages are the cause, and holding publishers back is the cure. The same with memory, which a restart
+frees; but not while it has messages of which no other has a copy, nor where its start has not helped.
 Shipped as /usr/lib/fournines/broker_guard.py; standard library only.
 """
 
@@ -45,6 +46,7 @@ from pathlib import Path
 UNIT = "rabbitmq-server.service"
 KILL = ("kill", "--signal=KILL", "--kill-who=all")
 STRIKES = 2   # once may be the moment before a minority pauses itself, or others are together again
+SOONER = 1 / 3   # of a poll, while every publisher waits: two whole ones are longer than the promise
 HUNG_S = 30   # RabbitMQ itself does something after 20 s; a question of this kind is answered in moments
 APART_S = 10  # RabbitMQ may pause or restart one by itself, and forget what it noted
 AWAY_S = 180  # a senior that is restarted is reached by nobody meanwhile, and a start may take minutes
@@ -71,15 +73,20 @@ case rabbit_boot_state:get() of
                     {Free, Limit} = {Disk(Node, get_disk_free), Disk(Node, get_disk_free_limit)},
                     is_integer(Free) andalso is_integer(Limit) andalso Free >= 2 * Limit
                 end,
-        Lacks = case [Alarm || {{resource_limit, _, _} = Alarm, _} <- rabbit_alarm:get_alarms()]
-                         =:= [{resource_limit, disk, node()}] andalso lists:all(Roomy, Serving) of
+        Short = [{Of, Node} || {{resource_limit, Of, Node}, _} <- rabbit_alarm:get_alarms()],
+        Lacks = case Short =:= [{disk, node()}] andalso lists:all(Roomy, Serving) of
                     true -> rabbit_disk_monitor:get_disk_free_limit();
                     false -> 0
                 end,
+        Lean = fun(Node) -> Ask(Node, vm_memory_monitor, get_memory_use, [ratio]) < 0.75 end,
+        Nothing = fun(Q) -> amqqueue:get_type(Q) =/= rabbit_classic_queue orelse amqqueue:qnode(Q) =/= node()
+                            orelse rabbit_amqqueue:info(Q, [messages]) =:= [{messages, 0}] end,
+        Swollen = Short =:= [{memory, node()}] andalso lists:all(Lean, Serving)
+                  andalso lists:all(Nothing, rabbit_amqqueue:list()),
         io:format("{\\"running\\": ~b, \\"members\\": ~b, \\"reached\\": [~s], \\"serving\\": ~b, "
-                  "\\"astray\\": ~b, \\"apart\\": [~s], \\"lacks\\": ~b}",
+                  "\\"astray\\": ~b, \\"apart\\": [~s], \\"lacks\\": ~b, \\"swollen\\": ~s}",
                   [length(rabbit_nodes:all_running()), length(rabbit_nodes:all()), Names(nodes()),
-                   length(Serving), length(Serving -- Joined), Names(Apart), Lacks]);
+                   length(Serving), length(Serving -- Joined), Names(Apart), Lacks, Swollen]);
     _ ->
         Calls = [{Module, Name} || Process <- erlang:processes(),
                                    {_, Stack} <- [erlang:process_info(Process, current_stacktrace)],
@@ -111,9 +118,10 @@ class Answer:
     """What a broker says of itself, and whose virtual machines it has ``reached``. One that serves: how many
     it sees ``running``, of how many ``members``, how many of those that it reached are ``serving``, how many
     of these are ``astray``: not known to see a majority; who of them all is ``apart``: does not see one that
-    serves, or notes a partition; it ``lacks`` a reserve of so many bytes on its disk, while nothing else is
-    short anywhere. One that does not: whether it waits for an agreement about names, or has ``paused``
-    itself, and who is ``beyond``: reached by those that it reached.
+    serves, or notes a partition; it ``lacks`` a reserve of so many bytes on its disk, or is ``swollen`` with
+    anything but messages of its own, while nothing else is short anywhere. One that does not: whether it
+    waits for an agreement about names, or has ``paused`` itself, and who is ``beyond``: reached by those that
+    it reached.
     """
 
     running: int | None = None
@@ -122,6 +130,7 @@ class Answer:
     astray: int = 0
     apart: Collection[str] = ()
     lacks: int = 0
+    swollen: bool = False
     agreeing: bool = False
     paused: bool = False
     reached: Collection[str] = ()
@@ -136,8 +145,8 @@ class Answer:
     @property
     def in_the_way(self) -> bool:
         """It alone holds publishers back, and the others are a majority that sees itself without it."""
-        return (self.lacks > 0 and self.serving + 1 == self.members == self.running and not self.apart
-                and 2 * self.serving > self.members)
+        return ((self.lacks > 0 or self.swollen) and self.serving + 1 == self.members == self.running
+                and not self.apart and 2 * self.serving > self.members)
 
 
 def evaluate(address: str, expressions: str) -> str:
@@ -179,6 +188,7 @@ class Watch:
     heir_since_s: float | None = None
     apart_since_s: float | None = None
     was_apart: bool = False
+    was_lean: bool = False
 
     @property
     def _seniors(self) -> Sequence[str]:
@@ -189,7 +199,9 @@ class Watch:
         heard = {self.broker, *answer.reached} & {*self.brokers}
         enough = answer.paused and 2 * len(heard) > len(self.brokers)
         unheard = [each for each in self._seniors if each not in heard]
-        self.strikes = self.strikes + 1 if answer.alone or (enough and not unheard) else 0
+        self.was_lean = self.was_lean or (answer.running is not None and not answer.swollen)
+        swollen = answer.swollen and answer.in_the_way and self.was_lean
+        self.strikes = self.strikes + 1 if answer.alone or swollen or (enough and not unheard) else 0
         self.agreeing_since_s = _since(self.agreeing_since_s, answer.agreeing, now_s)
         heir = enough and bool(unheard) and not {*unheard} & {*answer.beyond}
         self.heir_since_s = _since(self.heir_since_s, heir, now_s)
@@ -199,6 +211,8 @@ class Watch:
             self.was_apart = True
         if self.strikes >= STRIKES and answer.alone:
             return f"serves while it sees {answer.running} of {answer.members}"
+        if self.strikes >= STRIKES and swollen:
+            return "holds all publishers back, for it alone is short of memory"
         if self.strikes >= STRIKES:
             return f"waits, though it reaches {', '.join(sorted(answer.reached))} and is senior to the rest"
         if self.heir_since_s is not None and now_s - self.heir_since_s >= AWAY_S:
@@ -259,7 +273,7 @@ def main(arguments: list[str]) -> int:
         answer = ask(address)
         reason = watch.wrong(answer, time.monotonic())
         in_good_order = reason == WAS_APART
-        if answer.in_the_way:
+        if answer.in_the_way and answer.lacks:
             print(f"this broker holds all publishers back, for {DATA} has less than {answer.lacks // 10**6} "
                   "MB free: stopping it until there is room", flush=True)
             SHORT.write_text(str(answer.lacks), encoding="ascii")
@@ -269,7 +283,7 @@ def main(arguments: list[str]) -> int:
             print(f"this broker {reason}: restarting it", flush=True)
             restart(in_good_order=in_good_order)
             watch = Watch(broker, brokers)
-        time.sleep(float(poll_s))
+        time.sleep(float(poll_s) * (SOONER if answer.swollen and watch.strikes else 1))
 
 
 if __name__ == "__main__":
