@@ -152,6 +152,11 @@ def test_where_nobody_may_serve_what_verify_said_meanwhile_counts(tmp_path: Path
     for severity, said in (("warning", False), ("error", True)):
         RunFolder(folder).write(DURING, {"findings": [{**warning, "severity": severity}]})
         assert truths(judged(folder))[question] is said
+    RunFolder(folder).write(DURING, {"findings": [
+        {**warning, "severity": "error", "summary": summary}
+        for summary in ("cannot be known: its name", "does not hold: all are online")]})
+    assert [each.because for each in judged(folder).verdicts if each.question == question] == [
+        "does not hold: all are online"]
 
 
 def falls_silent(folder: Path, node: str, from_s: float, until_s: float = 1e9) -> None:

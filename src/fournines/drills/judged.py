@@ -36,6 +36,7 @@ from fournines.drills.schedule import Window
 from fournines.drills.settings import IMAGES, SQL_BANK, allowed_s, in_time_s
 from fournines.drills.spec import drill_from_data
 from fournines.drills.verdict import Verdict, merge
+from fournines.engine.verify import UNKNOWN
 from fournines.findings import Severity, finding_from_data
 
 LEAST_DETECTION_S = 2.0     # and not less has Corosync to wait for a silent member: a token, and 1.2 of it
@@ -88,8 +89,9 @@ def _vips(record: Record) -> dict[str, str]:
 
 
 def _errors(data: Data) -> tuple[str, ...]:
-    """Of what ``write_health`` wrote, what must not be."""
-    found = map(finding_from_data, objects(data, "findings"))
+    """Of what ``write_health`` wrote, what must not be; first what is known to be so."""
+    found = sorted(map(finding_from_data, objects(data, "findings")),
+                   key=lambda finding: finding.summary.startswith(UNKNOWN))
     return tuple(str(finding) for finding in found if finding.severity is Severity.ERROR)
 
 

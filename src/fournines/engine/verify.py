@@ -11,6 +11,9 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.engine.compile import Blueprint
 from fournines.findings import Finding, Severity
 
+UNKNOWN = "cannot be known"
+"""How the summary of a finding begins whose invariant may well hold."""
+
 
 @dataclass(frozen=True, slots=True)
 class Checked:
@@ -24,7 +27,7 @@ class Checked:
         """What is wrong, or not known; None where the invariant holds."""
         if self.judgement.truth:
             return None
-        state = "does not hold" if self.judgement.truth is False else "cannot be known"
+        state = "does not hold" if self.judgement.truth is False else UNKNOWN
         return Finding(self.invariant.severity, f"{state}: {self.invariant.name}",
                        remedy=self.invariant.remedy, detail=self.judgement.because)
 
