@@ -7,6 +7,7 @@ from itertools import pairwise
 import pytest
 
 from fournines.drills.checkers.gaps import good
+from fournines.drills.convergence import Redundancy
 from fournines.drills.recorded import Recorded
 from fournines.report.run_view import run_view
 from fournines.report.timeline_chart import HEIGHT, TOP, Axis, Chart, chart
@@ -37,6 +38,12 @@ def test_events_stand_where_they_happened(pictures: Chart) -> None:
         "0.0 s: power off, ctl1", "20.0 s: power on, ctl1", "41.1 s: the cluster is whole again"]
     assert pictures.events[0].at == pytest.approx(100 * 10.0 / 51.1, abs=0.2)
     assert pictures.events[-1].at == 100.0
+
+
+def test_the_cluster_is_whole_when_that_was_seen_and_not_when_the_clients_stopped() -> None:
+    run = run_of_all()
+    run = replace(run, result=replace(run.result, redundancy=Redundancy(0.0, 38.0, 3.0)))
+    assert chart(run, run_view(run)).events[-1].text == "38.0 s: the cluster is whole again"
 
 
 def test_every_fault_has_its_mark_and_its_window() -> None:

@@ -144,6 +144,7 @@ def run_view(run: Recorded) -> RunView:
     zero_s = run.timeline.injected_s
     whole = any(item.question == WHOLE_AGAIN and item.truth is True for item in run.result.verdicts)
     ended_s = run.timeline.ended_s - zero_s
+    whole_s = run.result.redundancy.upper_s if run.result.redundancy else ended_s   # clients go on after it
     return RunView(
         name=run.name, drill=run.result.drill, summary=run.spec.summary,
         deeds=tuple(replace(deed, injected_s=deed.injected_s - zero_s, undone_s=deed.undone_s - zero_s)
@@ -153,7 +154,7 @@ def run_view(run: Recorded) -> RunView:
         recover_within_s=run.result.recover_within_s, verdict=run.result.verdict,
         verdicts=run.result.verdicts,
         moments=Moments(run.timeline.began_s - zero_s, run.timeline.healed_s - zero_s, ended_s,
-                        ended_s if whole else None),
+                        whole_s if whole else None),
         paths=tuple(_path(run, row, foreseen.get(row.path)) for row in run.result.rows),
         seats=seats(run),
         timers=_timers(run, derivation), no_derivation=derivation.because,

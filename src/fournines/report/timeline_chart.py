@@ -102,12 +102,12 @@ def chart(run: Recorded, view: RunView) -> Chart:
 def _events(axis: Axis, view: RunView) -> tuple[Mark, ...]:
     """Those that would stand on one another share a number."""
     moments = view.moments
-    end = ("the cluster is whole again" if moments.whole_s is not None
-           else "the drill stops waiting; the cluster was not seen to be whole again")
+    end = ((moments.whole_s, "the cluster is whole again") if moments.whole_s is not None
+           else (moments.ended_s, "the drill stops waiting; the cluster was not seen to be whole again"))
     found: list[Mark] = []
     happened = [*((deed.injected_s, f"{deed.what}, {deed.target}") for deed in view.deeds),
                 *((deed.undone_s, f"{deed.undo}, {deed.target}") for deed in view.deeds)]
-    for moment_s, what in (*sorted(happened), (moments.ended_s, end)):
+    for moment_s, what in (*sorted(happened), end):
         at, text = axis.percent(moment_s), f"{moment_s:.1f} s: {what}"
         if found and at - found[-1].at < NEAR_PERCENT:
             found[-1] = Mark(found[-1].at, f"{found[-1].text}; {text}")
@@ -125,7 +125,7 @@ def _windows(axis: Axis, view: RunView) -> str:
         if deed.undone_s > healed_s:
             shapes += _rect(axis, "fault", max(deed.injected_s, healed_s), deed.undone_s)
             healed_s = deed.undone_s
-    return shapes + _rect(axis, "healing", healed_s, view.moments.ended_s)
+    return shapes + _rect(axis, "healing", healed_s, view.moments.whole_s or view.moments.ended_s)
 
 
 def _path_panel(run: Recorded, view: RunView, number: int, axis: Axis, top_s: float, windows: str) -> Panel:
