@@ -144,6 +144,11 @@ async def test_what_only_a_costly_question_finds_puts_full_redundancy_off(tmp_pa
     assert found.because.endswith("last to come back: no quorum (1 of 3)")
 
 
+async def test_every_look_that_is_certain_counts_and_not_only_the_first(tmp_path: Path) -> None:
+    found = await confirmed(SEEN_WHOLE, [ILL, replace(ILL, certain=True), WELL], tmp_path)
+    assert found.missing_s is not None
+
+
 @pytest.mark.parametrize(("certain", "truth"), [(True, False), (False, None)])
 async def test_and_where_it_stays_the_cluster_is_not_whole(certain: bool, truth: bool | None,
                                                            tmp_path: Path) -> None:

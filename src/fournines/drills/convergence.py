@@ -113,16 +113,17 @@ async def confirm(place: Place, found: Convergence, folder: RunFolder, healed_s:
     """Once no client is measured any more: look at everything, also at what is costly, and keep what was
     seen. ``found`` stands where nothing is missing; else that is waited for, for what is left of the time."""
     looks: list[Health] = []
+    missing_s, since_s = found.missing_s, time.monotonic()
 
     def keep(health: Health) -> None:
+        nonlocal missing_s, since_s   # a look begins no earlier than the one before has ended
+        missing_s, since_s = since_s if health.certain else missing_s, time.monotonic()
         looks.append(health)
         folder.write_health("after.json", health)
 
-    asked_s = time.monotonic()
     keep(await place.health(gently=False))
     if found.whole_s is None or not looks[0].broken:
         return found
-    missing_s = asked_s if looks[0].certain else found.missing_s
     try:
         await wait_whole(place, max(0.0, healed_s + within_s - time.monotonic()), progress, keep)
     except GateTimeout:
