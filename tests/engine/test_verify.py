@@ -2,10 +2,13 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from fournines.blueprint.contribution import Invariant
+from fournines.blueprint.predicate import Fact, OnEvery
+from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 from fournines.engine.apply import apply
 from fournines.engine.observe import observe
 from fournines.engine.status import Status, status
-from fournines.engine.verify import exit_code, verify
+from fournines.engine.verify import exit_code, verify, verify_one
 from fournines.findings import Severity
 from fournines.nodes.fake import FakeUnit
 from store_cluster import STORE_UNIT, World, make_blueprint, make_cluster, mask
@@ -47,6 +50,27 @@ async def test_what_cannot_be_known_is_said_to_be_unknown_and_is_no_success(worl
     assert summaries == ["cannot be known: every store member is ready",
                          "cannot be known: one node has the account"]
     assert exit_code(checked) == 1
+
+
+async def test_the_remedy_for_what_a_missing_node_leaves_unknown_is_that_node(world: World) -> None:
+    await build(world)
+    world.nodes["ctl3"].unreachable = "no route to host"
+    checked = verify(BLUEPRINT, await observe(world.nodes, BLUEPRINT.probes))
+    assert {item.finding.remedy for item in checked if item.finding} == {"bring back ctl3, then verify again"}
+
+
+async def test_what_is_known_to_be_broken_keeps_its_remedy_beside_a_missing_node(world: World) -> None:
+    await build(world)
+    world.nodes["ctl3"].unreachable = "no route to host"
+    world.asleep.add("ctl2")
+    assert verify(BLUEPRINT, await observe(world.nodes, BLUEPRINT.probes))[0].remedy == "start it"
+
+
+def test_a_missing_node_is_no_remedy_for_what_is_not_about_it() -> None:
+    ready = Invariant("ctl1 is ready", OnEvery(("ctl1",), Fact("store.state", wanted="ready")), "start it")
+    silent = Snapshot({"ctl1": {"store.state": Absent("timed out")}}, {"ctl3": Gone("no route to host")})
+    checked = verify_one(ready, silent)
+    assert (checked.judgement.truth, checked.remedy) == (None, "start it")
 
 
 async def test_a_warning_alone_is_no_failure(world: World) -> None:

@@ -71,7 +71,7 @@ def verify(file: MaybeFile = None,
     if as_json:
         print(json.dumps([{"invariant": item.invariant.name, "holds": item.judgement.truth,
                            "severity": item.invariant.severity, "because": item.judgement.because,
-                           "remedy": item.invariant.remedy} for item in checked], indent=1))
+                           "remedy": item.remedy} for item in checked], indent=1))
     else:
         from fournines.report.console import screen
         from fournines.report.tables import show_checked

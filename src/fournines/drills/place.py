@@ -20,7 +20,7 @@ from fournines.drills.majorities import Majorities
 from fournines.drills.settings import ClientSettings
 from fournines.engine.compile import Blueprint, exchange
 from fournines.engine.observe import consulted, observe
-from fournines.engine.verify import Checked, verify
+from fournines.engine.verify import Checked, verify, verify_one
 from fournines.findings import Finding, Severity
 from fournines.layers import LAYERS
 from fournines.nodes.channel import Door
@@ -174,7 +174,7 @@ def recheck_of(blueprint: Blueprint, nodes: Mapping[str, Node]) -> Recheck:
     async def recheck(wanting: Sequence[Invariant]) -> Health | None:
         for index, invariant in enumerate(wanting):
             snapshot = await observe(nodes, blueprint.probes, consulted([invariant.holds], "", nodes))
-            health = _health([Checked(invariant, invariant.holds.judge(snapshot, ""))], snapshot)
+            health = _health([verify_one(invariant, snapshot)], snapshot)
             if health.broken:
                 return replace(health, wanting=tuple(wanting[index:]))
         return None

@@ -22,6 +22,7 @@ from fournines.engine.decide import Decision, Verdict, candidates, decide, decid
 from fournines.engine.events import ActionBegan, ActionWaiting, Event
 from fournines.engine.observe import Asked, consulted, observe, observe_twice
 from fournines.engine.services import writes
+from fournines.engine.verify import not_true
 from fournines.engine.wait import wait_until
 from fournines.engine.wanted import FILES, PACKAGES, UNITS
 from fournines.errors import GateTimeout, Interrupted, Refused, RequestFailed
@@ -86,9 +87,8 @@ class Acting:
             return
         guard = step.only_if.judge(snapshot, decision.node)
         if guard.truth is not True:
-            what = "does not hold" if guard.truth is False else "cannot be known"
-            raise Refused(f"refused: it must hold that {step.only_if}, and this {what}: {guard.because}",
-                          hint=step.refusal)
+            raise Refused(f"refused: it must hold that {step.only_if}, and this {not_true(guard)}: "
+                          f"{guard.because}", hint=step.refusal)
 
     async def settle(self, step: Step, node: str) -> None:
         """Between two nodes of a rolling step, wait until the guard of the next holds: the member that was

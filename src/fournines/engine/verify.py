@@ -9,32 +9,52 @@ from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.predicate import Judgement
 from fournines.blueprint.snapshot import Snapshot
 from fournines.engine.compile import Blueprint
+from fournines.engine.observe import consulted
 from fournines.findings import Finding, Severity
 
 UNKNOWN = "cannot be known"
 """How the summary of a finding begins whose invariant may well hold."""
 
 
+def not_true(judgement: Judgement) -> str:
+    """What is said of a judgement that is not true."""
+    return "does not hold" if judgement.truth is False else UNKNOWN
+
+
 @dataclass(frozen=True, slots=True)
 class Checked:
-    """An invariant and its judgement."""
+    """An invariant and its judgement; ``gone`` are the nodes that it is about and that cannot be reached."""
 
     invariant: Invariant
     judgement: Judgement
+    gone: tuple[str, ...]
+
+    @property
+    def remedy(self) -> str:
+        """What to do. The invariant's own remedy mends what is broken, and may restart what is well: it is no
+        advice while nothing is known to be broken and a node is missing."""
+        if self.judgement.truth is None and self.gone:
+            return f"bring back {', '.join(self.gone)}, then verify again"
+        return self.invariant.remedy
 
     @property
     def finding(self) -> Finding | None:
         """What is wrong, or not known; None where the invariant holds."""
         if self.judgement.truth:
             return None
-        state = "does not hold" if self.judgement.truth is False else UNKNOWN
-        return Finding(self.invariant.severity, f"{state}: {self.invariant.name}",
-                       remedy=self.invariant.remedy, detail=self.judgement.because)
+        return Finding(self.invariant.severity, f"{not_true(self.judgement)}: {self.invariant.name}",
+                       remedy=self.remedy, detail=self.judgement.because)
+
+
+def verify_one(invariant: Invariant, snapshot: Snapshot) -> Checked:
+    """Invariants speak of the cluster, not of a node."""
+    about = {node for node, _ in consulted([invariant.holds], "", (*snapshot.values, *snapshot.gone))}
+    return Checked(invariant, invariant.holds.judge(snapshot, ""), tuple(sorted(about & set(snapshot.gone))))
 
 
 def verify(blueprint: Blueprint, snapshot: Snapshot) -> tuple[Checked, ...]:
-    """Every invariant, in the order of the layers. Invariants speak of the cluster, not of a node."""
-    return tuple(Checked(item, item.holds.judge(snapshot, "")) for item in blueprint.invariants)
+    """Every invariant, in the order of the layers."""
+    return tuple(verify_one(item, snapshot) for item in blueprint.invariants)
 
 
 def missing(checked: Sequence[Checked]) -> tuple[str, ...]:

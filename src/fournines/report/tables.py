@@ -42,7 +42,7 @@ def show_checked(console: Console, checked: Sequence[Checked]) -> None:
         console.print(line(marks[item.judgement.truth], item.invariant.name))
         if item.finding is not None:
             console.print(line((f"         {item.judgement.because}", QUIET)))
-            console.print(line("         ", item.invariant.remedy))
+            console.print(line("         ", item.remedy))
     held = sum(item.judgement.truth is True for item in checked)
     console.print(f"{held} of {count(len(checked), 'invariant')} hold")
 

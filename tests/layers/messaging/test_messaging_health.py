@@ -13,7 +13,7 @@ from fournines.blueprint.snapshot import Absent, Snapshot, Unreadable
 from fournines.engine import graph
 from fournines.engine.compile import compile
 from fournines.engine.decide import Verdict, decide
-from fournines.engine.verify import Checked
+from fournines.engine.verify import verify_one
 from fournines.layers.layer import Site
 from fournines.layers.messaging import LAYER, health
 from fournines.layers.messaging.spec import MessagingSpec
@@ -36,7 +36,7 @@ def snapshot(**brokers: object) -> Snapshot:
 
 
 def broken(site: Site, look: Snapshot) -> set[str]:
-    judged = [Checked(item, item.holds.judge(look, "")) for item in LAYER.contribute(site).invariants]
+    judged = [verify_one(item, look) for item in LAYER.contribute(site).invariants]
     return {item.invariant.name for item in judged if item.judgement.truth is not True}
 
 
