@@ -23,17 +23,18 @@ def not_true(judgement: Judgement) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Checked:
-    """An invariant and its judgement; ``gone`` are the nodes that it is about and that cannot be reached."""
+    """An invariant and its judgement. Where that is unknown, ``gone`` are the nodes that it is about and that
+    cannot be reached."""
 
     invariant: Invariant
     judgement: Judgement
-    gone: tuple[str, ...]
+    gone: tuple[str, ...] = ()
 
     @property
     def remedy(self) -> str:
         """What to do. The invariant's own remedy mends what is broken, and may restart what is well: it is no
         advice while nothing is known to be broken and a node is missing."""
-        if self.judgement.truth is None and self.gone:
+        if self.gone:
             return f"bring back {', '.join(self.gone)}, then verify again"
         return self.invariant.remedy
 
@@ -48,8 +49,11 @@ class Checked:
 
 def verify_one(invariant: Invariant, snapshot: Snapshot) -> Checked:
     """Invariants speak of the cluster, not of a node."""
+    judgement = invariant.holds.judge(snapshot, "")
+    if judgement.truth is not None:
+        return Checked(invariant, judgement)
     about = {node for node, _ in consulted([invariant.holds], "", (*snapshot.values, *snapshot.gone))}
-    return Checked(invariant, invariant.holds.judge(snapshot, ""), tuple(sorted(about & set(snapshot.gone))))
+    return Checked(invariant, judgement, tuple(sorted(about & set(snapshot.gone))))
 
 
 def verify(blueprint: Blueprint, snapshot: Snapshot) -> tuple[Checked, ...]:
