@@ -21,6 +21,8 @@ ALIVE_PATH = "/alive"
 FRONTENDS = 2   # at those ports
 
 Line = tuple[Scalar, ...]
+# Without a format of its own a frontend logs every connection as it accepts it, before anything is normal.
+_QUIET: tuple[Line, ...] = (("option", "httplog"), ("option", "dontlog-normal"))
 
 
 def sections(site: Site, node: Node) -> Iterator[haproxy.Section]:
@@ -46,7 +48,7 @@ def _alive(site: Site, node: Node) -> Iterator[Line]:
         if database:
             yield from _cut_off(_others(site, node))
         yield from _apart(site, node)
-    yield ("option", "dontlog-normal")
+    yield from _QUIET
 
 
 def _reaches(site: Site, node: Node) -> Iterator[Line]:
@@ -90,7 +92,7 @@ def _reach(site: Site, node: Node) -> Iterator[Line]:
         yield ("http-request", "return", "status", 200, "if", "{", "path", f"/reaches/{other}", "}",
                f"reaches_{other}")
     yield ("http-request", "return", "status", 404)
-    yield ("option", "dontlog-normal")
+    yield from _QUIET
 
 
 def _reached(site: Site, node: Node, senior: str) -> Iterator[Line]:
