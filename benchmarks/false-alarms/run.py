@@ -4,7 +4,7 @@ Stalls that a busy or virtualized machine really has: one node executes nothing 
 in a long garbage collection, or on a stolen processor), and all nodes saturate the processors while clients
 ask more often than in a drill. Nothing is broken, so every alarm is a false one: a VIP that moves, a
 Keepalived that is made to stand aside, one or its witness that systemd kills, a member that HAProxy takes
-out, a Galera member that is suspected, a broker that is given up.
+out or is told to send nothing, a Galera member that is suspected, a broker that is given up.
 
 Needs root and the example's lab, which is built first.
 """
@@ -33,6 +33,7 @@ from fournines.drills.crowd import crowd
 from fournines.drills.history import HistoryWriter, read
 from fournines.drills.settings import PERIOD_S
 from fournines.lab.lab import Lab
+from fournines.layers.api.errands import UNIT as ERRANDS
 from fournines.layers.loadbalancer.haproxy_config import SOCKET
 from fournines.layers.loadbalancer.witness import UNIT as WITNESS
 from fournines.nodes.node import Node
@@ -57,6 +58,7 @@ def _questions(node: str) -> Mapping[str, Request]:
         "stood aside": Run((*JOURNAL, WITNESS, "-g", "stands aside"), check=False),
         "killed as hung": Run((*JOURNAL, "keepalived", "-u", WITNESS, "-g", "Watchdog timeout"), check=False),
         "HAProxy member down": UnixAsk(SOCKET, b"show stat -1 4 -1\n"),
+        "API held not to serve": Run((*JOURNAL, ERRANDS, "-g", "does not serve"), check=False),
         "Galera member suspected": Run((*JOURNAL, "mariadb", "-g", "suspecting node"), check=False),
         "broker given up": Run(("grep", "-hE", "node rabbit@[^ ]+ down:", log), check=False),
     }
