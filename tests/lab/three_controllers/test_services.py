@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
 
 from lab.agents_on_node import runs_the_real_service, ship
-from lab.conftest import eventually, on
+from lab.conftest import connect, eventually, on
 from lab.controlplane import ControlPlane
 from lab.slow_upload import uploaded_slowly, writes
 from lab.three_controllers import NODES
@@ -93,6 +95,43 @@ def test_a_glance_that_cannot_keep_an_image_gets_no_requests(plane: ControlPlane
     on(plane.lab, "ctl3", "sh", "-c", undo)
     plane.become_whole()
     assert on(plane.lab, "ctl3", "bash", "-c", asked) == "100%"
+
+
+def test_a_glance_whose_images_hang_gets_no_requests_and_finishes_those_that_it_has(
+        plane: ControlPlane) -> None:
+    """More uploads than it has workers, and it still answers: marked down, it would have them all cut."""
+    plane.become_whole()
+    signal = ("systemctl", "kill", "--kill-whom=main", "fournines-images", "--signal")
+    said = ("journalctl", "--unit=fournines-errands", "--lines=1", "--output=cat")
+    begun: list[str] = []
+    with ThreadPoolExecutor() as clients:
+        on(plane.lab, "ctl3", *signal, "STOP")
+        try:
+            uploads = [clients.submit(uploaded_slowly, plane.lab, "192.168.42.13", plane.secrets(),
+                                      begun.append) for _ in range(3)]
+            eventually(lambda: len(begun) == len(uploads), "all under way")
+            eventually(lambda: on(plane.lab, "ctl3", *said).endswith("images does not answer"), "found out")
+            with connect(plane.lab, "192.168.42.13", 9292) as asking:
+                asking.sendall(b"GET /healthcheck HTTP/1.0\r\n\r\n")
+                assert b" 200 " in asking.recv(100)
+        finally:
+            on(plane.lab, "ctl3", *signal, "CONT")
+    assert [each.result() for each in uploads] == ["active"] * 3
+    plane.become_whole()
+
+
+def test_an_image_is_on_every_disk_before_it_is_acknowledged(plane: ControlPlane) -> None:
+    """By what the copies were asked to do: a container's loss of power takes nothing from the page cache."""
+    plane.become_whole()
+    profile = ("gluster", "volume", "profile", "images")
+    on(plane.lab, "ctl1", *profile, "start")
+    try:
+        on(plane.lab, "ctl1", *profile, "info", "clear")
+        assert uploaded_slowly(plane.lab, "192.168.42.101", plane.secrets(), lambda image: None) == "active"
+        asked = on(plane.lab, "ctl1", *profile, "info", "cumulative")
+    finally:
+        on(plane.lab, "ctl1", *profile, "stop")
+    assert asked.split().count("FSYNC") == len(NODES), asked
 
 
 def test_a_service_that_is_restarted_finishes_what_it_was_asked(plane: ControlPlane) -> None:

@@ -14,7 +14,7 @@ import pytest
 
 from fournines.layers.api import errands as rendered
 from fournines.layers.api.node import errands
-from fournines.layers.api.node.errands import Account, Errand, Server, Settings
+from fournines.layers.api.node.errands import Account, Errand, Server, Settings, Store
 from fournines.layers.layer import Site
 
 TOKEN = {"token": {"user": {"id": "u1"}, "project": {"id": "p1"}}}
@@ -63,7 +63,7 @@ def cloud() -> Iterator[Cloud]:
 
 @pytest.fixture
 def settings(cloud: Cloud) -> Settings:
-    return Settings("127.0.0.1", 0, interval_s=2.0, fastinterval_s=0.5, fall=2,
+    return Settings("127.0.0.1", 0, interval_s=2.0, fastinterval_s=0.5, fall=2, store_answer_s=10.0,
                     identity=f"{cloud.url}/v3", user="drills", password="a secret", project="drills",
                     errands={})
 
@@ -132,6 +132,22 @@ def test_who_cannot_keep_files_does_not_serve(cloud: Cloud, settings: Settings, 
     assert not served("/dev/pts"), "which never has a free block"
     (tmp_path / "closed").mkdir(0o555)
     assert not served(str(tmp_path / "closed")), "as below a volume that is not mounted"
+
+
+def test_a_store_that_hangs_is_trouble_and_holds_one_thread(monkeypatch: pytest.MonkeyPatch) -> None:
+    looks: list[str] = []
+    goes_on = threading.Event()
+
+    def hangs(store: str, unit: str) -> str:
+        looks.append(store)
+        return "" if goes_on.wait(10) else "never went on"
+
+    monkeypatch.setattr(errands, "trouble", hangs)
+    store = Store("/images", "glance-api.service", 0.05)
+    assert [store.trouble() for _ in range(3)] == ["/images does not answer"] * 3
+    goes_on.set()
+    assert any(store.trouble() == "" for _ in range(200))
+    assert len(looks) <= 2
 
 
 ROOT = "146 122 0:41 / / rw,relatime shared:3 - overlay ctl3 rw,lowerdir=/a,upperdir=/b"

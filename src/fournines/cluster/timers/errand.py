@@ -12,6 +12,9 @@ DEFINITIONS: tuple[Definition, ...] = (
           because="An errand is real work for the API, its database and its cache."),
     Share("errand.fastinterval", 1 / 4, of="errand.interval", at_least=0.2, at_most=5.0, source=_SOURCE,
           because="Who has failed one is asked again soon: is it out of order, or well again?"),
+    Share("errand.store_answer", 1 / 5, at_least=0.6, at_most=5.0, source=_SOURCE,
+          because="A mount of the images that hangs never answers; a starved but healthy one may take as "
+                  "long as a health page."),
     Fixed("errand.fall", 2, unit=Unit.COUNT, source=_SOURCE,
           because="One failure may be a connection that died with its database."),
 )

@@ -41,6 +41,7 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
         "interval_s": site.timers.seconds("errand.interval"),
         "fastinterval_s": site.timers.seconds("errand.fastinterval"),
         "fall": site.timers.count("errand.fall"),
+        "store_answer_s": site.timers.seconds("errand.store_answer"),
         "identity": settings.identity_url(site),
         "user": records.DRILL_USER,
         "password": site.secret(records.DRILL_SECRET),

@@ -8,7 +8,8 @@ how HAProxy asks (agent-check, section 5.2 of its configuration manual): ``100%`
 
 Every answer below 500 is service: who may not have something is refused by an API that works. None in time is
 no failure: where all are busy, the one that still answers would get what is too much for three. Without a
-token nothing is known. A service that keeps files in a store that all members share has to reach that, too.
+token nothing is known. A service that keeps files in a store that all members share has to reach that, too,
+and in time: its health page does not wait for it.
 One that is about to be stopped gets nothing new either (``leave.py``), nor once it is started again before it
 has answered: it accepts requests while it still loads.
 Shipped as /usr/lib/fournines/errands.py.
@@ -23,6 +24,7 @@ import stat
 import threading
 import time
 from collections.abc import Mapping
+from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import suppress
 from dataclasses import dataclass, field
 from email.message import Message
@@ -41,13 +43,15 @@ class Settings:
     """What the program is told. ``fastinterval_s`` is for who failed the last errand. ``errands`` maps a
     service to what it is asked for, where ``{user}`` and ``{project}`` stand for the ids of the one who asks.
     ``identity`` is Keystone's address for everybody. ``stores``: service to the directory of its files and
-    the unit that writes there. ``marks``: service to the file that is there while it leaves."""
+    the unit that writes there; it has ``store_answer_s`` to answer. ``marks``: service to the file that is
+    there while it leaves."""
 
     address: str
     port: int
     interval_s: float
     fastinterval_s: float
     fall: int
+    store_answer_s: float
     identity: str
     user: str
     password: str = field(repr=False)
@@ -118,6 +122,22 @@ def is_read_only(path: str, mounts: str) -> bool:
     return nearest is not None and "ro" in (*nearest[5].split(","), *nearest[-1].split(","))
 
 
+class Store:
+    """A directory that may never answer. Nothing ends a look at it, so there is one at a time."""
+
+    def __init__(self, path: str, unit: str, answer_s: float) -> None:
+        self._path, self._unit, self._answer_s = path, unit, answer_s
+        self._thread = ThreadPoolExecutor(1)
+        self._look: Future[str] | None = None
+
+    def trouble(self) -> str:
+        """As the function, or that it does not answer in time."""
+        if self._look is None or self._look.done():
+            self._look = self._thread.submit(trouble, self._path, self._unit)
+        answered = wait([self._look], self._answer_s).done
+        return self._look.result() if answered else f"{self._path} does not answer"
+
+
 class Account:
     """Whose errands they are. ``token`` is None while there is none; it is replaced as a whole."""
 
@@ -165,7 +185,8 @@ class Errand:
 
     def __init__(self, name: str, url: str, settings: Settings, account: Account) -> None:
         self._name = name
-        self._store = settings.stores.get(name)
+        store = settings.stores.get(name)
+        self._store = Store(*store, settings.store_answer_s) if store else None
         self._mark = settings.marks.get(name, "")
         self._url = url
         self._settings = settings
@@ -208,7 +229,7 @@ class Errand:
             if status >= FAILED:
                 self._note(f"{url}: {status}")
             else:
-                self._note(trouble(*self._store) if self._store else "")
+                self._note(self._store.trouble() if self._store else "")
 
     def _note(self, problem: str) -> None:
         before = self.served

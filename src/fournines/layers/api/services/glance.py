@@ -13,19 +13,26 @@ from fournines.cluster.topology import Node
 from fournines.layers.api import settings, units
 from fournines.layers.api.services.service import ApiService, Endpoint
 from fournines.layers.layer import Site
+from fournines.layers.shipped_library import script
 
 UNIT = "glance-api.service"
 CONFIG = "/etc/glance/glance-api.conf"
+SCRIPT = "/usr/lib/fournines/glance_api.py"
 PORT = 9292
 IMAGES, STAGING, TASKS = "/var/lib/glance/images", "/var/lib/glance/staging", "/var/lib/glance/tasks"
 IDENTITY_SECRET = "api.glance.identity"  # noqa: S105 - its name in the secret store
+_STORES = {"local": IMAGES, "os_glance_staging_store": STAGING, "os_glance_tasks_store": TASKS}
+_CHUNK_BYTES = 1024 * 1024   # each is handed to a thread and back; the store's own are 64 KiB
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """What the service is started with."""
-    command = ("/usr/bin/glance-api", f"--config-file={CONFIG}")
+    # A store that hangs is found by errands. Pacemaker has none, and finds it by the workers that it holds.
+    threads = () if settings.is_active_passive(site.cluster) else ("--files-in-threads",)
+    command = (SCRIPT, *threads, f"--config-file={CONFIG}")
     return (
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "glance", secret=True),
+        script("api", SCRIPT),
         units.unit_file(site, UNIT, "glance", "OpenStack Image API", command, port=PORT,
                         mount=_store(site)),
     )
@@ -54,9 +61,8 @@ def _config(site: Site, node: Node) -> ini.Document:
         "database": settings.database(site, SERVICE.sql_account),
         "glance_store": {"default_backend": "local"},
         "keystone_authtoken": settings.authtoken(site, "glance", IDENTITY_SECRET),
-        "local": {"filesystem_store_datadir": IMAGES},
-        "os_glance_staging_store": {"filesystem_store_datadir": STAGING},
-        "os_glance_tasks_store": {"filesystem_store_datadir": TASKS},
+        **{store: {"filesystem_store_datadir": directory, "filesystem_store_chunk_size": _CHUNK_BYTES}
+           for store, directory in _STORES.items()},
         "oslo_concurrency": {"lock_path": "/run/lock/glance"},
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         "oslo_policy": {"policy_dirs": "/etc/glance/policy.d"},
