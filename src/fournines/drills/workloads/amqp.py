@@ -25,6 +25,7 @@ from fournines.drills.workloads.workload import CONNECT_TIMEOUT_S, Answer, Emit
 
 RETRY_S = 0.2
 DRAIN_TIMEOUT_S = 30.0
+DELETE_TIMEOUT_S = 20.0   # both within what a client has for its end
 QUIET_S = 1.0          # nothing came for so long, and the broker says that nothing is left
 HANDSHAKE_TIMEOUT_S = 5.0
 _BROKEN = (aiormq.exceptions.AMQPError, OSError, RuntimeError, EOFError)
@@ -179,9 +180,19 @@ class AmqpWorkload:
             await asyncio.gather(self._consuming, return_exceptions=True)
         if self._publisher is not None:
             await self._publisher.close()
-        with contextlib.suppress(TimeoutError, *_BROKEN):
-            async with connected(self.settings) as connection:
-                await (await connection.channel()).queue_delete(self.settings.queue)
+        await self._delete()
+
+    async def _delete(self) -> None:
+        """Until a broker confirms it. One that is lost halfway leaves a quorum queue without replicas, and so
+        a cluster that is not whole; nothing ends that but to delete it again, which takes 5 s."""
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(DELETE_TIMEOUT_S):
+                while True:
+                    with contextlib.suppress(TimeoutError, *_BROKEN):
+                        async with connected(self.settings) as connection:
+                            await (await connection.channel()).queue_delete(self.settings.queue)
+                        return
+                    await asyncio.sleep(RETRY_S)
 
     async def _is_drained(self) -> bool:
         """A consumer whose connection died, and whom the broker takes for connected, may hold messages that

@@ -198,7 +198,8 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
                   "look at journalctl -u fournines-broker-guard on that node; then: fournines apply"),
         Invariant("every quorum queue has all its replicas", complete(site), "fournines apply adds them"),
         on_every("every replica of a quorum queue serves", "silent", (),
-                 "it may still be catching up; if it stays, restart the broker of that node"),
+                 "it may still be catching up; if it stays, restart the broker of that node; or, where the "
+                 "queue was being deleted as a broker was lost, delete it again"),
         on_every("no broker holds publishers back", "alarms", (),
                  "free memory or disk on that node, or raise memory_share in the cluster file"),
         on_every("no broker knows the account guest", "guest", False, "fournines apply removes it"),
