@@ -8,11 +8,12 @@ from dataclasses import replace
 
 import pytest
 
+from fournines.blueprint.requests import Failed
 from fournines.engine.apply import apply
 from fournines.engine.events import ApplyEnded, CheckBegan, CheckWaiting, Event, masked
 from fournines.findings import Severity
 from fournines.nodes.fake import FakeFile
-from store_cluster import PASSWORD, World, make_blueprint, mask
+from store_cluster import ACCOUNT, PASSWORD, STATE, World, make_blueprint, mask
 
 BLUEPRINT = make_blueprint()
 TWICE = "does not hold: one node has the account: store.account is True: on 2 of 3"
@@ -66,6 +67,18 @@ async def test_where_there_is_nothing_to_do_one_look_tells(built: World) -> None
     ended = await run(built, lambda event: waited.append(event) if isinstance(event, CheckWaiting) else None)
     assert (ended.outcome, ended.done, ended.missing) == ("not whole", 0, (TWICE,))
     assert waited == []
+
+
+@pytest.mark.parametrize(("silences", "outcome"), [(1, "done"), (2, "not whole")])
+async def test_who_gives_that_look_no_answer_is_asked_a_second_time(built: World, silences: int,
+                                                                    outcome: str) -> None:
+    await run(built)
+    plan = await built.plan(BLUEPRINT)
+    silent = [Failed("store-state was killed: not done within 5 s")] * silences
+    built.nodes["ctl3"].script(STATE, lambda _: silent.pop() if silent else built.state("ctl3"))
+    built.nodes["ctl3"].asked.clear()
+    assert (await apply(plan, BLUEPRINT, built.nodes, nobody, mask)).outcome == outcome
+    assert [built.nodes["ctl3"].asked.count(each) for each in (STATE, ACCOUNT)] == [2, 1]
 
 
 async def test_a_warning_is_not_waited_for(built: World) -> None:

@@ -41,11 +41,12 @@ async def observe(nodes: Mapping[str, Node], probes: Sequence[Probe], only: Coll
                     {name: answer for name, answer in found.items() if isinstance(answer, Gone)})
 
 
-async def observe_twice(nodes: Mapping[str, Node], probes: Sequence[Probe], only: Collection[Asked],
-                        again: Collection[str] | None = None, *,
+async def observe_twice(nodes: Mapping[str, Node], probes: Sequence[Probe],
+                        only: Collection[Asked] | None = None, again: Collection[str] | None = None, *,
                         timeout_s: float = OBSERVE_TIMEOUT_S) -> Snapshot:
-    """The same for who acts on the answers: what gave none is asked a second time, for a node that was out of
-    breath for a moment lacks nothing. With ``again``, of these probes only."""
+    """The same for who acts on the answers, or ends with a verdict on them: what gave none is asked a second
+    time, for a node that was out of breath for a moment lacks nothing. With ``again``, of these probes only.
+    """
     first = await observe(nodes, probes, only, timeout_s=timeout_s)
     silent = {(node, probe) for node, answers in first.values.items() for probe, answer in answers.items()
               if isinstance(answer, Absent) and (again is None or probe in again)}
