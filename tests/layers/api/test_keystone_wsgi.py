@@ -31,6 +31,13 @@ PACKAGES = {
         from xmlschema import XMLSchema
         assertion = XMLSchema("assertion.xsd", allow="sandbox")
         """,
+    "sqlalchemy/__init__.py": "",
+    "sqlalchemy/orm.py": """
+        configured = []
+        def configure_mappers():
+            import sys
+            configured.append("keystone.server.wsgi" in sys.modules)
+        """,
     "keystone/__init__.py": "",
     "keystone/server/__init__.py": "",
     "keystone/server/wsgi.py": """
@@ -49,7 +56,7 @@ def installed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         path.write_text("\n".join(line[8:] for line in text.splitlines()))
     monkeypatch.syspath_prepend(tmp_path)
     for name in [*sys.modules]:
-        if name.partition(".")[0] in ("xmlschema", "saml2", "keystone"):
+        if name.partition(".")[0] in ("xmlschema", "saml2", "sqlalchemy", "keystone"):
             monkeypatch.delitem(sys.modules, name)
     return tmp_path
 
@@ -75,6 +82,11 @@ def test_who_asks_for_a_schema_later_gets_a_real_one(installed: Path) -> None:
     runpy.run_path(str(SCRIPT))
     sys.modules["xmlschema"].XMLSchema("own.xsd")
     assert sys.modules["xmlschema"].built == ["own.xsd"]
+
+
+def test_the_models_are_configured_once_for_all_processes_after_they_are_loaded(installed: Path) -> None:
+    runpy.run_path(str(SCRIPT))
+    assert sys.modules["sqlalchemy.orm"].configured == [True]
 
 
 @pytest.mark.parametrize("missing", ["xmlschema.py", "saml2/xml/schema.py"])

@@ -50,6 +50,7 @@ def load() -> Any:
     gc.disable()
     import_saml_without_its_schemas()
     made = import_module("keystone.server.wsgi").initialize_public_application()
+    import_module("sqlalchemy.orm").configure_mappers()   # or each process does, while its first client waits
     gc.freeze()
     gc.enable()
     return made
