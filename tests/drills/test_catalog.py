@@ -198,7 +198,7 @@ def test_every_process_fails_in_every_way() -> None:
     # Neither is stopped or started by itself: one by its glusterd, the other with Corosync.
     assert ways.pop("brick") == ways.pop("sbd-on-vip-holder") == {"kill", "hang"}
     assert all(found == {"kill", "hang", "stop", "restart"} for found in ways.values())
-    assert len(ways) == 29
+    assert len(ways) == 30
 
 
 def test_who_reads_what_will_be_done_sees_how_much() -> None:

@@ -64,6 +64,7 @@ def _services(cluster: Cluster) -> set[str]:
     return {*(api.services if api is not None else ()), *(("qdevice",) if cluster.arbitrated else ()),
             *(("qnetd",) if cluster.arbitrators else ()),
             *(("sbd",) if watchdog.entry(cluster) is not None else ()),
+            *(("cache-guard",) if "loadbalancer" in cluster.layers else ()),
             *(("vip-witness",) if len(cluster.controllers) > 2 else ())}
 
 

@@ -53,6 +53,14 @@ def test_the_balancer_leads_everybody_to_the_same_one(site: Site) -> None:
     assert listener.members == ("ctl2", "ctl3", "ctl1")   # beside neither the first VIP nor the first writer
 
 
+def test_it_has_a_guard_where_a_balancer_may_turn_to_another(site: Site, example_site: Site) -> None:
+    assert [each.unit for each in LAYER.contribute(site).services] == [artifacts.UNIT]
+    made = LAYER.contribute(example_site)
+    assert [each.unit for each in made.services] == [artifacts.UNIT, artifacts.GUARD_UNIT]
+    unit = next(item for item in made.files["ctl3"] if item.path == artifacts.GUARD_FILES[0])
+    assert f"{artifacts.GUARD} 192.168.42.13 192.168.42.101 11211" in unit.content.decode()
+
+
 def test_its_answer_is_read() -> None:
     assert health.parse_memcached({"stdout": ANSWER}) == health.Memcached("1.6.18", 256, 4096)
 

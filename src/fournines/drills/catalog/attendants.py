@@ -9,6 +9,7 @@ from fournines.drills.drill import Drill, Target
 from fournines.drills.faults import hang, kill
 from fournines.layers.api.errands import UNIT as ERRANDS
 from fournines.layers.api.services.ceilometer import UNIT as CEILOMETER
+from fournines.layers.cache.artifacts import GUARD_UNIT as CACHE_GUARD
 from fournines.layers.database.artifacts import GUARD_UNIT as DATABASE_GUARD
 from fournines.layers.database.artifacts import HEALTH_UNIT as DATABASE_HEALTH
 from fournines.layers.host.artifacts import CHRONY_UNIT
@@ -28,6 +29,8 @@ _ATTENDANTS = (
             "database", pattern=ACTIVE_ACTIVE),
     Process("broker-guard", "what restarts a broker that is left alone", Target.ONE, BROKER_GUARD,
             "messaging", pattern=ACTIVE_ACTIVE),
+    Process("cache-guard", "what empties a cache that is no longer in use", Target.ONE, CACHE_GUARD, "cache",
+            service="cache-guard"),
     Process("vip-witness", "what keeps the service address from having two owners, where it is,",
             Target.VIP_HOLDER, VIP_WITNESS, "loadbalancer", service="vip-witness", watched=True),
     Process("epmd", "what knows where a controller's broker listens", Target.ONE, _PORT_MAPPER, "messaging",

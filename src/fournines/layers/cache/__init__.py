@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fournines.blueprint.contribution import Contribution, Exchange, Listener, Spread
-from fournines.blueprint.predicate import Answers, OnOthers
+from fournines.blueprint.predicate import Answers, Fact, OnOthers
 from fournines.blueprint.steps import Gate, Service
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
@@ -27,12 +27,14 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 
 def _contribute(site: Site) -> Contribution:
     names, answers = site.controllers, Answers(health.MEMCACHED)
+    guard = Service(artifacts.GUARD_UNIT, names, artifacts.GUARD_FILES, Gate(Fact(health.GUARD), _READY_S))
     return Contribution(
         packages={name: ("memcached",) for name in names},
         files={node.name: artifacts.files(site, node) for node in site.cluster.controllers},
         services=(Service(artifacts.UNIT, names, (artifacts.DROP_IN,), Gate(answers, _READY_S),
-                          others_ok=OnOthers(names, answers)),),
-        probes=(health.probe(site),),
+                          others_ok=OnOthers(names, answers)),
+                  *((guard,) if artifacts.guarded(site) else ())),
+        probes=health.probes(site),
         invariants=health.invariants(site),
         members=(health.members(site),))
 

@@ -13,12 +13,22 @@ PORT = 11211
 UNIT = "memcached.service"
 DROP_IN = f"/etc/systemd/system/{UNIT}.d/fournines.conf"
 STATS_SCRIPT = "/usr/lib/fournines/cache_stats"
+GUARD_UNIT, GUARD = "fournines-cache-guard.service", "/usr/lib/fournines/cache_guard.py"
+GUARD_FILES = (f"/etc/systemd/system/{GUARD_UNIT}", GUARD)
+
+
+def guarded(site: Site) -> tuple[str, ...]:
+    """The nodes that have a guard: none without a load balancer, which alone turns from one to another."""
+    return site.controllers if "loadbalancer" in site.cluster.layers else ()
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
-    """The unit's command, in place of the wrapper that reads /etc/memcached.conf; the script of the probe."""
+    """The unit's command, in place of the wrapper that reads /etc/memcached.conf; the script of the probe;
+    the guard."""
     return (NodeFile(DROP_IN, systemd.emit(_drop_in(site, node)).encode()),
-            script("cache", STATS_SCRIPT))
+            script("cache", STATS_SCRIPT),
+            *((NodeFile(GUARD_FILES[0], systemd.emit(_guard_unit(site, node)).encode()),
+               script("cache", GUARD)) if guarded(site) else ()))
 
 
 def _drop_in(site: Site, node: Node) -> systemd.Document:
@@ -32,3 +42,14 @@ def _drop_in(site: Site, node: Node) -> systemd.Document:
         "Service": {"ExecStart": ["", systemd.command(command)],
                     "RestartSec": site.timers.seconds("systemd.restart_delay")},
     })
+
+
+def _guard_unit(site: Site, node: Node) -> systemd.Document:
+    """It needs no right but to connect."""
+    command = (GUARD, node.management, site.cluster.service_vip.address, PORT)
+    return systemd.document({
+        "Unit": {"Description": "Empties this node's memcached when another is in use",
+                 "StartLimitIntervalSec": 0},
+        "Service": {"DynamicUser": True, "ExecStart": systemd.command(command), "Restart": "always",
+                    "RestartSec": site.timers.seconds("systemd.restart_delay"), "CapabilityBoundingSet": ""},
+        "Install": {"WantedBy": "multi-user.target"}})

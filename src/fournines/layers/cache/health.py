@@ -5,13 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from fournines.blueprint.contribution import Invariant, Members
-from fournines.blueprint.predicate import Answers, OnEvery
+from fournines.blueprint.predicate import Answers, Fact, OnEvery
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
-from fournines.layers.cache.artifacts import PORT, STATS_SCRIPT
+from fournines.blueprint.unit_active import active
+from fournines.layers.cache.artifacts import GUARD_UNIT, PORT, STATS_SCRIPT, guarded
 from fournines.layers.layer import Site
 
-MEMCACHED = "cache.memcached"
+MEMCACHED, GUARD = "cache.memcached", "cache.guard"
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,10 +35,12 @@ def parse_memcached(reply: JsonValue) -> Memcached:
         raise Unreadable(f"not the statistics of memcached: {problem}") from None
 
 
-def probe(site: Site) -> Probe:
-    """Asked on the address that clients use, from the node itself."""
-    return Probe(MEMCACHED, {node.name: Run((STATS_SCRIPT, str(node.management), str(PORT)), timeout_s=3.0)
-                             for node in site.cluster.controllers}, parse_memcached)
+def probes(site: Site) -> tuple[Probe, ...]:
+    """A memcached is asked on the address that clients use, from the node itself."""
+    stats = {node.name: Run((STATS_SCRIPT, str(node.management), str(PORT)), timeout_s=3.0)
+             for node in site.cluster.controllers}
+    return (Probe(MEMCACHED, stats, parse_memcached),
+            *((active(GUARD, GUARD_UNIT, guarded(site)),) if guarded(site) else ()))
 
 
 def members(site: Site) -> Members:
@@ -47,5 +50,9 @@ def members(site: Site) -> Members:
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
     """What ``verify`` judges."""
-    return (Invariant("every memcached answers", OnEvery(site.controllers, Answers(MEMCACHED)),
-                      "look at journalctl -u memcached on that node; then: fournines apply"),)
+    answers = Invariant("every memcached answers", OnEvery(site.controllers, Answers(MEMCACHED)),
+                        "look at journalctl -u memcached on that node; then: fournines apply")
+    if not guarded(site):
+        return (answers,)
+    return (answers, Invariant("every memcached has its guard", OnEvery(guarded(site), Fact(GUARD)),
+                               f"look at journalctl -u {GUARD_UNIT} on that node; then: fournines apply"))

@@ -1,0 +1,36 @@
+"""The one cache of all, as it moves from node to node."""
+
+from __future__ import annotations
+
+from lab.conftest import eventually, on
+from lab.controlplane import ControlPlane
+
+ASK = "exec 3<>/dev/tcp/192.168.42.101/11211 && printf '%b\\r\\nquit\\r\\n' \"$0\" >&3 && timeout 2 cat <&3"
+
+
+def test_what_was_deleted_does_not_come_back_with_a_cache_that_hung(plane: ControlPlane) -> None:
+    def ask(command: str) -> str:
+        return on(plane.lab, "ctl1", "bash", "-c", f"{ASK}; true", command)
+
+    def in_use() -> str:
+        _, found, rest = ask("stats settings").partition("STAT inter 192.168.42.1")
+        return f"ctl{rest[0]}" if found else ""
+
+    plane.become_whole()
+    hung = in_use()
+    assert "STORED" in ask("set role 0 600 5\\r\\nadmin")
+    on(plane.lab, hung, "systemctl", "kill", "--signal=STOP", "memcached")
+    eventually(lambda: in_use() not in (hung, ""), "another is in use")
+    assert "NOT_FOUND" in ask("delete role")
+    on(plane.lab, hung, "systemctl", "kill", "--signal=CONT", "memcached")
+    plane.become_whole()
+    others = {"ctl1", "ctl2", "ctl3"} - {hung}
+    try:
+        for node in others:
+            on(plane.lab, node, "systemctl", "stop", "memcached")
+        eventually(lambda: in_use() == hung, "the first is in use again")
+        assert ask("get role").split() == ["END"]
+    finally:
+        for node in others:
+            on(plane.lab, node, "systemctl", "start", "memcached")
+    plane.become_whole()
