@@ -20,24 +20,55 @@ from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 
 
+def told(plane: ControlPlane) -> str:
+    """By the guard of the broker that these tests break."""
+    return on(plane.lab, "ctl3", "journalctl", "--unit=fournines-broker-guard", "--no-pager")
+
+
 def test_a_broker_s_erlang_has_all_code_before_rabbitmq_starts(plane: ControlPlane) -> None:
     """It starts without, too, only twice as slowly."""
-    told = on(plane.lab, "ctl1", "sh", "-c", r"""
+    loaded = on(plane.lab, "ctl1", "sh", "-c", r"""
         broker=$(systemctl show --property=MainPID --value rabbitmq-server)
         its() { tr '\0' '\n' < /proc/$broker/environ | sed -n "s/^$1=//p"; }
         export ERL_AFLAGS="$(its ERL_AFLAGS)" ERL_LIBS="$(its ERL_LIBS)"
         erl -boot start_sasl -noinput -eval 'io:format("~b", [length(code:all_loaded())]), halt().'""")
-    assert int(told) > 800   # an Erlang that has just started has about 100
+    assert int(loaded) > 800   # an Erlang that has just started has about 100
 
 
 def test_a_broker_that_never_ends_its_start_is_killed_by_its_guard(plane: ControlPlane) -> None:
     """As after some partitions: Erlang's keeper of names answers nobody."""
-    def told() -> str:
-        return on(plane.lab, "ctl3", "journalctl", "--unit=fournines-broker-guard", "--no-pager")
-
     on(plane.lab, "ctl3", "rabbitmqctl", "eval",
        "rabbit:stop(), sys:suspend(global_name_server), spawn(fun() -> rabbit:start() end).")
-    eventually(lambda: "has not agreed with the others" in told(), "its guard acts")
+    eventually(lambda: "has not agreed with the others" in told(plane), "its guard acts")
+    plane.become_whole()
+
+
+def test_a_broker_that_gets_no_tables_from_those_that_serve_is_killed_by_its_guard(
+        plane: ControlPlane) -> None:
+    """As once after loss of packets. Here another keeps a table locked for as long as this one lives."""
+    on(plane.lab, "ctl3", "rabbitmqctl", "stop_app")
+    on(plane.lab, "ctl1", "rabbitmqctl", "eval", """
+        Keep = fun() -> mnesia:write_lock_table(rabbit_durable_queue), monitor_node(rabbit@ctl3, true),
+                        receive {nodedown, _} -> ok end end,
+        spawn(fun() -> mnesia:transaction(Keep) end).""")
+    on(plane.lab, "ctl3", "rabbitmqctl", "eval", "spawn(fun() -> rabbit:start() end).")
+    eventually(lambda: "has waited for tables" in told(plane), "its guard acts")
+    plane.become_whole()
+
+
+def test_a_broker_whose_start_has_failed_is_restarted_and_one_that_was_stopped_is_not(
+        plane: ControlPlane) -> None:
+    main_pid = ("systemctl", "show", "--property=MainPID", BROKER_UNIT)
+    before = on(plane.lab, "ctl3", *main_pid)
+    on(plane.lab, "ctl3", "rabbitmqctl", "stop_app")
+    time.sleep(10)   # three looks of the guard
+    assert on(plane.lab, "ctl3", *main_pid) == before
+    address = open_cluster(plane.file).cluster.node("ctl3").management
+    on(plane.lab, "ctl3", "rabbitmqctl", "eval", f"""
+        {{ok, Address}} = inet:parse_address("{address}"),
+        spawn(fun() -> {{ok, _}} = gen_tcp:listen(5672, [{{ip, Address}}, {{reuseaddr, true}}]),
+                       catch rabbit:start() end).""")
+    eventually(lambda: "has failed to start again" in told(plane), "its guard acts")
     plane.become_whole()
 
 
@@ -84,11 +115,11 @@ def test_a_channel_that_began_before_an_election_is_served_after_it(plane: Contr
     cluster = open_cluster(plane.file).cluster
     script = Path(__file__).with_name("first_message_on_node.py").read_text()
     try:
-        told = on(plane.lab, "ctl3", "python3", "-c", script, str(cluster.node("ctl3").management),
-                  str(cluster.node("ctl1").management), "rabbit@ctl2")
+        heard = on(plane.lab, "ctl3", "python3", "-c", script, str(cluster.node("ctl3").management),
+                   str(cluster.node("ctl1").management), "rabbit@ctl2")
     finally:
         on(plane.lab, "ctl3", "systemctl", "start", "--no-block", BROKER_UNIT)
-    assert told.split() == ["nacked", "confirmed"]
+    assert heard.split() == ["nacked", "confirmed"]
     plane.become_whole()
 
 

@@ -99,6 +99,25 @@ def test_one_that_boots_for_long_and_gets_on_is_left_alone() -> None:
                 (901, AGREEING)) == [False] * 6
 
 
+@pytest.mark.parametrize(("serving", "brokers", "acts"), [
+    (2, THREE, True), (1, THREE, False), (3, FIVE, True), (2, FIVE, False)])
+def test_one_that_waits_for_tables_is_restarted_where_a_majority_serves(serving: int, brokers: list[str],
+                                                                        acts: bool) -> None:
+    waits = Answer(loading=True, serving=serving)
+    assert seen((0, waits), (HUNG_S - 1, waits), (HUNG_S, waits), broker=brokers[0], brokers=brokers) \
+        == [False, False, acts]
+
+
+def test_the_wait_for_tables_counts_from_when_they_are_to_be_had() -> None:
+    early, late = Answer(loading=True), Answer(loading=True, serving=2)
+    assert seen((0, early), (100, late), (99 + HUNG_S, late), (100 + HUNG_S, late)) == [False] * 3 + [True]
+
+
+def test_one_whose_start_has_failed_is_restarted() -> None:
+    failed = Answer(failed=True)
+    assert seen((0, failed), (3, BOOTING), (6, failed), (9, failed)) == [False] * 3 + [True]
+
+
 def apart(*brokers: str, serving: int = 2, running: int = 3) -> Answer:
     return Answer(running=running, members=3, serving=serving, apart=[f"rabbit@{each}" for each in brokers])
 

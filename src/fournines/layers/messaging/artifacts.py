@@ -31,7 +31,8 @@ TELL_LEADERS = "/usr/lib/fournines/rabbitmq_leaders.erl"   # of a cluster only
 EPMD_FILES = (EPMD_DROP_IN,)
 GUARD_UNIT, GUARD = "fournines-broker-guard.service", "/usr/lib/fournines/broker_guard.py"
 GUARD_UNIT_FILE = f"/etc/systemd/system/{GUARD_UNIT}"
-GUARD_FILES = (GUARD_UNIT_FILE, GUARD)
+GUARD_QUESTION = "/usr/lib/fournines/broker_guard.erl"
+GUARD_FILES = (GUARD_UNIT_FILE, GUARD, GUARD_QUESTION)
 
 _IPPROTO_TCP, _TCP_USER_TIMEOUT = 6, 18     # netinet/in.h, linux/tcp.h
 LOAD_TABLES_ATTEMPTS, LOAD_TABLES_S = 10, 30.0
@@ -70,6 +71,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(EPMD_DROP_IN, systemd.emit(_epmd_drop_in(node)).encode()),
         NodeFile(GUARD_UNIT_FILE, systemd.emit(_guard_unit(site, node)).encode()),
         script("messaging", GUARD),
+        script("messaging", GUARD_QUESTION, 0o644),
     )
 
 

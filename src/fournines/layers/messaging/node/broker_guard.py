@@ -17,7 +17,8 @@ of the MEMBERs, is restarted, and goes on with the third; the junior waits.
 A broker that comes back from its pause agrees with the others on the names and locks that Erlang keeps
 (``global``), which after a partition may wait for ever: RabbitMQ tries to end that with messages that Erlang
 25.1 and newer do not understand (rabbitmq-server pull request 5438, in 3.11). Such a broker serves nobody,
-and is killed.
+and is killed. So is one that waits for Mnesia's tables while a majority serves, which has them. And one whose
+start after a pause has failed: its virtual machine stays, so systemd takes it for running.
 
 Where packets are lost, two may part for a moment while both reach the third, and none of them pauses. Their
 databases stay apart, what one of them declares the other never learns, and nobody ends it. Or they are
@@ -29,7 +30,7 @@ One broker whose disk is short holds back the publishers of all. Where all serve
 room it is stopped, which ends its alarm, and started when its disk has room again. Where theirs are filling
 too, messages are the cause, and holding publishers back is the cure. The same with memory, which a restart
 frees; but not while it has messages of which no other has a copy, nor where its start has not helped.
-Shipped as /usr/lib/fournines/broker_guard.py; standard library only.
+Shipped as /usr/lib/fournines/broker_guard.py, with its question beside it; standard library only.
 """
 
 from __future__ import annotations
@@ -54,52 +55,7 @@ ASK_TIMEOUT_S, RESTART_TIMEOUT_S = 6, 700
 DATA = Path("/var/lib/rabbitmq/mnesia")
 SHORT = Path("/run/fournines-broker-short-of-disk")   # while it is stopped for that: the bytes that it needs
 ROOM = 1.1   # of its reserve: a start writes, too
-# Of a broker that boots, RabbitMQ may be asked nothing but the boot state, see status.erl; what its processes
-# wait for, and whom it reaches, the virtual machine tells.
-QUESTION = """
-Names = fun(Nodes) -> lists:join(", ", [io_lib:format("\\"~s\\"", [Node]) || Node <- Nodes]) end,
-case rabbit_boot_state:get() of
-    ready ->
-        Ask = fun(Node, Module, Name, Arguments) -> rpc:call(Node, Module, Name, Arguments, 1000) end,
-        Serving = [Node || Node <- nodes(), Ask(Node, rabbit_boot_state, get, []) =:= ready],
-        Views = [{Node, Seen} || Node <- [node() | Serving],
-                                 Seen <- [Ask(Node, mnesia, system_info, [running_db_nodes])], is_list(Seen)],
-        Apart = [Node || {Node, Seen} <- Views,
-                         Noted <- [Ask(Node, rabbit_node_monitor, partitions, [])], is_list(Noted),
-                         Noted =/= [] orelse [node() | Serving] -- Seen =/= []],
-        Joined = [Node || {Node, Seen} <- Views, 2 * length(Seen) > length(rabbit_nodes:all())],
-        Disk = fun(Node, Name) -> Ask(Node, rabbit_disk_monitor, Name, []) end,
-        Roomy = fun(Node) ->
-                    {Free, Limit} = {Disk(Node, get_disk_free), Disk(Node, get_disk_free_limit)},
-                    is_integer(Free) andalso is_integer(Limit) andalso Free >= 2 * Limit
-                end,
-        Short = [{Of, Node} || {{resource_limit, Of, Node}, _} <- rabbit_alarm:get_alarms()],
-        Lacks = case Short =:= [{disk, node()}] andalso lists:all(Roomy, Serving) of
-                    true -> rabbit_disk_monitor:get_disk_free_limit();
-                    false -> 0
-                end,
-        Lean = fun(Node) -> Ask(Node, vm_memory_monitor, get_memory_use, [ratio]) < 0.75 end,
-        Nothing = fun(Q) -> amqqueue:get_type(Q) =/= rabbit_classic_queue orelse amqqueue:qnode(Q) =/= node()
-                            orelse rabbit_amqqueue:info(Q, [messages]) =:= [{messages, 0}] end,
-        Swollen = Short =:= [{memory, node()}] andalso lists:all(Lean, Serving)
-                  andalso lists:all(Nothing, rabbit_amqqueue:list()),
-        io:format("{\\"running\\": ~b, \\"members\\": ~b, \\"reached\\": [~s], \\"serving\\": ~b, "
-                  "\\"astray\\": ~b, \\"apart\\": [~s], \\"lacks\\": ~b, \\"swollen\\": ~s}",
-                  [length(rabbit_nodes:all_running()), length(rabbit_nodes:all()), Names(nodes()),
-                   length(Serving), length(Serving -- Joined), Names(Apart), Lacks, Swollen]);
-    _ ->
-        Calls = [{Module, Name} || Process <- erlang:processes(),
-                                   {_, Stack} <- [erlang:process_info(Process, current_stacktrace)],
-                                   {Module, Name, _, _} <- Stack],
-        Agreeing = [{rabbit_node_monitor, global_sync}, {global, set_lock_on_nodes}],
-        Paused = [{rabbit_node_monitor, wait_for_cluster_recovery}],
-        Waits = fun(For) -> lists:any(fun(Call) -> lists:member(Call, For) end, Calls) end,
-        {Theirs, _} = rpc:multicall(nodes(), erlang, nodes, [], 1000),
-        Beyond = lists:usort(lists:append([Nodes || Nodes <- Theirs, is_list(Nodes)])),
-        io:format("{\\"agreeing\\": ~s, \\"paused\\": ~s, \\"reached\\": [~s], \\"beyond\\": [~s]}",
-                  [Waits(Agreeing), Waits(Paused), Names(nodes()), Names(Beyond)])
-end.
-"""
+QUESTION = Path(__file__).with_suffix(".erl").read_text(encoding="utf-8")
 # A broker that is told to stop goes on serving for seconds. So it is marked first, and then the others are
 # asked: of two that do so at once, at least one sees the other's mark. That ends with the virtual machine.
 TURN = """
@@ -120,8 +76,8 @@ class Answer:
     of these are ``astray``: not known to see a majority; who of them all is ``apart``: does not see one that
     serves, or notes a partition; it ``lacks`` a reserve of so many bytes on its disk, or is ``swollen`` with
     anything but messages of its own, while nothing else is short anywhere. One that does not: whether it
-    waits for an agreement about names, or has ``paused`` itself, and who is ``beyond``: reached by those that
-    it reached.
+    waits for an agreement about names, is ``loading`` tables, has ``paused`` itself or ``failed`` to start,
+    how many are ``serving``, and who is ``beyond``: reached by those that it reached.
     """
 
     running: int | None = None
@@ -132,7 +88,9 @@ class Answer:
     lacks: int = 0
     swollen: bool = False
     agreeing: bool = False
+    loading: bool = False
     paused: bool = False
+    failed: bool = False
     reached: Collection[str] = ()
     beyond: Collection[str] = ()
 
@@ -185,6 +143,7 @@ class Watch:
     brokers: Sequence[str]
     strikes: int = 0
     agreeing_since_s: float | None = None
+    loading_since_s: float | None = None
     heir_since_s: float | None = None
     apart_since_s: float | None = None
     was_apart: bool = False
@@ -201,8 +160,8 @@ class Watch:
         unheard = [each for each in self._seniors if each not in heard]
         self.was_lean = self.was_lean or (answer.running is not None and not answer.swollen)
         swollen = answer.swollen and answer.in_the_way and self.was_lean
-        self.strikes = self.strikes + 1 if answer.alone or swollen or (enough and not unheard) else 0
-        self.agreeing_since_s = _since(self.agreeing_since_s, answer.agreeing, now_s)
+        strike = answer.alone or swollen or answer.failed or (enough and not unheard)
+        self.strikes = self.strikes + 1 if strike else 0
         heir = enough and bool(unheard) and not {*unheard} & {*answer.beyond}
         self.heir_since_s = _since(self.heir_since_s, heir, now_s)
         all_serve = answer.running is not None and answer.serving - answer.astray + 1 == answer.members
@@ -213,6 +172,8 @@ class Watch:
             return f"serves while it sees {answer.running} of {answer.members}"
         if self.strikes >= STRIKES and swollen:
             return "holds all publishers back, for it alone is short of memory"
+        if self.strikes >= STRIKES and answer.failed:
+            return "has failed to start again, and systemd does not know"
         if self.strikes >= STRIKES:
             return f"waits, though it reaches {', '.join(sorted(answer.reached))} and is senior to the rest"
         if self.heir_since_s is not None and now_s - self.heir_since_s >= AWAY_S:
@@ -220,6 +181,16 @@ class Watch:
             return f"waits, though nobody has reached {', '.join(unheard)} for {away_s:.0f} s"
         if self.was_apart and all_serve and not {*answer.apart} & {*self._seniors}:
             return WAS_APART
+        return self._hung(answer, now_s)
+
+    def _hung(self, answer: Answer, now_s: float) -> str:
+        """What its start waits for in vain. Tables that are only large cost one restart: the guard waits for
+        the end of that."""
+        self.agreeing_since_s = _since(self.agreeing_since_s, answer.agreeing, now_s)
+        to_be_had = answer.loading and 2 * answer.serving > len(self.brokers)
+        self.loading_since_s = _since(self.loading_since_s, to_be_had, now_s)
+        if self.loading_since_s is not None and now_s - self.loading_since_s >= HUNG_S:
+            return f"has waited for tables for {now_s - self.loading_since_s:.0f} s, while a majority serves"
         if self.agreeing_since_s is not None and now_s - self.agreeing_since_s >= HUNG_S:
             waited_s = now_s - self.agreeing_since_s
             return f"has not agreed with the others on Erlang's global names for {waited_s:.0f} s"
