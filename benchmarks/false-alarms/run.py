@@ -4,7 +4,8 @@ Stalls that a busy or virtualized machine really has: one node executes nothing 
 in a long garbage collection, or on a stolen processor), and all nodes saturate the processors while clients
 ask more often than in a drill. Nothing is broken, so every alarm is a false one: a VIP that moves, a
 Keepalived that is made to stand aside, one or its witness that systemd kills, a member that HAProxy takes
-out or is told to send nothing, a Galera member that is suspected, a broker that is given up.
+out or is told to send nothing, a Galera member that is suspected, a broker that is given up or that its guard
+ends, a cache that its guard empties.
 
 Needs root and the example's lab, which is built first.
 """
@@ -34,8 +35,10 @@ from fournines.drills.history import HistoryWriter, read
 from fournines.drills.settings import PERIOD_S
 from fournines.lab.lab import Lab
 from fournines.layers.api.errands import UNIT as ERRANDS
+from fournines.layers.cache.artifacts import GUARD_UNIT as CACHE_GUARD
 from fournines.layers.loadbalancer.haproxy_config import SOCKET
 from fournines.layers.loadbalancer.witness import UNIT as WITNESS
+from fournines.layers.messaging.artifacts import GUARD_UNIT as BROKER_GUARD
 from fournines.nodes.node import Node
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -61,6 +64,8 @@ def _questions(node: str) -> Mapping[str, Request]:
         "API held not to serve": Run((*JOURNAL, ERRANDS, "-g", "does not serve"), check=False),
         "Galera member suspected": Run((*JOURNAL, "mariadb", "-g", "suspecting node"), check=False),
         "broker given up": Run(("grep", "-hE", "node rabbit@[^ ]+ down:", log), check=False),
+        "broker ended": Run((*JOURNAL, BROKER_GUARD, "-g", "^this broker"), check=False),
+        "cache emptied": Run((*JOURNAL, CACHE_GUARD, "-g", "^emptied"), check=False),
     }
 
 
