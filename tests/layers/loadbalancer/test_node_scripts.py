@@ -53,6 +53,23 @@ def test_a_vip_left_behind_is_removed_from_any_interface_and_nothing_else_is() -
     assert done.stdout.split("\n") == ["inet 127.0.0.1/8", "inet 192.0.2.11/24", ""]
 
 
+@pytest.mark.parametrize("prefix", [24, 32])
+@pytest.mark.parametrize("nonlocal_bind", [0, 1])
+def test_the_witness_sees_whether_its_node_has_a_vip_and_removes_it(prefix: int, nonlocal_bind: int) -> None:
+    done = in_namespaces(f"""
+        echo {nonlocal_bind} > /proc/sys/net/ipv4/ip_nonlocal_bind
+        ip link add left type veth peer name right; ip link set left up
+        ip address add 192.0.2.11/24 dev left
+        witness() {{ PYTHONPATH={NODE} python3 -Bc "import vip_witness as w; print(w.$1('192.0.2.101'))"; }}
+        witness has
+        ip address add 192.0.2.101/{prefix} dev left noprefixroute
+        witness has
+        ip link set left down; witness has
+        witness remove > /dev/null; witness has
+        ip -4 -o address show left | grep -o 'inet [0-9./]*'""")
+    assert done.stdout.splitlines() == ["False", "True", "True", "False", "inet 192.0.2.11/24"], done.stderr
+
+
 def test_the_interface_of_a_network_is_the_one_with_the_node_s_address() -> None:
     done = in_namespaces(f"""
         ip link add left type veth peer name right

@@ -114,10 +114,11 @@ def report_of(datagram: bytes) -> dict[str, dict[str, float]] | None:
 
 
 def has(address: str) -> bool:
-    """Only to an address of its own does a node send from that address. Nothing is sent."""
+    """A node may bind any address (ip_nonlocal_bind), but has a way only from its own. Nothing is sent."""
     with suppress(OSError), socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
+        probe.bind((address, 0))
         probe.connect((address, 9))
-        return bool(probe.getsockname()[0] == address)
+        return True
     return False
 
 
