@@ -6,6 +6,20 @@ from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from lab.three_controllers import NODES
 
+# A client of the cache that idles while the address leaves its node; prints how its next question ends.
+LEFT_BEHIND = """
+import socket, subprocess, time
+idle = socket.create_connection(("192.168.42.101", 11211), 10)
+subprocess.run(["systemctl", "stop", "keepalived"], check=True)
+while subprocess.run(["ping", "-c1", "-W1", "192.168.42.101"], capture_output=True).returncode:
+    time.sleep(0.1)
+try:
+    idle.sendall(b"version\\r\\n")
+    print(idle.recv(100))
+except OSError as error:
+    print(type(error).__name__)
+"""
+
 
 def test_one_holder_of_the_address_although_keepalived_is_killed(plane: ControlPlane) -> None:
     lab = plane.lab
@@ -18,6 +32,16 @@ def test_one_holder_of_the_address_although_keepalived_is_killed(plane: ControlP
     eventually(lambda: len(holders()) == 1, "one holder again")
     seen = [len(holders()) for _ in range(20)]
     assert max(seen) == 1
+    plane.become_whole()
+
+
+def test_a_client_on_the_node_that_had_the_address_is_told_that_it_has_moved(plane: ControlPlane) -> None:
+    """Or each connection in the pools of that node's APIs costs some request a timeout, long afterwards."""
+    (holder,) = plane.owners("192.168.42.101", NODES)
+    try:
+        assert on(plane.lab, holder, "python3", "-c", LEFT_BEHIND) == "ConnectionResetError"
+    finally:
+        on(plane.lab, holder, "systemctl", "start", "keepalived")
     plane.become_whole()
 
 

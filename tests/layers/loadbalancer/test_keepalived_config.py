@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import os
 from dataclasses import replace
-from ipaddress import IPv4Address
+from ipaddress import IPv4Address, IPv4Network
 
 from fournines.artifacts import keepalived, systemd
 from fournines.artifacts.keepalived import Block, Line
 from fournines.blueprint.resources import Primitive, Resources
-from fournines.cluster.topology import Vip
+from fournines.cluster.topology import Network, Vip
 from fournines.layers.layer import Site
 from fournines.layers.loadbalancer import LAYER, artifacts, keepalived_config, witness
 
@@ -50,7 +50,12 @@ def test_priorities_are_high_and_all_different(site: Site) -> None:
 def test_everybody_speaks_to_all_others_and_to_them_only(site: Site) -> None:
     assert words(instance(site, "ctl2"), "unicast_src_ip") == ("192.168.42.12",)
     assert inside(instance(site, "ctl2"), "unicast_peer") == ["192.168.42.11", "192.168.42.13"]
-    assert inside(instance(site, "ctl2"), "virtual_ipaddress") == ["192.168.42.101/32"]
+
+
+def test_a_vip_is_a_secondary_address_that_brings_no_route_and_takes_no_other_along(site: Site) -> None:
+    text = artifacts.keepalived_text(site, site.cluster.node("ctl1"))
+    assert "        192.168.42.101/24 noprefixroute\n" in text
+    assert words(instance(site, "ctl1"), "promote_secondaries") == ()
 
 
 def test_a_vip_needs_a_balancer_that_answers(site: Site) -> None:
@@ -71,8 +76,10 @@ def test_a_node_without_the_network_takes_no_part(site: Site) -> None:
     ctl1, *others = site.cluster.nodes
     connected = [replace(node, addresses={**node.addresses, "public": IPv4Address(f"203.0.113.{number}")})
                  for number, node in enumerate(others, 2)]
+    networks = {**site.cluster.networks, "public": Network("public", IPv4Network("203.0.113.0/28"))}
     wider = replace(site, cluster=replace(site.cluster, vips={**site.cluster.vips, "public": vip},
-                                          nodes=(ctl1, *connected)))
+                                          networks=networks, nodes=(ctl1, *connected)))
+    assert "203.0.113.10/28 " in artifacts.keepalived_text(wider, connected[0])
     assert "vrrp_instance public" not in artifacts.keepalived_text(wider, ctl1)
     assert inside(instance(wider, "ctl3", "public"), "unicast_peer") == ["203.0.113.2"]
     assert words(instance(wider, "ctl3", "public"), "include") == ("/run/fournines/interfaces/public.conf",)

@@ -80,6 +80,9 @@ def _instance(site: Site, node: Node, vip: Vip, router_id: int) -> Block:
     priority = site.timers.count("vrrp.first_priority") - turn * site.timers.count("vrrp.priority_step")
     peers = [str(each.addresses[vip.network]) for each in peers_of(site, node, vip)]
     aside = [block("track_file", "", [f"{vip.name}_aside"])] if vip in witnessed(site, node) else []
+    # With the network's prefix it is a secondary address, which the holder's own clients do not send from: no
+    # reset would reach them there once it has moved. Without a route, or it could be the source towards all.
+    address = (f"{vip.address}/{site.cluster.networks[vip.network].cidr.prefixlen}", "noprefixroute")
     return block("vrrp_instance", vip.name, [
         ("include", interface_file(vip.network)),
         ("state", "BACKUP"), "nopreempt",
@@ -87,6 +90,7 @@ def _instance(site: Site, node: Node, vip: Vip, router_id: int) -> Block:
         ("advert_int", site.timers.seconds("vrrp.advert_int")),
         ("unicast_src_ip", node.addresses[vip.network]),
         block("unicast_peer", "", peers),
-        block("virtual_ipaddress", "", [f"{vip.address}/32"]),
+        block("virtual_ipaddress", "", [address]),
+        "promote_secondaries",                 # where it is the primary after all, no other goes with it
         block("track_script", "", [_SCRIPT]), *aside,
         ("notify", STATE_SCRIPT, "root", "root")])
