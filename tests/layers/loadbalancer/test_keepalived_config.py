@@ -27,7 +27,7 @@ def words(block: Block, keyword: str) -> tuple[str, ...]:
 
 def inside(block: Block, keyword: str) -> list[str]:
     inner = next(item for item in block.items if isinstance(item, Block) and item.words[0] == keyword)
-    return [item.words[0] for item in inner.items]
+    return [" ".join(item.words) for item in inner.items]
 
 
 def service_settings(site: Site, path: str, node: str = "ctl1") -> list[tuple[str, str]]:
@@ -53,8 +53,7 @@ def test_everybody_speaks_to_all_others_and_to_them_only(site: Site) -> None:
 
 
 def test_a_vip_is_a_secondary_address_that_brings_no_route_and_takes_no_other_along(site: Site) -> None:
-    text = artifacts.keepalived_text(site, site.cluster.node("ctl1"))
-    assert "        192.168.42.101/24 noprefixroute\n" in text
+    assert inside(instance(site, "ctl2"), "virtual_ipaddress") == ["192.168.42.101/24 noprefixroute"]
     assert words(instance(site, "ctl1"), "promote_secondaries") == ()
 
 
@@ -79,7 +78,7 @@ def test_a_node_without_the_network_takes_no_part(site: Site) -> None:
     networks = {**site.cluster.networks, "public": Network("public", IPv4Network("203.0.113.0/28"))}
     wider = replace(site, cluster=replace(site.cluster, vips={**site.cluster.vips, "public": vip},
                                           networks=networks, nodes=(ctl1, *connected)))
-    assert "203.0.113.10/28 " in artifacts.keepalived_text(wider, connected[0])
+    assert inside(instance(wider, "ctl2", "public"), "virtual_ipaddress") == ["203.0.113.10/28 noprefixroute"]
     assert "vrrp_instance public" not in artifacts.keepalived_text(wider, ctl1)
     assert inside(instance(wider, "ctl3", "public"), "unicast_peer") == ["203.0.113.2"]
     assert words(instance(wider, "ctl3", "public"), "include") == ("/run/fournines/interfaces/public.conf",)
