@@ -11,7 +11,9 @@ LEFT_BEHIND = """
 import socket, subprocess, time
 idle = socket.create_connection(("192.168.42.101", 11211), 10)
 subprocess.run(["systemctl", "stop", "keepalived"], check=True)
-while subprocess.run(["ping", "-c1", "-W1", "192.168.42.101"], capture_output=True).returncode:
+end = time.monotonic() + 20
+while (ping := subprocess.run(["ping", "-c1", "-W1", "192.168.42.101"], capture_output=True)).returncode:
+    assert time.monotonic() < end, f"no other node has the address after 20 s: {ping}"
     time.sleep(0.1)
 try:
     idle.sendall(b"version\\r\\n")
