@@ -63,7 +63,7 @@ def clients_of(cluster: Cluster, timers: Timers,
             amqp = AmqpSettings(address_of(cluster, "messaging"), BROKER_PORT, DRILL_ACCOUNT.user,
                                 secrets[DRILL_ACCOUNT.secret], DRILL_VHOST, queue=run,
                                 queue_type="classic" if is_one(cluster, "messaging") else "quorum",
-                                heartbeat_s=round(timers.seconds("rabbitmq.heartbeat")),
+                                heartbeat_s=round(timers.seconds("oslo.messaging.heartbeat_timeout")),
                                 confirm_timeout_s=timers.seconds("amqp.confirm_timeout"))
         api = cluster.spec(ApiSpec)
         urls = _urls(cluster) if api is not None else {}

@@ -49,7 +49,8 @@ def tolerated_stalls(timers: Timers) -> tuple[Stall, ...]:
         Stall("a whole member, kernel and all", "Corosync of its peers", second("corosync.token")),
         Stall("the disk of a service that Pacemaker moves", "the service's monitor",
               second("pacemaker.write_within")),
-        Stall("AMQP client", "heartbeats of its broker", second("rabbitmq.heartbeat")),
+        Stall("AMQP client", "heartbeats of its broker",
+              min(second("rabbitmq.heartbeat"), second("oslo.messaging.heartbeat_timeout"))),
         Stall("Gluster brick", "mounts of its peers", second("images.ping_timeout")),
     )
 

@@ -70,7 +70,8 @@ def _contribute(site: Site) -> Contribution:
         directories=dict.fromkeys(site.controllers, directories),
         files={node.name: (script("api", records.SCRIPT), *keys, *agents,
                            *(() if is_active_passive else errands.files(site, node)),
-                           *(item for service in services for item in service.files(site, node)))
+                           *(item for service in services
+                             for item in (*service.files(site, node), *service.manage_files(site))))
                for node in site.cluster.controllers},
         services=procedures.services(site),
         steps=procedures.steps(site),

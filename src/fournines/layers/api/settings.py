@@ -57,15 +57,16 @@ def database_address(site: Site) -> IPv4Address:
     return oslo.one_address(site.cluster, "database") or site.cluster.service_vip.address
 
 
-def database(site: Site, account: SqlAccount) -> Section:
-    """``[database]``: the one writer, through the VIP. Reads do not wait for the group (decision 6)."""
+def database(site: Site, account: SqlAccount, *, limited: bool = True) -> Section:
+    """``[database]``: the single writer, through the VIP. Reads do not wait for Galera's group, so they go on
+    during a view change. Without ``limited``, statements have no timeout."""
     timers = site.timers
     galera = {} if oslo.one_address(site.cluster, "database") else {
         "connection_parameters": "init_command=SET+SESSION+wsrep_sync_wait=0"}
     read_s = round(timers.seconds("oslo.db.read_timeout"))
+    limits = {"read_timeout": read_s, "write_timeout": read_s} if limited else {}
     return {
-        "connection": database_url(site, account, database_address(site),
-                                   read_timeout=read_s, write_timeout=read_s),
+        "connection": database_url(site, account, database_address(site), **limits),
         **galera,
         "connection_recycle_time": round(timers.seconds("oslo.db.recycle")),
         "max_retries": timers.count("oslo.db.max_retries"),

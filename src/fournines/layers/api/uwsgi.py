@@ -50,6 +50,9 @@ def emit(site: Site, node: Node, application: Application) -> bytes:
     return ini.emit(ini.uwsgi({"uwsgi": {
         "plugins": "python3",
         "http-socket": f"{settings.listening(site, node)}:{application.port}",
+        # http-socket closes the connection after each response. Without the header, clients and HAProxy
+        # would send their next request into the closed connection.
+        "add-header": "Connection: close",
         "wsgi-file": application.script,
         **arguments,
         "name": application.name,

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from fournines.artifacts import ini
 from fournines.blueprint.contribution import BrokerAccount, SecretKind, SecretNeed, SqlAccount
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.requests import Run
@@ -86,6 +87,15 @@ class ApiService:
         names = (*((self.sql_account.secret,) if self.migrate else ()), self.broker_account.secret,
                  *((self.identity_secret,) if self.identity_secret else ()))
         return (*(SecretNeed(name, SecretKind.PASSWORD) for name in names), *self.secrets)
+
+    def manage_files(self, site: Site) -> tuple[NodeFile, ...]:
+        """The file that oslo.config reads after ``config`` for the service's manage command. It removes the
+        statement timeout, because a purge or an online data migration may run one statement for minutes."""
+        if self.migrate is None:
+            return ()
+        content = ini.emit(ini.oslo({"database": settings.database(site, self.sql_account, limited=False)}))
+        path = f"/etc/{self.user}/{self.migrate.argv[0]}.conf"
+        return (NodeFile(path, content.encode(), 0o640, "root", self.user, secret=True),)
 
     def url(self, site: Site) -> str:
         """Where clients reach it: the VIP."""
