@@ -1,5 +1,5 @@
-"""What the documentation says is true: the reference is that of the code, links lead somewhere, and every
-command line that is quoted is one that the program takes."""
+"""The docs match the product: the reference is current, links resolve, quoted commands parse, and no page
+is a diary."""
 
 from __future__ import annotations
 
@@ -19,14 +19,21 @@ from fournines.cli import app
 
 ROOT = Path(__file__).resolve().parents[2]
 REFERENCE = ROOT / "docs" / "reference"
-PAGES = sorted([ROOT / "README.md", ROOT / "CONTRIBUTING.md", *(ROOT / "docs").rglob("*.md")])
+PERFORMANCE, CHANGELOG = ROOT / "docs" / "performance.md", ROOT / "CHANGELOG.md"
+PAGES = sorted([ROOT / "README.md", ROOT / "CONTRIBUTING.md", CHANGELOG, ROOT / "benchmarks" / "README.md",
+                *(ROOT / "docs").rglob("*.md")])
+WRITTEN = [page for page in PAGES if REFERENCE not in page.parents]
 PAGE_NAMES = [str(path.relative_to(ROOT)) for path in PAGES]
 COMMAND = "fournines"
 CLI = typer.main.get_command(app)
 ENDS_A_COMMAND = ("|", ">", ">>", "&&", "||", ";", "&")
+DECISION = re.compile(r"\bdecisions?[\s/_-]+\d+", flags=re.IGNORECASE)
+MONTH = "(?:January|February|March|April|May|June|July|August|September|October|November|December)"
+DATE = re.compile(rf"\b20\d\d-\d\d-\d\d\b|\b\d\d?\s{MONTH}\b|\b{MONTH}\s\d+")
+RELEASE = re.compile(r"^## \d+\.\d+\.\d+ - \d{4}-\d\d-\d\d$", flags=re.MULTILINE)
 
 
-def test_the_reference_is_that_of_the_code(tmp_path: Path) -> None:
+def test_the_reference_matches_the_code(tmp_path: Path) -> None:
     """Otherwise: ``make reference``, and look at the difference."""
     subprocess.run([sys.executable, ROOT / "scripts" / "reference", tmp_path], check=True, timeout=60)
     made, kept = ({str(path.relative_to(root)): path.read_text(encoding="utf-8")
@@ -37,13 +44,13 @@ def test_the_reference_is_that_of_the_code(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("page", PAGES, ids=PAGE_NAMES)
-def test_every_link_leads_somewhere(page: Path) -> None:
+def test_every_link_resolves(page: Path) -> None:
     broken = [link for link in links(page.read_text(encoding="utf-8")) if not leads_somewhere(page, link)]
     assert not broken
 
 
 @pytest.mark.parametrize("page", PAGES, ids=PAGE_NAMES)
-def test_every_quoted_command_is_one_that_the_program_takes(page: Path) -> None:
+def test_every_quoted_command_parses(page: Path) -> None:
     text = page.read_text(encoding="utf-8")
     refused = {line: reason for line in in_blocks(text) if (reason := refusal(line))}
     refused |= {line: reason for line in in_sentences(text)
@@ -51,13 +58,36 @@ def test_every_quoted_command_is_one_that_the_program_takes(page: Path) -> None:
     assert not refused
 
 
-def test_the_readme_leads_to_the_whole_reference() -> None:
+def test_the_readme_links_every_reference_page() -> None:
     linked = {ROOT / link for link in links((ROOT / "README.md").read_text(encoding="utf-8"))}
     assert not {*REFERENCE.glob("*.md")} - linked
 
 
-def test_the_quoted_plan_is_one_that_is_shown() -> None:
-    """An excerpt of how a plan is told, held against the test of the view that tells it."""
+def test_no_page_cites_a_decision_record() -> None:
+    """State the reason on the page of its subject instead."""
+    benchmarks = [path for path in (ROOT / "benchmarks").rglob("*") if path.suffix in {".py", ".yaml"}]
+    cited = {str(path.relative_to(ROOT)): found for path in (*WRITTEN, *benchmarks)
+             if (found := DECISION.findall(path.read_text(encoding="utf-8")))}
+    assert not cited
+    assert not [path for folder in ("docs", "benchmarks") for path in (ROOT / folder).rglob("*decision*")]
+
+
+def test_only_measurements_and_releases_have_dates() -> None:
+    texts = {page: page.read_text(encoding="utf-8") for page in WRITTEN if page != PERFORMANCE}
+    texts[CHANGELOG] = RELEASE.sub("", texts[CHANGELOG])
+    assert not {str(page.relative_to(ROOT)): found for page, text in texts.items()
+                if (found := DATE.findall(text))}
+
+
+def test_citations_and_dates_are_found() -> None:
+    text = ("Decision 7 and decisions\n30, in decisions/0012-x.md; a decision. "
+            "2026-11-27, 29 November, May 2014.")
+    assert DECISION.findall(text) == ["Decision 7", "decisions\n30", "decisions/0012"]
+    assert DATE.findall(text) == ["2026-11-27", "29 November", "May 2014"]
+
+
+def test_the_quoted_plan_matches_the_plan_view() -> None:
+    """The excerpt in the how-to must appear in the plan view's own test."""
     quoted = (ROOT / "docs" / "how-to" / "read-a-plan.md").read_text(encoding="utf-8")
     view = (ROOT / "tests" / "report" / "test_plan_view.py").read_text(encoding="utf-8")
     block = re.search(r"^    wave 1\n(?:    .*\n)+", quoted, flags=re.MULTILINE)
@@ -80,7 +110,7 @@ def test_a_wrong_command_line_is_refused(line: str) -> None:
 @pytest.mark.parametrize("line", [
     "", "--version", "lab", "check", "plan --via ssh --out plan.json", "lab exec ctl1 -- ls --all /",
     "lab power ctl1 shut-down"])
-def test_a_right_one_is_taken(line: str) -> None:
+def test_a_valid_command_line_is_accepted(line: str) -> None:
     assert not refusal(f"{COMMAND} {line}")
 
 
@@ -101,7 +131,7 @@ def links(text: str) -> Iterator[str]:
 
 
 def leads_somewhere(page: Path, link: str) -> bool:
-    """The file is there and, where the link names a heading of it, so is that."""
+    """Whether the linked file exists, and the heading if the link names one."""
     name, _, anchor = link.partition("#")
     target = page.parent / name if name else page
     if not target.exists():
@@ -116,7 +146,7 @@ def anchors(text: str) -> set[str]:
 
 
 def in_sentences(text: str) -> Iterator[str]:
-    """Our command lines in the midst of sentences, which may leave out what everybody knows."""
+    """Inline command lines, which may omit required arguments."""
     for typed in re.findall(r"`([^`\n]+)`", text):
         yield from commands_of(typed)
 
@@ -131,7 +161,7 @@ def in_blocks(text: str) -> Iterator[str]:
 
 
 def commands_of(typed: str) -> Iterator[str]:
-    """Ours among the commands of one line of shell; a synopsis is none."""
+    """The fournines commands in one line of shell, excluding synopses."""
     if not typed.startswith(f"{COMMAND} ") or "[OPTIONS]" in typed:
         return
     words: list[str] = []
@@ -145,9 +175,9 @@ def commands_of(typed: str) -> Iterator[str]:
 
 
 def refusal(line: str) -> str:
-    """Why the real command line would not take this one; empty where it would. Nothing is run.
+    """Why the CLI would reject this line, or an empty string. Nothing is run.
 
-    The bare name of a command is a name, so it needs no arguments.
+    A bare command name is accepted without its arguments.
     """
     command, words = CLI, shlex.split(line)[1:]
     while isinstance(command, TyperGroup) and words and not words[0].startswith("-"):
