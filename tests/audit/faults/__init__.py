@@ -1,5 +1,7 @@
 """The planted faults of all rules, in files by system."""
 
+from tests.audit.outages import planted
+
 from . import (
     active_passive,
     certificates,
@@ -19,4 +21,4 @@ from . import (
 
 FAULTS = (*haproxy.FAULTS, *keepalived.FAULTS, *databases.FAULTS, *messaging.FAULTS, *corosync.FAULTS,
           *services.FAULTS, *pacemaker.FAULTS, *active_passive.FAULTS, *drbd.FAULTS, *scripts.FAULTS,
-          *others.FAULTS, *recovery.FAULTS, *state.FAULTS, *certificates.FAULTS)
+          *others.FAULTS, *recovery.FAULTS, *state.FAULTS, *certificates.FAULTS, *planted.FAULTS)
