@@ -39,8 +39,8 @@ def test_a_tree_is_found_however_it_is_named(tmp_path: Path, below: str, named: 
 
 def test_a_file_without_its_tree_is_known_by_its_name(tmp_path: Path) -> None:
     assert seen(collect([write(tmp_path / "haproxy.cfg")])) == [("", "/haproxy.cfg")]
-    assert not collect([write(tmp_path / "notes.txt")]).files
-    assert collect([tmp_path / "notes.txt"]).unread[0].why == "its name is that of no file that is known here"
+    assert not collect([write(tmp_path / "notes.txt", "buy milk\n")]).files
+    assert "--format-of" in collect([tmp_path / "notes.txt"]).unread[0].remedy
 
 
 def test_a_web_servers_file_is_not_that_of_the_service_it_is_named_after(tmp_path: Path) -> None:

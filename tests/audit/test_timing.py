@@ -88,7 +88,7 @@ def test_our_examples_keep_their_own_promise(example: Path) -> None:
 def test_a_promise_that_cannot_be_kept_is_found_in_what_we_render() -> None:
     found = rendered(open_cluster(EXAMPLES / "three-controllers.yaml"), 2.0)
     said = [verdict.what for verdict in judge(found, [RULES["TOP011"]]).verdicts]
-    late = "process hang: API request to glance, keystone through HAProxy: up to 3.5 s, and the goal is 2 s"
+    late = "process hang: API request to glance, keystone through HAProxy: up to 3.5 s, and the target is 2 s"
     assert any(late in each for each in said)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 from collections.abc import Callable
 from pathlib import Path
@@ -11,8 +12,12 @@ import pytest
 from fournines.artifacts import cib, corosync, drbd, haproxy, keepalived
 from fournines.artifacts.document import Complain
 from fournines.audit.cloud import Cloud, File
+from fournines.audit.collect import collect
 from fournines.audit.judge import judge
+from fournines.audit.knowledge.keywords import HAPROXY_REMOVED, HAPROXY_REMOVED_GLOBAL
+from fournines.audit.rule import RULES
 from fournines.errors import Unparsable
+from fournines.findings import Severity
 
 from .documented import cib_examples, corosync_examples
 
@@ -81,3 +86,24 @@ def test_pacemakers_examples(tool: str, tmp_path: Path) -> None:
     taken = accepted_of(examples, tmp_path / "cib.xml", tool, "--xml-file")
     assert not [(path, problem) for path in taken for problem in understood(path, cib.parse)]
     assert len(taken) >= 70
+
+
+@pytest.mark.tool("haproxy", "haproxy")
+def test_haproxy_refuses_the_keywords_that_are_listed_as_removed(tool: str, tmp_path: Path) -> None:
+    version = re.search(r"version (\d+)\.(\d+)", subprocess.check_output([tool, "-v"], text=True))
+    path = tmp_path / "haproxy.cfg"
+    path.write_text("listen a\n bind :80\n")
+    assert accepted(tool, "-c", "-f", str(path))
+    for section, removed in (("global", HAPROXY_REMOVED_GLOBAL), ("defaults", HAPROXY_REMOVED)):
+        for keyword, (since, _) in removed.items():
+            path.write_text(f"{section}\n {keyword} 1\nlisten a\n bind :80\n")
+            gone = tuple(map(int, since.split("."))) <= tuple(map(int, version.groups()))
+            assert accepted(tool, "-c", "-f", str(path)) is not gone, keyword
+
+
+@pytest.mark.tool("haproxy", "haproxy")
+def test_no_keyword_of_haproxys_examples_is_reported(tool: str) -> None:
+    cloud = collect([path for path in HAPROXY if accepted(tool, "-c", "-f", str(path))])
+    assert len(cloud.files) >= 5
+    assert [verdict.what for verdict in judge(cloud, [RULES["AUD002"]]).open
+            if verdict.severity is Severity.ERROR or "does not know" in verdict.what] == []

@@ -43,17 +43,18 @@ def shown(audit: Audit) -> str:
 def test_an_audit_is_told_worst_first_and_once_for_all_nodes(audit: Audit) -> None:
     assert shown(audit).splitlines() == [
         "error: an outage",
-        f"  HAP011 {CTL1}:2: maxconn 10 for the whole process, and 20 for a single proxy (line 4): "
-        + RULES["HAP011"].fix,
-        f"         also {CTL2}:2",
         f"  HAP001 {CTL1}:8: server b of web has no health check: {RULES['HAP001'].fix}",
         f"         also {CTL2}:8",
         "warning: not judged",
         f"  AUD001 /etc/ssl: could not be read: Permission denied: {RULES['AUD001'].fix}",
+        "info: an outage",
+        f"  HAP011 {CTL1}:2: maxconn 10 for the whole process, and 20 for a single proxy: "
+        + RULES["HAP011"].fix,
+        f"         also {CTL2}:2",
         "accepted by a comment in the file",
         f"  HAP001 {CTL1}:9: server c of web has no health check: because it is being replaced",
         f"  HAP001 {CTL2}:9: server c of web has no health check: because it is being replaced",
-        f"4 errors, 1 warning, 2 accepted: 2 files of 2 nodes, {len(RULES)} rules",
+        f"2 errors, 1 warning, 2 infos, 2 accepted: 2 files of 2 nodes, {len(RULES)} rules",
     ]
 
 

@@ -1,7 +1,7 @@
 """The CIB: Pacemaker's configuration as XML.
 
 Ids of elements that people do not name are made from those of their owners, so that the same values give
-the same text. What the values cannot hold (templates, bundles, most rules, tags, alerts) ``parse`` names in
+the same text. ``parse`` lists what the values cannot hold (most rules, tickets, tags, alerts) in
 ``others``. Sources: Pacemaker Explained 2.1, chapters 3 to 10; its schemas in /usr/share/pacemaker.
 """
 

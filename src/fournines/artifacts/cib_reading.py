@@ -1,10 +1,10 @@
-"""The reading half of the CIB: from elements to values, with the line of each."""
+"""Parse a CIB into values that know their lines. Templates and ``id-ref`` references are resolved."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from itertools import pairwise
+from dataclasses import replace
 
 from lxml import etree
 
@@ -23,11 +23,14 @@ from fournines.artifacts.pacemaker import (
     Primitive,
     Property,
     Resources,
+    set_pairs,
 )
 from fournines.errors import Unparsable
 
 FORMAT = "CIB"
 _OLD_ROLES = {"Master": "Promoted", "Slave": "Unpromoted"}
+_CONTAINERS = ("docker", "podman", "rkt")
+_REFERENCE = "crmsh-ref"   # stands for a member in the XML that crm configure show prints
 
 
 def parse(text: str, complain: Complain = refuse) -> Configuration:
@@ -38,13 +41,13 @@ def parse(text: str, complain: Complain = refuse) -> Configuration:
     try:
         root = etree.fromstring(text.encode(), parser)
     except etree.XMLSyntaxError as problem:
-        complain(Unparsable(FORMAT, problem.lineno or 1, "this is not XML"))
+        complain(Unparsable(FORMAT, problem.lineno or 1, "this is not well-formed XML"))
         return Configuration()
     found = root if root.tag == "configuration" else root.find("configuration")
     if found is None:
         complain(Unparsable(FORMAT, line_of(root), "there is no <configuration>"))
         return Configuration()
-    return _Reading(complain).configuration(found)
+    return _Reading(complain, found).configuration(found)
 
 
 def line_of(element: etree._Element) -> int:
@@ -65,8 +68,10 @@ def _tag(element: etree._Element) -> str:
 class _Reading:
     """One walk over the tree; what the values cannot hold is gathered on the way."""
 
-    def __init__(self, complain: Complain) -> None:
+    def __init__(self, complain: Complain, root: etree._Element) -> None:
         self.complain = complain
+        self.by_id = {(_tag(each), each.get("id")): each for each in root.iter("*") if each.get("id")}
+        self.bundles: list[Clone] = []
         self.primitives: list[Primitive] = []
         self.groups: list[Group] = []
         self.clones: list[Clone] = []
@@ -89,13 +94,29 @@ class _Reading:
             if section.tag not in known:
                 for each in _children(section):
                     self.other(each)
+        nodes = list(_children(root.find("nodes"), "node"))
+        modes = tuple(Property(node.get("uname") or "", each.name, each.line) for node in nodes
+                      for each in self.properties(node, "instance_attributes")
+                      if each.name in ("standby", "maintenance") and _truth(each.value))
         return Configuration(
             self.properties(root.find("crm_config"), "cluster_property_set"), resources,
             tuple(self.levels(root.find("fencing-topology"))),
             self.properties(root.find("rsc_defaults"), "meta_attributes"),
             self.properties(root.find("op_defaults"), "meta_attributes"),
-            tuple(self.need(each, "uname") for each in _children(root.find("nodes"), "node")),
-            tuple(self.others))
+            tuple(self.need(each, "uname") for each in nodes if each.get("type") != "remote"),
+            tuple(self.others), tuple(self.bundles), modes)
+
+    def referenced(self, element: etree._Element) -> etree._Element | None:
+        """The element itself, or the one that its ``id-ref`` names. None after a complaint."""
+        name = element.get("id-ref")
+        if name is None:
+            return element
+        kinds = ("instance_attributes", "meta_attributes", "utilization", "cluster_property_set")
+        for tag in kinds if element.tag in kinds else (_tag(element),):
+            if (tag, name) in self.by_id:
+                return self.by_id[tag, name]
+        self.complain(Unparsable(FORMAT, line_of(element), f"id-ref {name} names no <{_tag(element)}>"))
+        return None
 
     def need(self, element: etree._Element, name: str) -> str:
         """The attribute, or empty after a complaint."""
@@ -110,10 +131,17 @@ class _Reading:
     def resource(self, element: etree._Element) -> str:
         """Reads it, and gives its id; empty where the values cannot hold it."""
         name = self.need(element, "id")
-        if element.tag == "primitive" and element.get("template") is None:
+        if element.tag == _REFERENCE:
+            return name
+        if element.tag == "primitive":
             self.primitives.append(self.primitive(element))
+        elif element.tag == "bundle" and (inner := element.find("primitive")) is not None:
+            promoted = [each.get("promoted-max") or each.get("masters") or "0"
+                        for each in element.iterchildren(*_CONTAINERS)]
+            self.bundles.append(Clone(name, self.resource(inner), any(most != "0" for most in promoted),
+                                      self.values(element, "meta_attributes"), line_of(element)))
         elif element.tag == "group":
-            members = tuple(filter(None, [self.resource(each) for each in _children(element, "primitive")]))
+            members = tuple(self.resource(each) for each in element.iterchildren("primitive", _REFERENCE))
             self.groups.append(Group(name, members, self.values(element, "meta_attributes"),
                                      line_of(element)))
         elif element.tag in ("clone", "master"):
@@ -124,49 +152,75 @@ class _Reading:
         return name
 
     def clone(self, element: etree._Element) -> None:
-        of = [each for tag in ("group", "primitive") for each in _children(element, tag)]
+        of = [each for tag in ("group", "primitive", _REFERENCE) for each in _children(element, tag)]
         name = self.need(element, "id")
         if len(of) != 1:
-            self.complain(Unparsable(FORMAT, line_of(element), f"clone {name} is not of one resource"))
+            self.complain(Unparsable(FORMAT, line_of(element), f"clone {name} must hold one resource"))
             return
         meta = dict(self.values(element, "meta_attributes"))
         promotable = element.tag == "master" or _truth(meta.pop("promotable", "false"))
         self.clones.append(Clone(name, self.resource(of[0]), promotable, meta, line_of(element)))
 
     def primitive(self, element: etree._Element) -> Primitive:
-        agent = ":".join(filter(None, (self.need(element, "class"), element.get("provider"),
-                                       self.need(element, "type"))))
-        operations = tuple(self.operation(each) for each in _children(element.find("operations"), "op"))
-        return Primitive(self.need(element, "id"), agent, self.values(element, "instance_attributes"),
-                         operations, self.values(element, "meta_attributes"), line_of(element))
+        """A primitive, with what it inherits from its template."""
+        template = self.by_id.get(("template", element.get("template")))
+        listed = [found for each in _children(element, "operations")
+                  if (found := self.referenced(each)) is not None]
+        own = Primitive(
+            self.need(element, "id"), "", self.values(element, "instance_attributes", conditional=True),
+            tuple(self.operation(each) for group in listed for each in _children(group, "op")),
+            self.values(element, "meta_attributes"), line_of(element))
+        if element.get("template") is None or element.tag == "template":
+            return replace(own, agent=":".join(filter(None, (
+                self.need(element, "class"), element.get("provider"), self.need(element, "type")))))
+        if template is None:
+            return own
+        base = self.primitive(template)
+        replaced = {(each.name, each.role) for each in own.operations}
+        inherited = tuple(each for each in base.operations if (each.name, each.role) not in replaced)
+        return replace(own, agent=base.agent, parameters={**base.parameters, **own.parameters},
+                       operations=own.operations + inherited, meta={**base.meta, **own.meta})
 
     def operation(self, element: etree._Element) -> Operation:
-        return Operation(self.need(element, "name"), self.seconds(element, "interval"),
-                         self.seconds(element, "timeout"), _role(element.get("role")),
-                         element.get("on-fail") or "", self.values(element, "instance_attributes"),
-                         line_of(element))
+        meta = self.values(element, "meta_attributes")
+        disabled = not _truth(element.get("enabled") or meta.get("enabled", "true"))
+        timeout_s = self.seconds(element, "timeout") or seconds_of(meta.get("timeout", "")) or 0.0
+        parameters = self.values(element, "instance_attributes") | ({"enabled": "false"} if disabled else {})
+        return Operation(self.need(element, "name"), self.seconds(element, "interval"), timeout_s,
+                         _role(element.get("role")), element.get("on-fail") or meta.get("on-fail", ""),
+                         parameters, line_of(element))
 
     def seconds(self, element: etree._Element, name: str) -> float:
         """A duration as Pacemaker writes it; 0 where there is none."""
         text = element.get(name) or "0"
         value = seconds_of(text)
         if value is None:
-            self.complain(Unparsable(FORMAT, line_of(element), f"{name} is no duration"))
+            self.complain(Unparsable(FORMAT, line_of(element), f"{name} is not a duration"))
         return value or 0.0
 
-    def values(self, parent: etree._Element, tag: str) -> dict[str, str]:
-        return {each.name: each.value for each in self.properties(parent, tag)}
+    def values(self, parent: etree._Element, tag: str, *, conditional: bool = False) -> dict[str, str]:
+        return {each.name: each.value for each in self.properties(parent, tag, conditional=conditional)}
 
-    def properties(self, parent: etree._Element | None, tag: str) -> tuple[Property, ...]:
-        """Those of all sets without a rule; a set with one is among the others."""
-        found = []
-        for group in _children(parent, tag):
+    def properties(self, parent: etree._Element | None, tag: str, *,
+                   conditional: bool = False) -> tuple[Property, ...]:
+        """The effective pairs of all sets: the highest score wins, then the first set.
+
+        A set with a rule is listed among the others. With ``conditional`` it also supplies the names that no
+        other set has.
+        """
+        groups = [group for each in _children(parent, tag) if (group := self.referenced(each)) is not None]
+        found: dict[str, Property] = {}
+        for group in sorted(groups, key=_precedence):
             if group.find("rule") is not None:
                 self.other(group)
-                continue
-            found += [Property(self.need(each, "name"), each.get("value") or "", line_of(each))
-                      for each in _children(group, "nvpair")]
-        return tuple(found)
+                if not conditional:
+                    continue
+            for each in _children(group, "nvpair"):
+                pair = self.referenced(each)
+                if pair is not None:
+                    name = each.get("name") or self.need(pair, "name")
+                    found.setdefault(name, Property(name, pair.get("value") or "", line_of(each)))
+        return tuple(found.values())
 
     def levels(self, parent: etree._Element | None) -> Iterator[Level]:
         for each in _children(parent, "fencing-level"):
@@ -190,7 +244,8 @@ class _Reading:
                                  _role(other_role), line)
         elif tags <= {"resource_set"} and element.tag == "rsc_order":
             for (first, action), (then, then_action) in self.neighbours(element, "first", "then", "action"):
-                yield Order(name, first, then, action, then_action, element.get("kind") or "Mandatory",
+                kind = element.get("kind") or ("Optional" if element.get("score") == "0" else "Mandatory")
+                yield Order(name, first, then, action, then_action, kind,
                             _truth(element.get("symmetrical") or "true"), line)
         elif (preference := self.preference(element)) is not None:
             yield preference
@@ -204,8 +259,9 @@ class _Reading:
         if not sets:
             yield ((self.need(element, one), element.get(f"{one}-{what}") or ""),
                    (self.need(element, other), element.get(f"{other}-{what}") or ""))
-        yield from pairwise((self.need(each, "id"), of.get(what) or "")
-                            for of in sets for each in _children(of, "resource_ref"))
+        yield from set_pairs([
+            ([(self.need(each, "id"), of.get(what) or "") for each in _children(of, "resource_ref")],
+             _truth(of.get("sequential") or "true")) for of in sets])
 
     def preference(self, element: etree._Element) -> Preference | None:
         """A location by one rule about one whole number; None where it is anything else."""
@@ -223,6 +279,12 @@ class _Reading:
                           int(value), self.need(rule, "score"), line_of(element))
 
 
+def _precedence(group: etree._Element) -> tuple[bool, bool, float]:
+    score = (group.get("score") or "0").replace("INFINITY", "1000000")
+    number = float(score) if re.fullmatch(r"[+-]?[0-9]{1,9}", score) else 0.0
+    return group.find("rule") is not None, group.get("id") != "cib-bootstrap-options", -number
+
+
 def _role(text: str | None) -> str:
     """With the names that Pacemaker 2.1 has for what were Master and Slave."""
     return _OLD_ROLES.get(text or "", text or "")
@@ -234,10 +296,16 @@ def _truth(text: str) -> bool:
 
 _UNITS_S = {"": 1.0, "s": 1.0, "sec": 1.0, "ms": 0.001, "msec": 0.001, "us": 1e-6, "usec": 1e-6,
             "m": 60.0, "min": 60.0, "h": 3600.0, "hr": 3600.0}
+# Pacemaker accepts hours and seconds without the T, as in P10S. An M before the T is a month.
+_ISO = re.compile("P{0}Y)?{0}M)?{0}W)?{0}D)?T?{0}H)?{0}M)?{0}S)?".format("(?:([0-9]{1,9})"))
+_ISO_S = (365 * 86400, 30 * 86400, 7 * 86400, 86400, 3600, 60, 1)
 
 
 def seconds_of(text: str) -> float | None:
-    """A duration as Pacemaker writes it (``30``, ``30s``, ``2min``, ``500ms``); None where it is none."""
+    """Parse a Pacemaker duration: ``30``, ``30s``, ``2min``, ``500ms`` or ISO 8601. None if invalid."""
+    iso = _ISO.fullmatch(text.strip())
+    if iso is not None and any(iso.groups()):
+        return float(sum(int(part or 0) * unit for part, unit in zip(iso.groups(), _ISO_S, strict=True)))
     match = re.fullmatch(r"\s*([0-9]{1,12}(?:\.[0-9]{1,6})?)\s*([a-zA-Z]*)\s*", text)
     if match is None or match[2].lower() not in _UNITS_S:
         return None

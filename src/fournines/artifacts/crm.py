@@ -1,8 +1,7 @@
-"""crm shell configuration text: statements of a keyword and words, one to a line that backslashes continue.
+"""Parse crm shell configuration: one statement per line, continued with backslashes.
 
-Read the way that somebody meant it who wrote it: a backslash with a comment behind it, or one that is missing
-before a line of nothing but settings, is a problem, and the statement goes on. Sources: crmsh's cliformat.py
-and parse.py, and its manual, section Configure.
+A misplaced or missing backslash is reported, and the statement is read as it was meant. An ``xml`` statement
+keeps its XML unchanged, one word per line. Sources: crmsh's cliformat.py and parse.py, and crm(8).
 """
 
 from __future__ import annotations
@@ -92,7 +91,7 @@ def parse(text: str, complain: Complain = refuse) -> Document:
         if head.text in KINDS:
             statements.append(_statement(words))
         elif head.text not in _COMMANDS:
-            complain(Unparsable(FORMAT, head.line, "the line begins with no statement of the crm shell"))
+            complain(Unparsable(FORMAT, head.line, "the line does not start with a crm statement"))
     return Document(tuple(statements))
 
 
@@ -114,7 +113,7 @@ def _logical_lines(text: str, complain: Complain) -> Iterator[list[Word]]:
     """The words of each statement, over all its lines."""
     words: list[Word] = []
     continued = False
-    for number, line in numbered(text):
+    for number, line in numbered(_COLOUR.sub("", text)):
         content = line.strip()
         if not content:
             # a blank line behind a backslash is that line's continuation: the statement ends here
@@ -123,14 +122,19 @@ def _logical_lines(text: str, complain: Complain) -> Iterator[list[Word]]:
                 words = []
             continued = False
             continue
-        if content[0] == "#":
+        if content[0] == "#" and not (continued and _NODE_ATTRIBUTE.match(content)):
             continue
         body, goes_on = _without_backslash(line, number, complain)
-        found = _words(body, number, complain)
+        if continued and words and words[0].text == "xml":
+            found = [Word(body, number)]
+        elif not continued and body.lstrip().startswith("xml "):
+            found = [Word("xml", number), Word(body.lstrip()[4:], number)]
+        else:
+            found = _words(body, number, complain)
         if words and not continued:
             if _only_settings(found) and words[0].text not in _COMMANDS:
-                complain(Unparsable(FORMAT, words[-1].line, "no backslash ends the line, and the next one "
-                                                            "only goes on with settings"))
+                complain(Unparsable(FORMAT, words[-1].line, "the next line continues this one, but the "
+                                                            "backslash is missing"))
             else:
                 yield words
                 words = []
@@ -140,6 +144,8 @@ def _logical_lines(text: str, complain: Complain) -> Iterator[list[Word]]:
         yield words
 
 
+_COLOUR = re.compile(r"\x1b(?:\[[0-9;]*m|\(B)")
+_NODE_ATTRIBUTE = re.compile(r"#(?:uname|id|kind|is_dc|cluster-name|site-name|ra-version|health[\w-]*)(?!\S)")
 _CONTINUED = re.compile(r"\\[ \t]*$")
 _WITH_COMMENT = re.compile(r"\\[ \t]+#.*$|\\[ \t]+\([0-9]+\)[ \t]*$")
 
@@ -151,8 +157,8 @@ def _without_backslash(line: str, number: int, complain: Complain) -> tuple[str,
     for pattern, what in ((_CONTINUED, "blanks"), (_WITH_COMMENT, "a comment")):
         match = pattern.search(line)
         if match is not None:
-            complain(Unparsable(FORMAT, number, f"{what} behind the backslash: the crm shell does not take "
-                                                "the next line as part of this one"))
+            complain(Unparsable(FORMAT, number, f"{what} after the backslash: crm does not join the next "
+                                                "line to this one"))
             return line[:match.start()], True
     return line, False
 
@@ -175,7 +181,7 @@ def _words(line: str, number: int, complain: Complain) -> list[Word]:
         if line[position].isspace():
             position += 1
             continue
-        if line[position] == "#" and words:
+        if line[position] == "#" and words and not _NODE_ATTRIBUTE.match(line, position):
             break
         match = _WORD.match(line, position)
         if match is None:

@@ -109,7 +109,8 @@ def parse(text: str, complain: Complain = refuse) -> Document:
         if words[0] in SECTION_KINDS:
             found.append((number, words, [], []))
         elif not found:
-            complain(Unparsable(FORMAT, number, "a line stands before the first section"))
+            if not words[0].startswith("."):   # .if, .notice and the other directives may be anywhere
+                complain(Unparsable(FORMAT, number, "a line comes before the first section"))
         else:
             found[-1][2].append(words)
             found[-1][3].append(number)
@@ -170,4 +171,4 @@ def _unescaped(piece: str, number: int, in_quotes: bool) -> str:
     try:
         return _ESCAPED.sub(byte, piece.encode()).decode()
     except UnicodeError:
-        raise Unparsable(FORMAT, number, "an escape makes bytes that are no UTF-8") from None
+        raise Unparsable(FORMAT, number, "an escape is not valid UTF-8") from None

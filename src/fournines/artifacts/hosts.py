@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from ipaddress import IPv4Address, IPv6Address, ip_address
 
-from fournines.artifacts.document import notice, numbered
+from fournines.artifacts.document import Complain, notice, numbered, refuse
 from fournines.errors import Unparsable, Unwritable
 
 FORMAT = "hosts"
@@ -19,6 +19,7 @@ class Entry:
 
     address: IPv4Address | IPv6Address
     names: tuple[str, ...]
+    line: int = field(default=0, compare=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +54,7 @@ def emit(hosts: Document) -> str:
     return "".join(lines)
 
 
-def parse(text: str) -> Document:
+def parse(text: str, complain: Complain = refuse) -> Document:
     """The entries that ``text`` holds; Unparsable where a line has no address, no name or no host name."""
     entries: list[Entry] = []
     for number, line in numbered(text):
@@ -63,9 +64,11 @@ def parse(text: str) -> Document:
         try:
             address = ip_address(words[0])
         except ValueError:
-            raise Unparsable(FORMAT, number, "a line begins with an address") from None
+            complain(Unparsable(FORMAT, number, "a line must start with an address"))
+            continue
         names = tuple(words[1:])
         if not names or not all(_NAME.fullmatch(name) for name in names):
-            raise Unparsable(FORMAT, number, "after the address come host names")
-        entries.append(Entry(address, names))
+            complain(Unparsable(FORMAT, number, "host names must follow the address"))
+            continue
+        entries.append(Entry(address, names, number))
     return Document(tuple(entries))

@@ -99,7 +99,7 @@ def emit(document: Document) -> str:
 def parse(text: str, dialect: Dialect, complain: Complain = refuse) -> Document:
     """The document that ``text`` holds, read as its program does; Unparsable where that would refuse it.
 
-    A ``complain`` that returns gets the settings before the first section too, in one without a name.
+    Entries before the first section go into a section without a name. Only my.cnf's includes may be there.
     """
     reader = _Reader(dialect, complain)
     for number, line in numbered(text):
@@ -119,13 +119,13 @@ class _Reader:
         self._sections: list[tuple[str, int, list[Entry]]] = []
         self._last: Entry | None = None   # may be continued (oslo.config)
         self._more: list[str] = []
+        self._stray = False   # whether a setting before the first section was reported
 
     def read(self, number: int, line: str) -> None:
         stripped = line.strip()
         if self._dialect is Dialect.OSLO and line[:1] in (" ", "\t") and stripped:
             if self._last is None:
-                raise Unparsable(self._dialect, number, "an indented line continues a value, and there is "
-                                                        "none")
+                raise Unparsable(self._dialect, number, "an indented line has no value to continue")
             self._more.append(stripped)
             return
         self._end_value()
@@ -136,8 +136,10 @@ class _Reader:
             return
         entry = _entry(self._dialect, stripped, number)
         if not self._sections:
-            self._complain(Unparsable(self._dialect, number, "a setting stands before the first [section]"))
             self._sections.append(("", number, []))
+        if not self._sections[-1][0] and entry.key not in _INCLUDES and not self._stray:
+            self._stray = True
+            self._complain(Unparsable(self._dialect, number, "a setting comes before the first [section]"))
         self._sections[-1][2].append(entry)
         self._last = entry
 
@@ -228,7 +230,7 @@ def _section_name(dialect: Dialect, line: str, number: int) -> str:
 
 def _entry(dialect: Dialect, line: str, number: int) -> Entry:
     if dialect is Dialect.MY_CNF:
-        directive, _, path = line.partition(" ")
+        directive, _, path = line.replace("\t", " ", 1).partition(" ")
         if directive in _INCLUDES and path.strip():
             return Entry(directive, path.strip(), number)
         line = _without_comment(line)

@@ -7,8 +7,12 @@ Sources: Pacemaker Explained 2.1, chapters 3 to 10.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import pairwise, product
+from typing import TypeVar
+
+T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -167,7 +171,13 @@ class Other:
 
 @dataclass(frozen=True, slots=True)
 class Configuration:
-    """What people write of a CIB; ``nodes`` are names, ``others`` what could be read only by its id."""
+    """The ``<configuration>`` of a CIB.
+
+    nodes: names of the cluster nodes, without Pacemaker Remote nodes.
+    others: elements that were read only by their id.
+    bundles: each bundle that has a primitive, as a clone of that primitive.
+    node_modes: for each node in standby or maintenance, its name and that mode.
+    """
 
     properties: tuple[Property, ...] = ()
     resources: Resources = field(default_factory=Resources)
@@ -176,3 +186,15 @@ class Configuration:
     operation_defaults: tuple[Property, ...] = ()
     nodes: tuple[str, ...] = ()
     others: tuple[Other, ...] = ()
+    bundles: tuple[Clone, ...] = ()
+    node_modes: tuple[Property, ...] = ()
+
+
+def set_pairs(sets: Sequence[tuple[Sequence[T], bool]]) -> Iterator[tuple[T, T]]:
+    """Expand the resource sets of a constraint, each given as (members, sequential), into pairs."""
+    before: Sequence[T] = ()
+    for members, sequential in sets:
+        if members:
+            yield from product(before, members[:1] if sequential else members)
+            yield from pairwise(members) if sequential else ()
+            before = members[-1:] if sequential else members

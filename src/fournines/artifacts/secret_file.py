@@ -1,4 +1,4 @@
-"""Files that are one secret each (Erlang's cookie, Keystone's keys): kept as a digest, to be compared."""
+"""Files that hold one secret (Erlang cookie, Fernet keys, Corosync authkey). Only a digest is kept."""
 
 from __future__ import annotations
 
@@ -17,6 +17,11 @@ class Document:
 
 
 def parse(text: str, complain: Complain = refuse) -> Document:
-    """Any text is a secret, so there is nothing to complain of."""
+    """Digest a text secret. Any text is valid."""
     secret = text.strip()
     return Document(sha256(secret.encode(errors="surrogatepass")).hexdigest(), len(secret))
+
+
+def of_bytes(content: bytes) -> Document:
+    """Digest a binary secret exactly as ``sha256sum`` does."""
+    return Document(sha256(content).hexdigest(), len(content))

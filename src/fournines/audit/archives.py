@@ -1,23 +1,23 @@
-"""Tar archives as sources: of nodes' etc, of sosreport, of ``crm report``. Nothing is ever unpacked to a
-disc.
+"""Read tar archives: of nodes' /etc, sosreports, ``sos collect`` and ``crm report``. Nothing is unpacked.
 
-Members are read in one pass, in memory, and only those in a format that is audited. An archive comes from
-anybody: its size, the number of its members and what is kept of them are bounded, links are followed within
-it.
+Members in an audited format are read into memory in one pass. An archive is untrusted: its size, its number
+of members and the bytes kept are limited, and links are followed only inside it.
 """
 
 from __future__ import annotations
 
 import lzma
 import posixpath
+import re
 import tarfile
 import zlib
-from collections.abc import Iterator
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, field
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 
-from fournines.audit.cloud import File, Unread
-from fournines.audit.formats import BESIDE_ETC, by_name, read, reader_of
+from fournines.audit.cloud import Cloud, File, Unread
+from fournines.audit.formats import by_name, kind_of, read
+from fournines.audit.layouts import is_machine, is_read, node_name, split
 
 LARGEST_BYTES = 64 * 1024 * 1024
 MOST_MEMBERS = 500_000
@@ -26,7 +26,6 @@ MOST_BYTES = 16 * 1024**3
 """What is larger when unpacked is not read to its end, and said so."""
 
 _SUFFIXES = (".tar", ".tar.gz", ".tgz", ".tar.bz2", ".tbz", ".tbz2", ".tar.xz", ".txz")
-_BESIDES = (*(f"{path}/" for path in BESIDE_ETC), "/proc/drbd")
 _SCRIPTS = (".sh", ".bash", ".sql")
 _MOST_LINKS = 40
 
@@ -43,54 +42,82 @@ class _Kept:
     contents: dict[str, bytes] = field(default_factory=dict)
     links: dict[str, str] = field(default_factory=dict)
     unread: list[Unread] = field(default_factory=list)
+    others: list[str] = field(default_factory=list)
     bytes: int = 0
+    members: int = 0
 
 
 def read_archive(path: Path) -> tuple[list[File], list[Unread]]:
-    """The audited files in an archive, and what could not be read of it, with the reason."""
+    """The audited files in an archive, and what could not be read."""
+    found = scan_archive(path)
+    return list(found.files), list(found.unread)
+
+
+def scan_archive(path: Path, unique: Callable[[str, str], str] = lambda name, folder: name) -> Cloud:
+    """Read an archive. ``unique`` turns (a node's name, its folder) into a name that no other node has."""
     kept = _Kept()
     try:
         with tarfile.open(path, "r|*") as archive:
-            _gather(archive, str(path), kept)
+            _gather(archive, str(path), kept, "")
     except (tarfile.TarError, zlib.error, lzma.LZMAError, EOFError, OSError, ValueError) as problem:
-        kept.unread.append(Unread(str(path), f"no whole tar archive: {problem}"))
-    files: dict[tuple[str, str], File] = {}
-    for member in (*kept.contents, *kept.links):
-        for node, name in _places(member, path):
-            content = b"" if by_name(name) else _content(member, kept)
-            if content is None or (node, name) in files:
-                continue
-            file = read(node, name, f"{path}:{member}", content)
-            if file is not None:
-                files[node, name] = file
-    return list(files.values()), kept.unread
+        kept.unread.append(Unread(str(path), f"the tar archive is damaged: {problem}", "copy it again"))
+    places = {member: place for member in (*kept.contents, *kept.links) for place in _places(member)}
+    unused = _not_nodes(places.values())
+    files: list[File] = []
+    for member, (folder, name) in places.items():
+        content = b"" if by_name(name) else _content(member, kept)
+        file = None if content is None or folder in unused else read(
+            unique(_node(folder, path), folder), name, f"{path}:{member}", content)
+        if file is None:
+            kept.others.append(member)
+        else:
+            files.append(file)
+    return Cloud(tuple(files), tuple(kept.unread),
+                 other_files=tuple(f"{path}:{member}" for member in kept.others))
 
 
-def _gather(archive: tarfile.TarFile, shown: str, kept: _Kept) -> None:
-    for number, member in enumerate(archive):
-        if number >= MOST_MEMBERS or archive.offset > MOST_BYTES:
+def _not_nodes(places: Collection[tuple[str, str]]) -> set[str]:
+    """Folders that only look like nodes: those inside a node's tree, and the top of a crm report."""
+    trees = {folder for folder, name in places if name.count("/") > 1}
+    folders = {folder for folder, _ in places}
+    inside = {folder for folder in folders if folder and not is_machine(folder)
+              and any(str(parent).removeprefix(".") in trees for parent in PurePosixPath(folder).parents)}
+    flat = set(places) - {place for place in places if place[0] in trees}
+    return inside | {folder.rpartition("/")[0] for folder, name in flat
+                     if folder and (folder.rpartition("/")[0], name) in flat}
+
+
+def _gather(archive: tarfile.TarFile, shown: str, kept: _Kept, prefix: str) -> None:
+    """Keep the wanted members. ``prefix`` is the folder that stands for an archive inside the archive."""
+    for member in archive:
+        kept.members += 1
+        if kept.members > MOST_MEMBERS or archive.offset > MOST_BYTES:
             kept.unread.append(Unread(shown, f"it has more than {MOST_MEMBERS} members or "
-                                             f"{MOST_BYTES // 1024**3} GB, and was not read to its end"))
+                                             f"{MOST_BYTES // 1024**3} GB, and was not read to its end",
+                                      "unpack it and audit the directory"))
             return
-        name = posixpath.normpath("/" + member.name).lstrip("/")
-        wanted = any(_places(name, Path(shown)))
-        if (member.issym() or member.islnk()) and (wanted
-                                                   or _split(name)[1]):   # also those on the way to one
-            target = member.linkname if member.islnk() else _target(name, member.linkname)
+        name = prefix + posixpath.normpath("/" + member.name).lstrip("/")
+        wanted = any(_places(name))
+        if (member.issym() or member.islnk()) and (wanted or split(name)[1]):   # or it may lead to one
+            target = prefix + member.linkname if member.islnk() else _target(name, member.linkname)
             kept.links[name] = posixpath.normpath("/" + target).lstrip("/")
         elif member.isfile() and wanted:
             if member.size > LARGEST_BYTES or kept.bytes + member.size > MOST_KEPT_BYTES:
-                kept.unread.append(Unread(f"{shown}:{name}", "it is too large to be configuration"))
-                continue
-            source = archive.extractfile(member)
-            if source is not None:
+                kept.unread.append(Unread(f"{shown}:{name}", "it is too large to be configuration",
+                                          "check that the file has the right name"))
+            elif (source := archive.extractfile(member)) is not None:
                 kept.contents[name] = source.read()
                 kept.bytes += member.size
+        elif member.isfile() and not prefix and is_archive(Path(name)) and not split(name)[1]:
+            with tarfile.open(fileobj=archive.extractfile(member), mode="r|*") as inner:
+                _gather(inner, shown, kept, f"{name}/")
+        elif member.isfile():
+            kept.others.append(name)
 
 
 def _target(name: str, link: str) -> str:
     """Where a symbolic link leads in the archive: an absolute one from the folder that holds the etc."""
-    root = _split(name)[0]
+    root = split(name)[0]
     return posixpath.join(root, link.lstrip("/")) if link.startswith("/") else posixpath.join(
         posixpath.dirname(name), link)
 
@@ -105,30 +132,19 @@ def _content(member: str, kept: _Kept) -> bytes | None:
     return None
 
 
-def _split(member: str) -> tuple[str, str]:
-    """(the folder of the node, the path on it) of a member: at its first etc, or at what else a node has."""
-    whole = "/" + member
-    position = whole.find("/etc/")
-    for beside in _BESIDES:
-        found = whole.find(beside)
-        if found >= 0 and (position < 0 or found < position):
-            position = found
-    return (whole[:position].lstrip("/"), whole[position:]) if position >= 0 else ("", "")
-
-
-def _places(member: str, archive: Path) -> Iterator[tuple[str, str]]:
-    """(node, path on it) that a member is audited as: at most one."""
-    root, name = _split(member)
+def _places(member: str) -> Iterator[tuple[str, str]]:
+    """Yield (the node's folder, the path on the node) if the member is audited."""
+    root, name = split(member)
     if name:
-        if reader_of(name) is not None:
-            yield _node(root, archive), name
+        if is_read(name) and kind_of(name):
+            yield root, name
         return
     folder, _, base = member.rpartition("/")
-    if not base.endswith(_SCRIPTS) and reader_of("/" + base) is not None:   # crm report: all in one folder
-        yield _node(folder, archive), "/" + base
+    if not base.endswith(_SCRIPTS) and kind_of("/" + base):   # a crm report has a node's files in one folder
+        yield folder, "/" + base
 
 
 def _node(folder: str, archive: Path) -> str:
     """The name of a node: its folder's, else the archive's without its ending."""
-    name = folder.rstrip("/").rpartition("/")[2]
-    return name or archive.name.partition(".tar")[0].partition(".t")[0]
+    name = node_name(folder).rpartition("/")[2] or archive.name
+    return re.sub(r"\.(?:tar(?:\.\w+)?|tgz|tbz2?|txz)$", "", name)

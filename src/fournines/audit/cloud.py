@@ -1,4 +1,4 @@
-"""What is audited, as a pure value: files of nodes, each read into a document of its format."""
+"""The input of an audit as a pure value: the files of the nodes, each parsed into a document."""
 
 from __future__ import annotations
 
@@ -30,12 +30,15 @@ class Ignore:
 
 @dataclass(frozen=True, slots=True)
 class File:
-    """A file of a node: ``path`` as it is there (/etc/haproxy/haproxy.cfg), ``shown`` as a user finds it
-    here.
+    """A file of a node.
 
-    ``problems`` are lines that could not be understood, and that ``document`` lacks. ``mode`` is the
-    permission bits on the node, None where they are not known: a copy's say nothing. ``text`` is what was
-    read, None where that is no UTF-8.
+    path: its path on the node, such as /etc/haproxy/haproxy.cfg.
+    shown: how findings name it, so that the user can open it.
+    problems: lines that could not be parsed and are missing from ``document``.
+    mode: its permission bits on the node; None for a copy.
+    text: its content; None if that is secret or not plain UTF-8.
+    kind: its format, as ``--format-of`` names it.
+    empty: whether it has nothing but comments.
     """
 
     node: str
@@ -46,6 +49,8 @@ class File:
     ignores: tuple[Ignore, ...] = ()
     mode: int | None = None
     text: str | None = field(default=None, compare=False, repr=False)
+    kind: str = ""
+    empty: bool = False
 
     def at(self, line: int = 0, column: int = 0) -> Place:
         """The place of a line, of a word in it; that of the whole file without one."""
@@ -78,7 +83,16 @@ class Enabled:
 
 @dataclass(frozen=True, slots=True)
 class Unread:
-    """A file or directory that could not be read, and why."""
+    """A file or directory that could not be read, why, and what to do if that is not about access."""
+
+    shown: str
+    why: str
+    remedy: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Skipped:
+    """A file that was left out on purpose, and why."""
 
     shown: str
     why: str
@@ -111,9 +125,15 @@ class Goal:
 
 @dataclass(frozen=True, eq=False)
 class Cloud:
-    """Everything that was read, and what could not be. Each is itself: what is derived from it is kept by
-    it. ``goal`` is None where nobody states one, ``read_at`` where nobody knows when it was read; ``asleep``
-    are files that are not judged, ``accepted`` what is accepted wherever it is."""
+    """Everything that was read, and what was not. Compared by identity, so that it can be a cache key.
+
+    goal: the recovery target, if one is stated.
+    read_at: when the files were read, if known.
+    asleep: files of programs that nothing starts. They are not evaluated.
+    accepted: rules whose findings the cluster file accepts everywhere.
+    skipped: files that have an audited name and were left out.
+    other_files: files that were seen and have no audited format.
+    """
 
     files: tuple[File, ...] = ()
     unread: tuple[Unread, ...] = ()
@@ -121,6 +141,15 @@ class Cloud:
     read_at: datetime | None = None
     asleep: tuple[Asleep, ...] = ()
     accepted: tuple[Accepted, ...] = ()
+    skipped: tuple[Skipped, ...] = ()
+    other_files: tuple[str, ...] = ()
+
+    def __add__(self, other: Cloud) -> Cloud:
+        """Combine two inputs. The goal and the time are the first that is set."""
+        return Cloud(self.files + other.files, self.unread + other.unread, self.goal or other.goal,
+                     self.read_at or other.read_at, self.asleep + other.asleep,
+                     self.accepted + other.accepted, self.skipped + other.skipped,
+                     self.other_files + other.other_files)
 
     @cached_property
     def nodes(self) -> tuple[str, ...]:

@@ -87,8 +87,8 @@ class _Trial:
             file = self._files.get(verdict.place.file)
             if file is None or file.text is None or verdict.change is None:
                 return None
-            if isinstance(file.document, Configuration):
-                return None   # Pacemaker's own file is changed through Pacemaker alone
+            if isinstance(file.document, Configuration) or file.kind == "pcs":
+                return None   # the CIB is changed only through Pacemaker, and pcs config cannot be loaded
             draft = drafts.setdefault(file.shown, Draft(file.text))
             if not draft.make(verdict.place.line, verdict.change):
                 return None
@@ -112,7 +112,7 @@ class _Trial:
 def _changed(file: File, draft: Draft | None) -> File:
     if draft is None:
         return file
-    return read(file.node, file.path, file.shown, draft.text.encode(), file.mode) or file
+    return read(file.node, file.path, file.shown, draft.text.encode(), file.mode, file.kind) or file
 
 
 def _counted(audit: Audit) -> Counter[tuple[str, str, str]]:

@@ -1,10 +1,9 @@
-"""Which file is in which format, from its path on a node; and texts read into files of a ``Cloud``. No
-I/O."""
+"""The formats that are audited, which paths have them, and how content becomes a ``File``. No I/O."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from typing import TypeAlias
 
@@ -22,9 +21,13 @@ from fournines.artifacts import (
     erlang,
     fstab,
     haproxy,
+    hosts,
     ini,
     keepalived,
     memcached,
+    packages,
+    pcs,
+    proxysql,
     rabbitmq,
     secret_file,
     settings_file,
@@ -37,6 +40,8 @@ from fournines.artifacts import (
 from fournines.artifacts.document import Complain, numbered
 from fournines.artifacts.ini import Dialect
 from fournines.audit.cloud import Enabled, File, Ignore, Pipeline, Wsgi
+from fournines.audit.layouts import BESIDE_ETC as BESIDE_ETC
+from fournines.audit.layouts import inner_path
 from fournines.errors import Unparsable
 
 Reader: TypeAlias = Callable[[str, Complain], object]
@@ -46,13 +51,13 @@ SERVICES = ("aodh", "barbican", "ceilometer", "cinder", "designate", "glance", "
             "sahara", "trove", "watcher")
 """The OpenStack services whose files below /etc/SERVICE are read as those of oslo.config."""
 
-_PROJECT = re.compile(rf"(?:.*/)?(?P<name>{'|'.join(SERVICES)})(?:/.+|[-_.][^/]*)")
+_PROJECT = re.compile(rf"(?:.*/)?(?P<name>{'|'.join(SERVICES)})(?:/.+|[-_.][^/]*|-[^/]+/[^/]+\.ini)")
 
 
 def project_of(path: str) -> str:
     """``neutron`` for /etc/neutron/plugins/ml2/ml2_conf.ini, and for a neutron-server.conf anywhere; empty
     for the files of others."""
-    match = _PROJECT.fullmatch(path)
+    match = _PROJECT.fullmatch(inner_path(path))
     return match["name"] if match is not None else ""
 
 
@@ -70,6 +75,10 @@ def _paste(text: str, complain: Complain) -> Pipeline:
 
 def _wsgi(text: str, complain: Complain) -> Wsgi:
     return Wsgi(ini.parse(text, Dialect.UWSGI, complain))
+
+
+def _hosts(text: str, complain: Complain) -> hosts.Document:
+    return hosts.parse(text, lambda _: None)   # the resolver skips such lines too
 
 
 def _enabled(text: str, complain: Complain) -> Enabled:
@@ -94,83 +103,118 @@ _CERTIFICATES = (
     r"[^/]+\.(?:pem|crt|cer)")
 """Those of servers; /etc/ssl/certs has the hundred of the world's authorities."""
 
-_FORMATS: tuple[tuple[re.Pattern[str], Reader], ...] = tuple((re.compile(pattern), reader) for pattern,
-                                                             reader in (
-    (r"haproxy[^/]*\.cfg|.*/haproxy/(?:[^/]+/)?[^/]+\.cfg|.*/haproxy[^/]*\.cfg", haproxy.parse),
-    (r"(?:.*/)?keepalived[^/]*\.conf|.*/keepalived/(?:[^/]+/)?[^/]+\.conf", keepalived.parse),
-    (r"(?:.*/)?corosync\.conf", corosync.parse),
-    (r"(?!.*/multipath/)(?:.*/)?drbd\.conf|(?:.*/)?[^/]+\.res|.*/drbd\.d/[^/]+\.conf", drbd.parse),
-    (r"(?:.*/)?cib[^/]*\.xml", cib.parse),
-    (r"(?:.*/)?crm_mon\.xml", crm_mon.parse),
-    (r"(?:.*/)?drbdsetup-status\.json", drbd_status.parse),
-    (r"(?:.*/)?proc/drbd", drbd_proc.parse),
-    (r"(?:.*/)?wsrep-status\.txt", wsrep_status.parse),
-    (r"(?:.*/)?systemd-units\.txt", systemd_state.parse),
-    (r"(?:.*/)?(?:[^/]+\.crm|cib\.txt|crm(?:[-_]configure)?(?:[-_]show)?\.txt)", crm.parse),
-    (r"(?:.*/)?(?:my|mariadb|galera|wsrep)\.cnf|.*/(?:mysql|my\.cnf\.d|mariadb)/(?:.+/)?[^/]+\.cnf", _my_cnf),
-    (r"(?:.*/)?rabbitmq\.conf|.*/rabbitmq/conf\.d/[^/]+\.conf", rabbitmq.parse),
-    (r"(?:.*/)?rabbitmq-env\.conf", _whole(environment.parse)),
-    (r"(?:.*/)?(?:advanced|rabbitmq)\.config", _whole(erlang.parse)),
-    (r".*/rabbitmq/definitions\.json", _whole(rabbitmq.parse_definitions)),
-    (r"(?:.*/)?memcached[^/]*\.conf", memcached.parse),
-    (r"(?!.*/profile\.d/)(?:.*/)?[^/]+\.(?:ba)?sh", shell.parse),
-    (r"(?:.*/)?[^/]+\.sql", shell.parse_sql),
-    (r"(?:.*/)?fstab", fstab.parse),
-    (r"(?:.*/)?sysctl\.conf|.*/sysctl\.d/[^/]+\.conf", sysctl.parse),
-    (r".*/systemd/system/memcached\.service(?:\.d/[^/]+\.conf)?", systemd.parse),
-    (r".*/systemd/system/[^/]+\.(?:wants|requires)/[^/]+\.service", _enabled),
-    (r"(?:.*/)?(?:chrony|ntp)\.conf|.*/chrony/(?:conf\.d/[^/]+\.conf|sources\.d/[^/]+\.sources)",
-     clock.parse),
-    (r"(?:.*/)?\.erlang\.cookie|.*/keystone/(?:fernet|credential)-keys/[0-9]+", secret_file.parse),
-    (_CERTIFICATES, certificate.parse),
-    (r".*/api-paste\.ini", _paste),
-    (rf".*/(?:{'|'.join(SERVICES)})/[^/]*uwsgi[^/]*\.ini", _wsgi),
-    (r".*/local_settings(?:\.d/[^/]+)?\.py", settings_file.parse),
-    (rf".*/(?:{'|'.join(SERVICES)})/(?:.+/)?(?!logging|api-paste)[^/]+\.(?:conf|ini)"
-     rf"|(?:.*/)?(?:{'|'.join(SERVICES)})(?:[-_][a-z0-9_-]+)?\.conf", _oslo),
-))
+_SERVICE = f"(?:{'|'.join(SERVICES)})"
+
+_FORMATS: Mapping[str, tuple[str, Reader]] = {
+    "haproxy": (r"haproxy[^/]*\.cfg|.*/haproxy/(?:[^/]+/)?[^/]+\.cfg|.*/haproxy[^/]*\.cfg", haproxy.parse),
+    "sysctl": (r"(?:.*/)?sysctl\.conf|.*/sysctl\.d/[^/]+\.conf", sysctl.parse),
+    "memcached-unit": (r".*/systemd/system/memcached\.service(?:\.d/[^/]+\.conf)?", systemd.parse),
+    "enabled-unit": (r".*/systemd/system/[^/]+\.(?:wants|requires)/[^/]+\.service", _enabled),
+    "keepalived": (r"(?:.*/)?keepalived[^/]*\.conf|.*/keepalived/(?:[^/]+/)?[^/]+\.conf", keepalived.parse),
+    "corosync": (r"(?:.*/)?corosync\.conf", corosync.parse),
+    "authkey": (r".*/corosync/authkey", secret_file.parse),
+    "drbd": (r"(?:.*/)?drbd\.conf|(?:.*/)?[^/]+\.res|.*/drbd\.d/[^/]+\.conf", drbd.parse),
+    "cib": (r"(?:.*/)?cib[^/]*\.xml", cib.parse),
+    "crm-mon": (r"(?:.*/)?crm_mon\.xml", crm_mon.parse),
+    "drbd-status": (r"(?:.*/)?drbdsetup-status\.json", drbd_status.parse),
+    "proc-drbd": (r"(?:.*/)?proc/drbd", drbd_proc.parse),
+    "wsrep-status": (r"(?:.*/)?wsrep-status\.txt", wsrep_status.parse),
+    "systemd-units": (r"(?:.*/)?systemd-units\.txt", systemd_state.parse),
+    "packages": (r"(?:.*/)?installed-(?:rpms|debs)|/sos_commands/(?:dpkg/dpkg_-l|rpm/sh_-c_rpm_[^/]*)",
+                 packages.parse),
+    "crm": (r"(?:.*/)?(?:[^/]+\.crm|cib\.txt|crm(?:[-_]configure)?(?:[-_]show)?\.txt|crm_configure_show)",
+            crm.parse),
+    "pcs": (r"(?:.*/)?pcs[-_]config(?:[-_]show)?(?:\.txt)?", pcs.parse),
+    "proxysql": (r"(?:.*/)?proxysql\.(?:cnf|cfg)", proxysql.parse),
+    "proxysql-yaml": (r"(?:.*/)?proxysql\.yaml", proxysql.parse_yaml),
+    "my-cnf": (r"(?:.*/)?(?:my|mariadb|galera|wsrep)\.cnf|.*/(?:mysql|my\.cnf\.d|mariadb)/(?:.+/)?[^/]+\.cnf",
+               _my_cnf),
+    "rabbitmq": (r"(?:.*/)?rabbitmq\.conf|.*/rabbitmq/conf\.d/[^/]+\.conf", rabbitmq.parse),
+    "rabbitmq-env": (r"(?:.*/)?rabbitmq-env\.conf", _whole(environment.parse)),
+    "rabbitmq-erlang": (r"(?:.*/)?(?:advanced|rabbitmq)\.config", _whole(erlang.parse)),
+    "rabbitmq-definitions": (r".*/rabbitmq/definitions\.json", _whole(rabbitmq.parse_definitions)),
+    "memcached": (r"(?:.*/)?memcached[^/]*\.conf", memcached.parse),
+    "shell": (r"(?:.*/)?[^/]+\.(?:ba)?sh", shell.parse),
+    "sql": (r"(?:.*/)?[^/]+\.sql", shell.parse_sql),
+    "hosts": (r".*/etc/hosts", _hosts),
+    "fstab": (r"(?:.*/)?fstab", fstab.parse),
+    "chrony": (r"(?:.*/)?(?:chrony|ntp)\.conf|.*/chrony/(?:conf\.d/[^/]+\.conf|sources\.d/[^/]+\.sources)",
+               clock.parse),
+    "secret": (r"(?:.*/)?\.erlang\.cookie|.*/keystone/(?:fernet|credential)-keys/[0-9]+", secret_file.parse),
+    "certificate": (_CERTIFICATES, certificate.parse),
+    "api-paste": (r".*/api-paste\.ini", _paste),
+    "uwsgi": (rf".*/{_SERVICE}/[^/]*uwsgi[^/]*\.ini", _wsgi),
+    "horizon": (r".*/local_settings(?:\.d/[^/]+)?\.py", settings_file.parse),
+    "oslo": (rf".*/{_SERVICE}/(?:.+/)?(?!logging|api-paste)[^/]+\.(?:conf|ini)"
+             rf"|(?:.*/)?{_SERVICE}(?:[-_][a-z0-9_-]+)?\.conf"
+             r"|.*/kolla/neutron-[^/]+/(?:ml2_conf|[a-z0-9_]+_agent)\.ini", _oslo),
+}
+"""Kind -> (the paths that have it, its reader). The first match decides."""
+
+_PATTERNS = {kind: re.compile(pattern) for kind, (pattern, _) in _FORMATS.items()}
+_BY_PATH_ALONE = ("enabled-unit", "secret", "authkey", "certificate")
+KINDS = tuple(sorted(_FORMATS.keys() - set(_BY_PATH_ALONE)))
+"""The kinds that ``--format-of`` accepts."""
+
 _NOT_OSLO = re.compile(r".*(?:paste|uwsgi|wsgi|rootwrap|logging|policy|audit_map|dnsmasq)[^/]*\.(?:ini|conf)"
                        r"|.*/(?:rootwrap\.d|apache2|httpd|nginx)/.*")
-
-
-BESIDE_ETC = ("/root", "/usr/local/bin", "/usr/local/sbin", "/var/lib/pacemaker/cib", "/var/lib/rabbitmq")
-"""Where else something of a node may be: scripts of administrators, Pacemaker's own file, Erlang's cookie.
-What lies in folders there is in force nowhere: somebody's copies."""
+_OTHER_PROGRAMS = re.compile(
+    r".*/(?:(?:tmpfiles|sysusers|logrotate|rsyslog|modprobe|modules-load|depmod|limits|profile|ld\.so\.conf"
+    r"|dracut\.conf)\.d|logrotate|multipath|dbus-1)/.*"
+    r"|/etc/(?:init|supervisor|supervisord\.d|ansible|puppet|openstack_deploy|collectd\.d|telegraf|zabbix"
+    r"|netdata|nagios|kolla/(?:config|cron|fluentd))/.*"
+    r"|/etc/systemd/(?!system/memcached\.service).*\.conf")
+"""Directories of other programs, whose files are often named after the service that they concern."""
 
 _COPY = re.compile(rf"(?:{'|'.join(map(re.escape, BESIDE_ETC))})/[^/]+/.*")
-PATTERN = f"(?!{_COPY.pattern})(?:{'|'.join(f'(?:{pattern.pattern})' for pattern, _ in _FORMATS)})"
+PATTERN = f"(?!{_COPY.pattern})(?:{'|'.join(f'(?:{pattern})' for pattern, _ in _FORMATS.values())})"
 """A regular expression that matches the paths of all files that may be audited."""
 
 
+def kind_of(path: str) -> str:
+    """The kind of the file at this path of a node; empty if it is not audited."""
+    path = inner_path(path)
+    if _COPY.fullmatch(path) or _OTHER_PROGRAMS.fullmatch(path):
+        return ""
+    kind = next((kind for kind, pattern in _PATTERNS.items() if pattern.fullmatch(path)), "")
+    return "" if kind == "oslo" and _NOT_OSLO.fullmatch(path) else kind
+
+
 def reader_of(path: str) -> Reader | None:
-    """What reads a file that lies at this path of a node; None for one that is not audited."""
-    if _COPY.fullmatch(path):
-        return None
-    for pattern, reader in _FORMATS:
-        if pattern.fullmatch(path):
-            return None if reader is _oslo and _NOT_OSLO.fullmatch(path) else reader
-    return None
+    """The reader for the file at this path of a node; None if it is not audited."""
+    kind = kind_of(path)
+    return _FORMATS[kind][1] if kind else None
 
 
 def by_name(path: str) -> bool:
-    """Whether a file is audited for its name alone: it need not be readable, nor a link lead anywhere."""
-    return reader_of(path) is _enabled
+    """Whether only the file's name is audited, so that it need not be readable."""
+    return kind_of(path) == "enabled-unit"
 
 
-def read(node: str, path: str, shown: str, content: bytes, mode: int | None = None) -> File | None:
-    """The file, with whatever of it can be understood; None for one that is not audited."""
-    reader = reader_of(path)
-    if reader is None:
+def decoded(content: bytes) -> str:
+    """The text of a file: UTF-16 if it starts with that byte order mark, else UTF-8."""
+    wide = content[:2] in (b"\xff\xfe", b"\xfe\xff")
+    return content.decode("utf-16" if wide else "utf-8-sig", errors="replace")
+
+
+def read(node: str, path: str, shown: str, content: bytes, mode: int | None = None,
+         kind: str = "") -> File | None:
+    """Parse as much of a file as possible, as ``kind`` or else by its path. None if it is not audited."""
+    kind = kind or kind_of(path)
+    if not kind:
         return None
     problems: list[Unparsable] = []
-    text = content.decode(errors="replace").removeprefix("\ufeff")
-    document = reader(text, problems.append)
-    if isinstance(document, secret_file.Document | certificate.Document | Enabled):
-        return File(node, path, shown, document, _first(problems), mode=mode)   # the text is not kept
+    text = decoded(content)
+    reader = _FORMATS[kind][1]
+    document = secret_file.of_bytes(content) if kind == "authkey" else reader(text, problems.append)
+    if kind in _BY_PATH_ALONE:   # their text is not kept
+        return File(node, path, shown, document, _first(problems), mode=mode, kind=kind,
+                    empty=not content)
     return File(node, path, shown, document, _first(problems), tuple(_ignores(text)), mode,
-                text if text.encode() == content else None)
+                text if text.encode() == content else None, kind, _CONTENT.search(text) is None)
 
 
+_CONTENT = re.compile(r"^[^\S\n]*(?:[^\s#;%!]|!include)", re.MULTILINE)
 _MOST_PROBLEMS = 100
 
 

@@ -12,14 +12,16 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 
 from fournines.audit.cloud import Cloud, File, Unread
-from fournines.audit.formats import BESIDE_ETC, PATTERN, by_name, read
+from fournines.audit.formats import PATTERN, by_name, read
+from fournines.audit.layouts import BESIDE_ETC, GENERATED
 from fournines.audit.looks import LOOKS, Look
+from fournines.audit.skipping import without_unused
 from fournines.audit.sleeping import awake
 from fournines.blueprint.requests import Failed, ReadTree, Reply, Run
 from fournines.errors import Unreachable
 from fournines.nodes.node import Node
 
-PATHS = ("/etc", *BESIDE_ETC)
+PATHS = ("/etc", *BESIDE_ETC, *GENERATED)
 TIMEOUT_S = 60.0
 LOOK_TIMEOUT_S = 20.0
 
@@ -44,7 +46,7 @@ async def collect_live(nodes: Mapping[str, Node]) -> Cloud:
     """The audited files and answers of all nodes; a node that does not answer is unread, with the reason."""
     answers = await asyncio.gather(*(_ask(node) for node in nodes.values()))
     files = tuple(file for answer in answers for file in answer.files)
-    cloud = awake(Cloud(files, tuple(each for answer in answers for each in answer.unread)))
+    cloud = awake(without_unused(Cloud(files, tuple(each for answer in answers for each in answer.unread))))
     missed = [Unread(f"{answer.node}:{look.name}", reason) for answer in answers
               for look, reason in answer.failed if _missed(look, answer, cloud)]
     return replace(cloud, unread=(*cloud.unread, *missed))
@@ -77,7 +79,7 @@ def _missed(look: Look, answer: _Answer, cloud: Cloud) -> bool:
 
 def _files(node: str, reply: Reply) -> tuple[list[File], list[Unread]]:
     if isinstance(reply, Failed) or not isinstance(reply, dict):
-        return [], [Unread(node, reply.reason if isinstance(reply, Failed) else "an answer without sense")]
+        return [], [Unread(node, reply.reason if isinstance(reply, Failed) else "the reply is malformed")]
     files, refused = reply.get("files"), reply.get("unread")
     found: list[File] = []
     unread: list[Unread] = []

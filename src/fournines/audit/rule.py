@@ -26,6 +26,17 @@ class Effect(StrEnum):
     BLIND = "not what it seems"
     UNKNOWN = "not judged"
 
+    @property
+    def label(self) -> str:
+        """The heading on the screen. The value is what JSON, SARIF and JUnit carry."""
+        return _LABELS[self]
+
+
+_LABELS = {Effect.DATA: "data loss or split-brain", Effect.OUTAGE: "outage",
+           Effect.PERSON: "needs manual recovery", Effect.SECURITY: "security",
+           Effect.SLOW: "slow or disruptive recovery", Effect.BLIND: "ineffective or misleading setting",
+           Effect.UNKNOWN: "not audited"}
+
 
 @dataclass(frozen=True, slots=True)
 class Hit:

@@ -8,6 +8,7 @@ from . import (
     corosync,
     databases,
     drbd,
+    formats,
     haproxy,
     keepalived,
     messaging,
@@ -21,4 +22,5 @@ from . import (
 
 FAULTS = (*haproxy.FAULTS, *keepalived.FAULTS, *databases.FAULTS, *messaging.FAULTS, *corosync.FAULTS,
           *services.FAULTS, *pacemaker.FAULTS, *active_passive.FAULTS, *drbd.FAULTS, *scripts.FAULTS,
-          *others.FAULTS, *recovery.FAULTS, *state.FAULTS, *certificates.FAULTS, *planted.FAULTS)
+          *others.FAULTS, *recovery.FAULTS, *state.FAULTS, *certificates.FAULTS, *planted.FAULTS,
+          *formats.FAULTS)

@@ -52,7 +52,7 @@ FAULTS = (
           {"corosync": totem("token: 3000", "consensus: 600") + TWO}),
     Fault("COR010", {"corosync": totem("transport: udpu  <--")},
           {"corosync": totem("transport: knet") + NODES}),
-    Fault("COR010", {"corosync": "nodelist {\n node {  <--\n  ring0_addr: 10.0.0.1\n }\n}\n"},
+    Fault("COR010", {"corosync": "nodelist {\n node {  <--\n  ring0_addr: 10.0.0.1\n }\n node {\n }\n}\n"},
           {"corosync": NODES}),
     Fault("COR011", {"corosync": NODES.replace("10.1.0.1", "10.0.0.11  <--")}, {"corosync": NODES}),
     Fault("COR011",

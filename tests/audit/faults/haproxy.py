@@ -7,7 +7,8 @@ from tests.audit.planting import Fault
 API = "listen keystone\n bind 10.0.0.100:5000\n"
 DB = "listen database\n bind 10.0.0.100:3306\n option httpchk\n"
 CHECKED = "listen web\n bind :443\n option httpchk\n"
-LATE = "defaults {0}\n timeout check 10s\ndefaults {1}\n" + API + " server a 10.0.0.1:5000 check inter 1s"
+LATE = ("defaults {0}\n timeout check 10s\ndefaults {1}\n" + API
+        + " option httpchk\n server a 10.0.0.1:5000 check inter 1s")
 TLS = ("frontend all\n bind 10.0.0.100:443 ssl crt /a.pem\n use_backend keystone if { path_beg /identity }\n"
        " default_backend horizon\n")
 VIP = ("vrrp_instance a {\n state BACKUP\n virtual_router_id 1\n priority 1\n virtual_ipaddress {\n "
@@ -64,9 +65,10 @@ FAULTS = (
           {"haproxy": DB + " server a 10.0.0.1:3306\n server b 10.0.0.2:3306 backup\n",
            "ctl2 haproxy": DB + " server a 10.0.0.1:3306\n server b 10.0.0.2:3306 backup\n"}),
     Fault("HAP006",
-          {"haproxy": "listen mq  <--\n bind :5672\n server a 10.0.0.1:5672 check\n"},
-          {"haproxy": "listen mq\n bind :5672\n server a 10.0.0.1:5672 check on-marked-down "
-                      "shutdown-sessions\n"}),
+          {"haproxy": "listen mq  <--\n bind :5672\n server a 10.0.0.1:5672 check\n"
+                      " server b 10.0.0.2:5672 check\n"},
+          {"haproxy": "listen mq\n bind :5672\n default-server check on-marked-down shutdown-sessions\n"
+                      " server a 10.0.0.1:5672\n server b 10.0.0.2:5672\n"}),
     Fault("HAP006",
           {"haproxy": "listen db  <--\n bind :3306\n default-server check on-marked-down shutdown-sessions\n"
                       " server a 10.0.0.1:3306\n server b 10.0.0.2:3306 backup\n"},
@@ -122,7 +124,7 @@ FAULTS = (
           {"haproxy": "global\n maxconn 9000\ndefaults\n maxconn 8000\nlisten a\n bind :80\n"}),
     Fault("HAP012",
           {"haproxy": "global\n daemon  <--\ndefaults\n log global  <--\n timeout client 1s\n timeout server "
-                      "1s\nlisten a  <--\n bind :80\n"},
+                      "1s\nlisten a  <--\n bind :80\n server a 10.0.0.1:80\n"},
           {"haproxy": "global\n log /dev/log local0\n stats socket /run/h.sock\ndefaults\n log global\n"
                       " timeout client 1s\n timeout server 1s\n timeout connect 1s\nlisten a\n bind :80\n"}),
     Fault("HAP013",

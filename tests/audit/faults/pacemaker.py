@@ -61,7 +61,7 @@ FAULTS = (
     crm("property have-watchdog=false  <--\n" + GROUP, "property have-watchdog=false\n" + GROUP + FENCES,
         "PCM002"),
     crm("<--\n" + GROUP, "property stonith-watchdog-timeout=10s\n" + GROUP, "PCM002"),
-    crm("property no-quorum-policy=ignore  <--\n", "property no-quorum-policy=freeze\n", "PCM003"),
+    crm("node n1\nproperty no-quorum-policy=ignore  <--\n", "property no-quorum-policy=freeze\n", "PCM003"),
     crm("property maintenance-mode=true  <--\nnode n1 \\\n attributes standby=on  <--\n"
         "primitive a systemd:a meta target-role=Stopped  <--\ngroup g a meta is-managed=false  <--\n"
         "primitive b systemd:b meta maintenance=true  <--\n",

@@ -19,11 +19,11 @@ def config(nodes="", totem="", quorum="", provider=" provider: corosync_votequor
 
 BY_NAME = config("".join(node(number, f"ctl{number}") for number in (1, 2, 3)))
 OUTAGES = (
-    Outage("own-name-is-loopback", "", "Debian's 127.0.1.1 line makes Corosync bind to the loopback",
+    Outage("own-name-is-loopback", "COR051", "Debian's 127.0.1.1 line makes Corosync bind to the loopback",
            f"{ISSUES}/336",
            {"corosync": BY_NAME, "hosts": "127.0.0.1 localhost\n<<127.0.1.1 ctl1\n||>>10.0.0.1 ctl1\n"
                                           "10.0.0.2 ctl2\n10.0.0.3 ctl3\n"}),
-    Outage("peer-name-unresolvable", "", "A peer's name does not resolve, and no cluster forms",
+    Outage("peer-name-unresolvable", "COR051", "A peer's name does not resolve, and no cluster forms",
            f"{ISSUES}/406",
            {"corosync": BY_NAME, "hosts": "10.0.0.1 ctl1\n10.0.0.2 ctl2\n<<||10.0.0.3 ctl3\n>>"}),
     Outage("two-links-without-names", "COR103", "With several links a node without a name is refused",

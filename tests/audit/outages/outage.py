@@ -12,7 +12,6 @@ from tests.audit.planting import PATHS
 from fournines.audit.collect import collect
 from fournines.audit.judge import Verdict, judge
 
-_PATHS = {**PATHS, "hosts": "/etc/hosts"}
 _CHOICE = re.compile(r"<<(.*?)\|\|(.*?)>>", re.DOTALL)
 GITHUB = "https://github.com"
 
@@ -27,7 +26,7 @@ def chosen(files: Mapping[str, str]) -> tuple[dict[str, str], dict[str, str]]:
 class Outage:
     """``source`` is the URL of a report, or a section of a manual. ``files`` are named as those of planted
     faults; ``<<this||that>>`` in a text is this in the broken configuration and that in the corrected one.
-    ``rule`` is expected to find it; it is empty where none does."""
+    ``rule`` is expected to find it."""
 
     name: str
     rule: str
@@ -48,7 +47,7 @@ def audited(texts: Mapping[str, str], folder: Path) -> tuple[Verdict, ...]:
     """The findings in these files, laid out as one folder for each node."""
     for name, text in texts.items():
         node, _, kind = name.rpartition(" ")
-        path = folder / ((node or "ctl1") + _PATHS[kind])
+        path = folder / ((node or "ctl1") + PATHS[kind])
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text)
     return judge(collect([folder])).open

@@ -10,10 +10,9 @@ from . import OUTAGES
 from .outage import audited
 
 BY_NAME = {outage.name: outage for outage in OUTAGES}
-FOUND = [outage for outage in OUTAGES if outage.rule]
 
 
-@pytest.mark.parametrize("outage", FOUND, ids=lambda outage: outage.name)
+@pytest.mark.parametrize("outage", OUTAGES, ids=lambda outage: outage.name)
 def test_an_outage_is_found_and_its_correction_is_not(outage, tmp_path):
     broken = {verdict.rule.id for verdict in audited(outage.broken, tmp_path / "broken")}
     corrected = {verdict.rule.id for verdict in audited(outage.corrected, tmp_path / "corrected")}
@@ -21,9 +20,8 @@ def test_an_outage_is_found_and_its_correction_is_not(outage, tmp_path):
     assert not {outage.rule, "AUD002"} & corrected
 
 
-def test_names_are_unique_and_only_outages_that_need_etc_hosts_lack_a_rule():
+def test_names_are_unique():
     assert len(BY_NAME) == len(OUTAGES)
-    assert all("hosts" in outage.files for outage in OUTAGES if not outage.rule)
 
 
 @pytest.mark.parametrize(("name", "severity"), [

@@ -33,6 +33,7 @@ from fournines.audit.rules import (
     keepalived_tracking,
     memcached,
     mounts,
+    names,
     operations,
     options,
     pacemaker,
@@ -59,7 +60,8 @@ __all__ = ["active_passive", "addresses", "boot", "capacity", "certificates", "c
            "corosync", "corosync_nodelist", "drbd", "drbd_disks", "drbd_quorum", "fencing", "fencing_devices",
            "files", "galera", "galera_joining", "galera_limitations", "haproxy_checks", "haproxy_connections",
            "haproxy_listeners", "haproxy_reloads", "haproxy_resolvers", "haproxy_servers", "keepalived",
-           "keepalived_adverts", "keepalived_tracking", "memcached", "mounts", "operations", "options",
+           "keepalived_adverts", "keepalived_tracking", "memcached", "mounts",
+           "names", "operations", "options",
            "pacemaker", "pacemaker_placement", "pacemaker_storage", "pacemaker_upgrades", "projects",
            "quorum", "rabbitmq", "rabbitmq_limits", "rabbitmq_membership", "rabbitmq_upgrades", "recovery",
            "scripts", "secrets", "services", "shared_secrets", "state", "timers", "wsgi"]

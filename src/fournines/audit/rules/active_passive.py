@@ -1,4 +1,4 @@
-"""Services that Pacemaker moves: whether the agent's settings and the service's own files mean the same."""
+"""Active/passive services under Pacemaker: do the agent's parameters agree with the service's own files?"""
 
 from __future__ import annotations
 
@@ -28,9 +28,10 @@ def _beside(cluster: Cluster, primitive: Primitive, *types: str) -> Iterator[Pri
             yield each
 
 
-@rule("MAP001", Severity.ERROR, Effect.OUTAGE, "The database does not listen on its address",
-      consequence="The start fails on every node, or clients of the address reach nobody.",
-      fix="bind-address = the address of the same group", source="ocf_heartbeat_mysql(7)", errata=("E068",))
+@rule("MAP001", Severity.ERROR, Effect.OUTAGE, "The database does not listen on its VIP",
+      consequence="It fails to start on every node, or clients of the VIP cannot connect.",
+      fix="set bind-address to the VIP of the same group",
+      source="ocf_heartbeat_mysql(7)", errata=("E068",))
 def binds_another(cloud: Cloud) -> Hits:
     bound = {server.node: option for server in galera.servers(cloud)
              if (option := server.option("bind_address")) is not None}
@@ -42,17 +43,18 @@ def binds_another(cloud: Cloud) -> Hits:
             match = re.search(r"--bind[-_]address[= ](\S+)", more.text) if more else None
             option = bound.get(cluster.node)
             if own and more is not None and match is not None and match[1] not in own | EVERYWHERE:
-                yield Hit(more.at, f"{each.id} binds {match[1]}, and its address is {', '.join(sorted(own))}")
+                yield Hit(more.at, f"{each.id} binds {match[1]}, but its VIP is {', '.join(sorted(own))}")
             elif own and match is None and option is not None and option.value not in own | EVERYWHERE:
-                yield Hit(option.at, f"bind_address is {option.value}, and that of {each.id} is "
-                                     f"{', '.join(sorted(own))}")
+                yield Hit(option.at,
+                          f"bind_address is {option.value}, but the VIP of {each.id} is "
+                          f"{', '.join(sorted(own))}")
 
 
-@rule("MAP002", Severity.ERROR, Effect.DATA,
-      "A database that fails over by crashing, without durable commits",
-      consequence="Every failover is a crash: up to a second of commits is lost, or the binary log has what "
-                  "the tables have not.",
-      fix="innodb_flush_log_at_trx_commit = 1, sync_binlog = 1 where log_bin is set, innodb_doublewrite on",
+@rule("MAP002", Severity.ERROR, Effect.DATA, "Commits are not durable in a database that fails over",
+      consequence="A failover is a crash recovery. Up to a second of commits is lost, or the binary log and "
+                  "the tables disagree.",
+      fix="set innodb_flush_log_at_trx_commit = 1, sync_binlog = 1 if log_bin is set, and "
+          "innodb_doublewrite = 1",
       source="MariaDB Knowledge Base, InnoDB system variables", errata=("E076",))
 def not_durable(cloud: Cloud) -> Hits:
     managed = {cluster.node for cluster in clusters(cloud) for each in cluster.of_type(*DATABASES)
@@ -66,16 +68,17 @@ def not_durable(cloud: Cloud) -> Hits:
         if log is not None and sync is not None and sync.value == "0":
             yield Hit(sync.at, "sync_binlog is 0", change=new_value("sync_binlog", "0", "1"))
         elif log is not None and sync is None and server.whole:
-            yield Hit(log.at, "sync_binlog is set nowhere, hence 0 with MariaDB", Severity.WARNING,
+            yield Hit(log.at, "sync_binlog is not set, and MariaDB defaults to 0", Severity.WARNING,
                       change=Below(("sync_binlog = 1",)))
         if twice is not None and not twice.is_on:
             yield Hit(twice.at, "innodb_doublewrite is off", change=new_value(twice.name, twice.value, "1"))
 
 
-@rule("RMQ013", Severity.ERROR, Effect.DATA, "A broker whose records are not on the disc that moves with it",
-      consequence="After a failover the other node starts an empty broker: users, virtual hosts and queues "
-                  "stay where they were.",
-      fix="mnesia_base below the mounted directory, where the broker had it: /var/lib/rabbitmq/mnesia",
+@rule("RMQ013", Severity.ERROR, Effect.DATA, "RabbitMQ's data is not on the volume that fails over",
+      consequence="After a failover the other node starts an empty broker, without users, virtual hosts or "
+                  "queues.",
+      fix="set mnesia_base to the broker's data directory on the mounted volume, usually "
+          "/var/lib/rabbitmq/mnesia",
       source="the agent's meta-data, mnesia_base", errata=("E085",))
 def broker_directory(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
@@ -86,41 +89,43 @@ def broker_directory(cloud: Cloud) -> Hits:
                 if base is None or mount is None:
                     continue
                 if base.text.rstrip("/") == mount.text.rstrip("/"):
-                    yield Hit(base.at, f"mnesia_base is {base.text} itself, and an existing broker has its "
-                                       f"records in {mount.text.rstrip('/')}/mnesia", Severity.WARNING)
+                    yield Hit(base.at,
+                              f"mnesia_base is {base.text} itself, but an existing broker keeps its data in "
+                              f"{mount.text.rstrip('/')}/mnesia", Severity.WARNING)
                 elif not base.text.startswith(mount.text.rstrip("/") + "/"):
                     yield Hit(base.at, f"mnesia_base is {base.text}, outside of {mount.text}")
 
 
-@rule("RMQ014", Severity.ERROR, Effect.PERSON, "A moving broker with a name of the loopback",
-      consequence="rabbitmqctl does not find it, and it can never be a member of a cluster.",
-      fix="nodename=rabbit@NAME with a name that every node resolves to the broker's address",
+@rule("RMQ014", Severity.WARNING, Effect.PERSON, "A broker that fails over is named after localhost",
+      consequence="rabbitmqctl does not find it without -n, and it can never join a cluster.",
+      fix="set nodename=rabbit@NAME, with a name that every node resolves to the broker's VIP",
       source="RabbitMQ documentation, clustering, host names", errata=("E084",))
 def loopback_broker(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         for each in cluster.of_type(*BROKERS):
             name = each.parameter("nodename")
             if name is None:
-                yield Hit(each.at, f"{each.id} sets no nodename: the agent's is rabbit@localhost")
+                yield Hit(each.at, f"{each.id} sets no nodename, and the agent defaults to rabbit@localhost")
             elif name.text.rpartition("@")[2] in ("localhost", "127.0.0.1"):
-                yield Hit(name.at, f"{each.id} is called {name.text}")
+                yield Hit(name.at, f"{each.id} has the node name {name.text}")
 
 
-@rule("RMQ015", Severity.INFO, Effect.SLOW, "Clients reach the broker through an address that moves",
-      consequence="After a failover they wait on half-open connections until heartbeats, or the kernel after "
-                  "15 minutes, end them.",
-      fix="heartbeats in every service (heartbeat_timeout_threshold = 60), or a cluster of brokers that "
-          "clients know by name", source="OpenStack HA guide, messaging", errata=("E087",))
+@rule("RMQ015", Severity.INFO, Effect.SLOW, "Clients reach the broker through a VIP",
+      consequence="After a failover they wait on half-open connections until heartbeats end them, or the "
+                  "kernel does after 15 minutes.",
+      fix="enable heartbeats in every service (heartbeat_timeout_threshold = 60), or list a cluster of "
+          "brokers in transport_url",
+      source="OpenStack HA guide, messaging", errata=("E087",))
 def broker_behind_address(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         for each in cluster.of_type(*BROKERS):
             group = next((around for around in cluster.around(each.id) if around.kind == "group"), None)
             if group is not None and any(_address(cluster, member.text) for member in group.members):
-                yield Hit(group.at, f"{each.id} is reached through the address of its group")
+                yield Hit(group.at, f"{each.id} is reached through the VIP of its group")
 
 
 def _address(cluster: Cluster, name: str) -> bool:
-    """Whether a member is an address; one that is not defined is by its name meant to be one."""
+    """Whether a group member is a VIP. An undefined member is one if its name says so."""
     each = cluster.resources.get(name)
     return each.type in ("IPaddr2", "IPaddr") if each else "ip" in re.split(r"[-_]", name.lower())
 
@@ -132,22 +137,23 @@ def _passwords(cluster: Cluster) -> Iterator[tuple[Primitive, Value]]:
                 yield each, value
 
 
-@rule("SEC004", Severity.WARNING, Effect.SECURITY, "A password in Pacemaker's configuration",
-      consequence="Every account of the group haclient reads it, on every node, and so does everybody who is "
-                  "sent a cluster report.",
-      fix="crm resource secret RESOURCE set NAME, or an account that may only look",
+@rule("SEC004", Severity.WARNING, Effect.SECURITY, "A password is stored in the CIB",
+      consequence="Every member of the group haclient can read it on every node, and so can anyone who gets "
+                  "a cluster report.",
+      fix="use crm resource secret RESOURCE set NAME, or a read-only account",
       source="Pacemaker Administration, cibsecret", errata=("E094",))
 def password_in_cib(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         for each, value in _passwords(cluster):
-            if value.text and not value.text.startswith("lrm://"):
+            if value.text and not value.text.startswith(("lrm://", "***")):
                 yield Hit(value.at, f"{each.id} has a password in clear text")
 
 
-@rule("OCF001", Severity.ERROR, Effect.OUTAGE, "Agents log in as one user with different passwords",
-      consequence="All monitors but those with the right one fail: their services are restarted for ever, "
+@rule("OCF001", Severity.ERROR, Effect.OUTAGE, "Agents log in as the same user with different passwords",
+      consequence="Monitors with the wrong password fail, so their services are restarted repeatedly and "
                   "then stay down.",
-      fix="one password, or one account for each agent", source=OPENSTACK, errata=("E093",))
+      fix="use one password, or one account per agent",
+      source=OPENSTACK, errata=("E093",))
 def passwords_differ(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         first: dict[str, tuple[Primitive, Value]] = {}
@@ -157,11 +163,11 @@ def passwords_differ(cloud: Cloud) -> Hits:
                 continue
             other, value = first.setdefault(user.text, (each, password))
             if value.text != password.text:
-                yield Hit(password.at, f"{each.id} logs in as {user.text} with another password than "
-                                       f"{other.id}")
+                yield Hit(password.at,
+                          f"{each.id} logs in as {user.text} with a different password than {other.id}")
 
 
-@rule("PCM027", Severity.WARNING, Effect.OUTAGE, "A monitor that needs another service",
+@rule("PCM027", Severity.WARNING, Effect.OUTAGE, "A monitor depends on another service",
       consequence="When Keystone or the database is slow, all monitors fail at once and every API is "
                   "restarted.",
       fix="monitor the daemon itself: url=http://ADDRESS:PORT/healthcheck, without a login",
@@ -181,9 +187,11 @@ _LISTENS = {
 }
 
 
-@rule("OCF002", Severity.ERROR, Effect.OUTAGE, "A monitor asks where the service does not listen",
-      consequence="The monitor never succeeds: the start fails on every node and the service stays down.",
-      fix="url=http://ADDRESS:PORT of what the service binds", source=OPENSTACK, errata=("E112", "E113"))
+@rule("OCF002", Severity.ERROR, Effect.OUTAGE,
+      "A monitor queries an address where the service does not listen",
+      consequence="The monitor never succeeds, so the start fails on every node and the service stays down.",
+      fix="set url=http://ADDRESS:PORT to the address that the service binds",
+      source=OPENSTACK, errata=("E112", "E113"))
 def asks_elsewhere(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         for each in cluster.of_type(*_LISTENS):
@@ -194,9 +202,9 @@ def asks_elsewhere(cloud: Cloud) -> Hits:
                      if service.project == project and service.node == cluster.node
                      for option in service.named(*names)}
             if each.agent.startswith("ocf:openstack:") and bound and not bound & (asked | EVERYWHERE):
-                yield Hit(url.at if url else each.at, f"the monitor of {each.id} asks "
-                          f"{', '.join(sorted(asked))}, and the service listens on "
-                          f"{', '.join(sorted(bound))}")
+                yield Hit(url.at if url else each.at,
+                          f"the monitor of {each.id} queries {', '.join(sorted(asked))}, but the service "
+                          f"listens on {', '.join(sorted(bound))}")
 
 
 _FLAWS = {
@@ -210,10 +218,10 @@ _FLAWS = {
 }
 
 
-@rule("OCF003", Severity.ERROR, Effect.OUTAGE, "An agent that is known to do harm",
-      consequence="Failover takes more down than it brings up.",
-      fix="Neutron's own high availability: l3_ha = true, dhcp_agents_per_network = 2", source=OPENSTACK,
-      errata=("E123", "E124", "E125", "E128"))
+@rule("OCF003", Severity.ERROR, Effect.OUTAGE, "A resource agent with known harmful bugs",
+      consequence="A failover stops more than it starts.",
+      fix="use Neutron's own high availability: l3_ha = true, dhcp_agents_per_network = 2",
+      source=OPENSTACK, errata=("E123", "E124", "E125", "E128"))
 def harmful_agent(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         for each in cluster.of_type(*_FLAWS) if not cluster.ours else ():
@@ -230,10 +238,11 @@ _NATIVE = {
 }
 
 
-@rule("OCF004", Severity.WARNING, Effect.SLOW, "Active and passive where all can be active",
-      consequence="A failover takes as long as a start, and one node does nothing.",
-      fix="run it on every node, without Pacemaker", source="the services' administrator guides",
-      errata=("E117", "E132", "E198", "E199"), versions="since OpenStack Juno")
+@rule("OCF004", Severity.WARNING, Effect.SLOW, "Active/passive for a service that supports active/active",
+      consequence="A failover takes as long as a start, and one node is idle.",
+      fix="run it on every node, without Pacemaker",
+      source="the services' administrator guides", errata=("E117", "E132", "E198", "E199"),
+      versions="since OpenStack Juno")
 def native_instead(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         for each in cluster.of_type(*_NATIVE):
@@ -243,9 +252,10 @@ def native_instead(cloud: Cloud) -> Hits:
                           Severity.INFO if cluster.ours else None)
 
 
-@rule("OSL010", Severity.ERROR, Effect.OUTAGE, "An address behind which nobody runs the service",
-      consequence="Every request to it is refused, on whichever node the address is.",
-      fix="add the service to the address's group", source="the files of both sides", errata=("E104",))
+@rule("OSL010", Severity.ERROR, Effect.OUTAGE, "No service runs behind a VIP",
+      consequence="Every request to it is refused, whichever node holds the VIP.",
+      fix="add the service to the VIP's group",
+      source="the files of both sides", errata=("E104",))
 def nobody_behind(cloud: Cloud) -> Hits:
     moved = addresses(cloud)
     for service in services(cloud):
@@ -257,13 +267,14 @@ def nobody_behind(cloud: Cloud) -> Hits:
             types = {cluster.resources[name].type for name in cluster.beside(address.id)
                      if name in cluster.resources}
             if types - {"IPaddr2"} and "glance-registry" not in types:
-                yield Hit(option.at, f"{option.name} is {option.value}, where {address.id} is, and no "
-                                     "glance-registry runs with it")
+                yield Hit(option.at,
+                          f"{option.name} is {option.value}, the VIP {address.id}, but no glance-registry "
+                          "is colocated with it")
 
 
-@rule("GLA003", Severity.WARNING, Effect.DATA, "Images on the disc of whichever node Glance runs on",
-      consequence="After a failover every image that was uploaded before is gone.",
-      fix="a store that all nodes reach (Swift, RBD, NFS), or a file system that moves in the same group",
+@rule("GLA003", Severity.WARNING, Effect.DATA, "Glance fails over without its images",
+      consequence="After a failover, all images that were uploaded before it are missing.",
+      fix="use a shared store (Swift, RBD, NFS), or add a file system to the same group",
       source="OpenStack HA guide, storage", errata=("E111",))
 def images_left_behind(cloud: Cloud) -> Hits:
     stores = ("stores", "default_store", "enabled_backends", "default_backend", "filesystem_store_datadir")
@@ -274,5 +285,5 @@ def images_left_behind(cloud: Cloud) -> Hits:
             elsewhere = any(re.search(r"rbd|swift|s3|cinder", option.value) for option in chosen)
             if not elsewhere and not any(_beside(cluster, each, "Filesystem")):
                 at: Place = chosen[0].at if chosen else each.at
-                yield Hit(at, f"{each.id} moves between nodes, and its images are in a directory that does "
-                              "not", Severity.INFO if cluster.ours else None)   # ours has the layer images
+                yield Hit(at, f"{each.id} fails over, but its image directory does not",
+                          Severity.INFO if cluster.ours else None)   # ours use the images layer

@@ -1,4 +1,4 @@
-"""Addresses across files: where clients connect, where something listens, and who takes whose port."""
+"""Addresses across files: where clients connect, what listens there, and port conflicts."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from fournines.audit.systems import galera
 from fournines.audit.systems.haproxy import balanced, balancers
 from fournines.audit.systems.hosts import caches
 from fournines.audit.systems.pacemaker import moving
+from fournines.audit.systems.proxysql import proxysql_listeners
 from fournines.audit.systems.rabbitmq import brokers
 from fournines.audit.systems.services import (
     Option,
@@ -28,23 +29,28 @@ EVERYWHERE = frozenset(("0.0.0.0", "::", "*", "[::]"))  # noqa: S104  read, not 
 LOOPBACK = frozenset(("localhost", "127.0.0.1", "::1"))
 
 
-@rule("OSL004", Severity.ERROR, Effect.OUTAGE, "A database URL goes past the load balancer",
-      consequence="When that one member is lost the service stands still, although the database goes on.",
-      fix="the VIP on which HAProxy listens for the database", source="OpenStack HA guide, database",
-      errata=("E107",))
+@rule("OSL004", Severity.ERROR, Effect.OUTAGE, "A database URL bypasses the load balancer",
+      consequence="The service stops when that one node fails, although the database is still up.",
+      fix="use the VIP on which the load balancer offers the database",
+      source="OpenStack HA guide, database", errata=("E107",))
 def past_the_balancer(cloud: Cloud) -> Hits:
     members = {server.address for balancer, proxy in balanced(cloud) if balancer.service(proxy) == "mysql"
                for server in proxy.servers}
     members |= {member for server in galera.servers(cloud) for member in server.members}
+    proxied = {(node, listener.port) for node, listener, _ in proxysql_listeners(cloud)}
+    proxied |= {(balancer.node, bind.port) for balancer in balancers(cloud) for proxy in balancer.proxies
+                for bind in proxy.binds if bind.everywhere or bind.address in LOOPBACK}
     for service in services(cloud):
         for option, endpoint in databases_of(service):
-            if members and endpoint.host in members | LOOPBACK and endpoint.host not in moving(cloud):
-                yield Hit(option.at, f"the database of {service.name} is on {endpoint.host}, a single member")
+            if endpoint.host in LOOPBACK and (service.node, endpoint.port or 3306) in proxied:
+                continue   # through a proxy on its own node
+            if len(members) > 1 and endpoint.host in (members | LOOPBACK) - moving(cloud):
+                yield Hit(option.at, f"the database of {service.name} is the single node {endpoint.host}")
 
 
 @dataclass(frozen=True, slots=True)
 class _Listener:
-    """Something other than HAProxy that takes a port; ``address`` None for every address."""
+    """A program other than HAProxy that binds a port. ``address`` is None for all addresses."""
 
     node: str
     what: str
@@ -63,12 +69,11 @@ _BOUND = {
 }
 
 
-@rule("OSL007", Severity.ERROR, Effect.OUTAGE, "A service takes the port of the load balancer",
-      consequence="Whichever starts second fails: often HAProxy, on the node that has just been given the "
-                  "VIP.",
-      fix="let the service listen on the node's own address only",
-      source="OpenStack HA guide, database and HAProxy",
-      errata=("E136", "E189"))
+@rule("OSL007", Severity.ERROR, Effect.OUTAGE, "A service binds the load balancer's port",
+      consequence="Whichever starts second fails. Often that is HAProxy, on the node that has just received "
+                  "the VIP.",
+      fix="bind the service to the node's own address only",
+      source="OpenStack HA guide, database and HAProxy", errata=("E136", "E189"))
 def port_taken(cloud: Cloud) -> Hits:
     listeners: dict[tuple[str, int], list[_Listener]] = {}
     for listener in _listeners(cloud):
@@ -95,7 +100,7 @@ def _listeners(cloud: Cloud) -> Iterator[_Listener]:
         taken = _port(port_option.value if port_option else "") or 3306
         if bound is not None:
             yield _Listener(server.node, "the database", _one(bound.value), taken, bound.at)
-        elif server.whole:
+        elif server.whole and server.options:
             yield _Listener(server.node, "the database (no bind_address)", None, taken, server.at)
     for broker in brokers(cloud):
         listening = broker.starting("listeners.tcp")
@@ -104,10 +109,13 @@ def _listeners(cloud: Cloud) -> Iterator[_Listener]:
             yield _Listener(broker.node, "the broker", _one(address), _port(text), setting.at)
         if not listening and broker.settings:
             yield _Listener(broker.node, "the broker (no listeners.tcp)", None, 5672, broker.at)
+    for node, listener, at in proxysql_listeners(cloud):
+        yield _Listener(node, "ProxySQL", _one(listener.host), listener.port or 0, at)
     for cache in caches(cloud):
+        port = next((_port(value) for value, _ in reversed(cache.values("p"))), 11211)
         for value, at in cache.values("l"):
             for address in value.split(","):
-                yield _Listener(cache.node, "memcached", _one(address), 11211, at)
+                yield _Listener(cache.node, "memcached", _one(address), port, at)
 
 
 def _one(address: str) -> str | None:
@@ -118,10 +126,10 @@ def _port(text: str) -> int:
     return int(text) if re.fullmatch(r"[0-9]{1,5}", text) else 0
 
 
-@rule("OSL009", Severity.ERROR, Effect.OUTAGE, "Clients connect where nothing listens",
-      consequence="Every request of this service to that one fails, on whichever node the VIP is.",
-      fix="the port on which HAProxy listens on that address", source="the files of both sides",
-      errata=("E109",))
+@rule("OSL009", Severity.INFO, Effect.OUTAGE, "No known listener where a service connects",
+      consequence="Unless a program whose files were not audited listens there, every such request fails.",
+      fix="check what listens there (ss -ltn), or use a port on which HAProxy listens",
+      source="the files of both sides", errata=("E109",))
 def nothing_listens(cloud: Cloud) -> Hits:
     listened: dict[str, set[int]] = {}
     everywhere: set[int] = set()
@@ -135,18 +143,21 @@ def nothing_listens(cloud: Cloud) -> Hits:
                     listened.setdefault(bind.address, set()).add(bind.port)
                 if not proxy.answers_itself:
                     for_clients.add(bind.address)
+    others = {(listener.address, listener.port) for listener in _listeners(cloud)}
     for service in services(cloud):
         for option, endpoint, port in asked_by(service):
             ports = listened.get(endpoint.host)
-            if ports and endpoint.host in for_clients and port not in ports | everywhere:
-                yield Hit(option.at, f"{option.name} of {service.name} is {endpoint.host}:{port}, and "
-                          f"HAProxy listens there on {', '.join(map(str, sorted(ports)))} only")
+            known = {(endpoint.host, port), (None, port)} & others
+            if ports and endpoint.host in for_clients and port not in ports | everywhere and not known:
+                yield Hit(option.at,
+                          f"{option.name} of {service.name} is {endpoint.host}:{port}, where HAProxy "
+                          f"listens only on {', '.join(map(str, sorted(ports)))}")
 
 
-@rule("SYS001", Severity.ERROR, Effect.OUTAGE, "Nodes or services disagree about what they share",
-      consequence="What a client sees depends on the node that answers, and changes with a failover.",
-      fix="write the files of all nodes from one source", source="the files of both sides",
-      errata=("E073", "E107"))
+@rule("SYS001", Severity.WARNING, Effect.OUTAGE, "Nodes or services disagree on a shared setting",
+      consequence="The result of a request depends on the node that answers it, and changes with a failover.",
+      fix="generate the files of all nodes from one source",
+      source="the files of both sides", errata=("E073", "E107"))
 def drift(cloud: Cloud) -> Hits:
     apart = {"nova"} if _several_cells(cloud) else set()
     sets = [(service, option, frozenset(endpoint.host for endpoint in endpoints))
@@ -156,9 +167,9 @@ def drift(cloud: Cloud) -> Hits:
     for service, option, hosts in sets:
         if hosts.isdisjoint(most):
             comparable = are_addresses(hosts) == are_addresses(most)
-            yield Hit(option.at, f"the brokers of {service.name} ({', '.join(sorted(hosts))}) are none of "
-                                 f"those that other services name ({', '.join(sorted(most))})",
-                      None if comparable else Severity.WARNING)
+            yield Hit(option.at,
+                      f"the brokers of {service.name} ({', '.join(sorted(hosts))}) differ from those of "
+                      f"other services ({', '.join(sorted(most))})", None if comparable else Severity.INFO)
     yield from _accounts(cloud)
     first: dict[tuple[str, str, str], tuple[Service, Option]] = {}
     for service in services(cloud):
@@ -170,9 +181,15 @@ def drift(cloud: Cloud) -> Hits:
             if name == "metadata_proxy_shared_secret":
                 key = ("", name, "")
             other, seen = first.setdefault(key, (service, shared))
-            if seen.value != shared.value:
-                yield Hit(shared.at, f"{name} of {service.name} is another one than that of {other.name} on "
-                                     f"{other.node}")
+            masked = "***" in seen.value + shared.value   # by sosreport
+            if not masked and _unordered(seen.value) != _unordered(shared.value):
+                yield Hit(shared.at, f"{name} of {service.name} differs from that of {other.name} on "
+                                     f"{other.node}", Severity.ERROR if name in _SECRETS else None)
+
+
+def _unordered(value: str) -> list[str]:
+    """A URL's parts, sorted: nodes may list the same brokers in different orders."""
+    return sorted(re.split("[/,]", re.sub(r"[?&]bind_address=[^&]*", "", value)))
 
 
 def _several_cells(cloud: Cloud) -> bool:
@@ -184,7 +201,7 @@ def _several_cells(cloud: Cloud) -> bool:
 
 
 def _accounts(cloud: Cloud) -> Iterator[Hit]:
-    """Services that use one schema under different names: what one may write the other may not change."""
+    """Find services that use one schema with different accounts, whose privileges may differ."""
     first: dict[tuple[str, str], tuple[Service, str]] = {}
     for service in services(cloud):
         for option, endpoint in databases_of(service):
@@ -197,10 +214,11 @@ def _accounts(cloud: Cloud) -> Iterator[Hit]:
                                      f"{other.name} as {user}", Severity.WARNING)
 
 
+_SECRETS = ("metadata_proxy_shared_secret", "auth_encryption_key")
 _SHARED = (
     ("database", "connection"), ("DEFAULT", "transport_url"), ("DEFAULT", "metadata_proxy_shared_secret"),
     ("neutron", "metadata_proxy_shared_secret"), ("DEFAULT", "auth_encryption_key"),
     ("DEFAULT", "public_endpoint"),
     ("keystone_authtoken", "auth_url"), ("token", "provider"),
 )
-"""Options that mean the same on every node; the metadata secret also between Nova and Neutron."""
+"""Options that must be equal on every node. The metadata secret must also match between Nova and Neutron."""

@@ -1,4 +1,4 @@
-"""What starts at boot beside Pacemaker, which starts it too."""
+"""Services that both systemd and Pacemaker start."""
 
 from __future__ import annotations
 
@@ -24,9 +24,9 @@ _BY_NAME = ("systemd:", "service:", "lsb:", "upstart:")
 _LINK = re.compile(r".*/(?P<name>[^/]+)\.service")
 
 
-@rule("PCM022", Severity.ERROR, Effect.DATA, "A service of the cluster that starts at boot",
-      consequence="A node that boots runs it beside the one that has it; Pacemaker then stops both.",
-      fix="systemctl disable NAME on all nodes; Pacemaker starts it",
+@rule("PCM022", Severity.ERROR, Effect.DATA, "A service that Pacemaker manages also starts at boot",
+      consequence="A rebooted node starts a second instance. Pacemaker then stops both.",
+      fix="run systemctl disable NAME on all nodes",
       source="Pacemaker Explained, resources: they must not be started at boot")
 def started_twice(cloud: Cloud) -> Hits:
     managed = {unit: each for cluster in clusters(cloud) for each in cluster.primitives
@@ -35,7 +35,7 @@ def started_twice(cloud: Cloud) -> Hits:
         match = _LINK.fullmatch(file.path)
         primitive = managed.get(match["name"]) if match else None
         if primitive is not None:
-            yield Hit(file.at(), f"{file.node} starts it at boot, and Pacemaker as {primitive.id}")
+            yield Hit(file.at(), f"{file.node} starts it at boot, but Pacemaker manages it as {primitive.id}")
 
 
 def _units(primitive: Primitive) -> tuple[str, ...]:

@@ -1,4 +1,4 @@
-"""What all clients together may ask of one server, which has to carry them after a failover."""
+"""Connection limits: after a failover, one server carries all clients."""
 
 from __future__ import annotations
 
@@ -14,20 +14,24 @@ _WORKERS = ("workers", "api_workers", "rpc_workers", "osapi_compute_workers", "m
             "osapi_volume_workers")
 
 
-@rule("GAL013", Severity.WARNING, Effect.OUTAGE, "Services may open more connections than the database takes",
-      consequence="After a failover every service comes back at once, to one server: Too many connections.",
-      fix="raise max_connections, or lower max_pool_size and max_overflow of [database]",
+@rule("GAL013", Severity.WARNING, Effect.OUTAGE,
+      "Services can open more connections than the database allows",
+      consequence="After a failover all services reconnect to one server at once and get the error Too many "
+                  "connections.",
+      fix="raise max_connections, or lower max_pool_size and max_overflow in [database]",
       source="oslo.db configuration options, max_pool_size and max_overflow; MariaDB Knowledge Base, "
              "max_connections")
 def too_many_connections(cloud: Cloud) -> Hits:
     using = [service for service in services(cloud) if any(databases_of(service))]
     needed = sum(_connections(service) for service in using)
+    pooled = sum(_connections(service, overflowing=False) for service in using)
     for server in servers(cloud):
         limit, at = _limit(server)
-        if limit is not None and needed > limit:
+        if limit is not None and needed > limit and server.options:
             nodes = len({service.node for service in using})
             yield Hit(at, f"{len(using)} services on {nodes} nodes may open at least {needed} connections, "
-                          f"and max_connections is {limit}")
+                          f"and max_connections is {limit}",
+                      None if limit <= DEFAULT_CONNECTIONS or pooled > limit else Severity.INFO)
 
 
 def _limit(server: Server) -> tuple[int | None, Place]:
@@ -37,9 +41,9 @@ def _limit(server: Server) -> tuple[int | None, Place]:
     return (int(option.value) if option.value.isdecimal() and len(option.value) < 10 else None), option.at
 
 
-def _connections(service: Service) -> int:
-    """At least: where no file says how many processes there are, one; a limit of -1 or 0 is none."""
+def _connections(service: Service, *, overflowing: bool = True) -> int:
+    """A lower bound. It assumes one process if no worker count is set, and ignores unlimited pools."""
     pool = service.number("database", "max_pool_size", DEFAULT_POOL)
-    overflow = service.number("database", "max_overflow", DEFAULT_OVERFLOW)
+    overflow = service.number("database", "max_overflow", DEFAULT_OVERFLOW) if overflowing else 0
     processes = sum(service.number(option.section, option.name, 1) for option in service.named(*_WORKERS))
     return int(max(1, processes) * (max(0, pool) + max(0, overflow)))

@@ -1,4 +1,4 @@
-"""Certificates: that they last, do not all end on one day, and are for the names that clients use."""
+"""Certificates: expiry, simultaneous expiry, and the names that clients use."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ WARNED = timedelta(days=30)
 TOGETHER = timedelta(days=1)
 
 
-@rule("SEC001", Severity.ERROR, Effect.OUTAGE, "A certificate that fails when it is needed",
-      consequence="The node to which the VIP moves, or all nodes on one day, refuse every client that checks "
-                  "certificates.",
-      fix="renew it before it ends, each node's on another day, with the names that clients use as "
-          "subjectAltName",
+@rule("SEC001", Severity.ERROR, Effect.OUTAGE,
+      "A certificate is expired, expires soon or has the wrong names",
+      consequence="Clients that verify certificates fail on the node that takes over the VIP, or on all "
+                  "nodes on the same day.",
+      fix="renew it, on a different day for each node, with the names that clients use in subjectAltName",
       source="RFC 5280, section 4.1.2.5; RFC 9525, section 6; rabbitmq.com/docs/ssl")
 def failing_certificates(cloud: Cloud) -> Hits:
     found = tuple(presented(cloud))
@@ -33,13 +33,13 @@ def failing_certificates(cloud: Cloud) -> Hits:
 def _ending(each: Presented, now: datetime) -> Iterator[Hit]:
     day = f"{each.leaf.expires:%Y-%m-%d}"
     if each.leaf.expires <= now:
-        yield Hit(each.file.at(), f"{each.server} presents it, and it ended on {day}")
+        yield Hit(each.file.at(), f"{each.server} presents it, and it expired on {day}")
     elif each.leaf.expires <= now + WARNED:
-        yield Hit(each.file.at(), f"{each.server} presents it, and it ends on {day}", Severity.WARNING)
+        yield Hit(each.file.at(), f"{each.server} presents it, and it expires on {day}", Severity.WARNING)
 
 
 def _together(found: tuple[Presented, ...]) -> Iterator[Hit]:
-    """Nodes whose certificates could be renewed one by one, and all end at once."""
+    """Find per-node certificates that all expire at once."""
     by_server: dict[str, dict[str, Presented]] = {}
     for each in found:
         by_server.setdefault(each.server, {}).setdefault(each.node, each)
@@ -47,12 +47,13 @@ def _together(found: tuple[Presented, ...]) -> Iterator[Hit]:
         first, *others = sorted(nodes.values(), key=lambda each: each.leaf.expires)
         own = len({each.leaf.serial for each in nodes.values()}) == len(nodes)
         if others and own and others[-1].leaf.expires - first.leaf.expires < TOGETHER:
-            yield Hit(first.file.at(), f"those of {server} on all {len(nodes)} nodes end on "
-                                       f"{first.leaf.expires:%Y-%m-%d}", Severity.INFO)
+            yield Hit(first.file.at(),
+                      f"the certificates of {server} on all {len(nodes)} nodes expire on "
+                      f"{first.leaf.expires:%Y-%m-%d}", Severity.INFO)
 
 
 def _for_other_names(cloud: Cloud, found: tuple[Presented, ...]) -> Iterator[Hit]:
-    """Of the certificates of one listener one at least has to be for what its clients ask for."""
+    """At least one certificate of a listener must cover the name that its clients use."""
     listeners: dict[tuple[str, int], dict[str, list[Presented]]] = {}
     for each in found:
         if each.bind is not None and each.bind.port is not None:
@@ -64,8 +65,9 @@ def _for_other_names(cloud: Cloud, found: tuple[Presented, ...]) -> Iterator[Hit
                 continue
             for node, choice in nodes.items():
                 if not any(each.leaf.covers(host) for each in choice):
-                    yield Hit(choice[0].at, f"clients ask for {host}:{port}, and the certificate here on "
-                                            f"{node} is for {', '.join(choice[0].leaf.names) or 'no name'}")
+                    yield Hit(choice[0].at,
+                              f"clients connect to {host}:{port}, but the certificate on {node} is for "
+                              f"{', '.join(choice[0].leaf.names) or 'no name'}")
 
 
 def _asked(cloud: Cloud) -> Iterator[tuple[str, int]]:

@@ -1,4 +1,4 @@
-"""Clocks that agree: tokens, certificates, Galera and Pacemaker all take the time for granted."""
+"""Time synchronisation, on which tokens, certificates, Galera and Pacemaker depend."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.findings import Severity
 
 ENOUGH = 3
-"""Of two sources that differ nobody knows which is wrong; RFC 8633 (BCP 223) advises four."""
+"""Two sources cannot outvote each other. RFC 8633 recommends four."""
 
 _IN_A_POOL = 4   # chrony's default of maxsources; ntpd takes more
 _CHRONY = re.compile(r".*/(?:chrony/.+|chrony\.conf)")
 
 
-@rule("TIM001", Severity.WARNING, Effect.SLOW, "Clocks that may go wrong, or jump",
-      consequence="Tokens and certificates are refused by the node whose clock is off, and Pacemaker takes a "
-                  "jump for a timeout.",
-      fix="four servers or a pool, and makestep 1 3",
+@rule("TIM001", Severity.WARNING, Effect.SLOW, "The clock can drift or jump",
+      consequence="A node with the wrong time rejects tokens and certificates, and Pacemaker treats a jump "
+                  "as a timeout.",
+      fix="configure four servers or a pool, and makestep 1 3",
       source="chrony.conf(5), makestep; RFC 8633, section 3.2; Pacemaker Explained, clocks that jump")
 def unsafe_clock(cloud: Cloud) -> Hits:
     added: dict[str, set[str]] = {}
@@ -38,11 +38,11 @@ def unsafe_clock(cloud: Cloud) -> Hits:
                      if not " ".join(each.words).startswith("/etc/")]
         if count < ENOUGH and not listening:
             yield Hit(file.at(), f"{count or 'no'} source{'s' if count != 1 else ''} of time",
-                      Severity.INFO if elsewhere and count else Severity.WARNING if count else Severity.ERROR)
+                      Severity.INFO if count or elsewhere else None, "configure four servers, or a pool")
         for step in document.named("makestep") if _CHRONY.fullmatch(file.path) else ():
             if len(step.words) > 1 and step.words[1].startswith("-"):
-                yield Hit(file.at(step.line), "the clock may be set back at any time, not only at the start",
-                          change=Swap(r"(?<=\S)\s+-\d+(?=\s*$)", " 3"))
+                yield Hit(file.at(step.line), "chrony can step the clock at any time, not only at startup",
+                          fix="use makestep 1 3", change=Swap(r"(?<=\S)\s+-\d+(?=\s*$)", " 3"))
 
 
 def _is_main(file: File) -> bool:

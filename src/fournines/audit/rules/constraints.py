@@ -1,4 +1,4 @@
-"""Pacemaker: what must run together, in which order, and names that lead nowhere."""
+"""Pacemaker constraints: colocation, ordering, clones, and undefined references."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from fournines.audit.cloud import Cloud
 from fournines.audit.knowledge.agents import OPENSTACK
+from fournines.audit.knowledge.keywords import misspelling_of
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.corosync import memberships
 from fournines.audit.systems.pacemaker import clusters
@@ -16,17 +17,17 @@ from fournines.findings import Severity
 EXPLAINED = "Pacemaker Explained"
 ADDRESSES = ("IPaddr2", "IPaddr", "IPv6addr")
 REACHING = ("ping", "reach", "ethmonitor")
-"""Agents that look whether a node reaches anybody."""
+"""Agents that monitor a node's connectivity."""
 LOOKS = (*REACHING, "SysInfo", "HealthCPU", "HealthIOWait", "HealthSMART")
-"""Agents that measure and serve nobody."""
+"""Agents that only monitor and provide no service."""
 CLUSTER_FILE_SYSTEMS = frozenset(("gfs2", "ocfs2", "nfs", "nfs4", "glusterfs", "ceph", "lustre"))
 
 
-@rule("PCM009", Severity.ERROR, Effect.OUTAGE, "A name that leads nowhere, or to two things",
-      consequence="The crm shell refuses it; with -F it drops the name and commits the rest, so that the "
-                  "group runs without its address or service.",
-      fix="correct the name, or define what it names", source="crmsh; Pacemaker's schema",
-      errata=("E082", "E105", "E130"))
+@rule("PCM009", Severity.ERROR, Effect.OUTAGE, "An id is undefined or defined twice",
+      consequence="crm refuses it. With -F it drops the reference and commits the rest, so the group runs "
+                  "without its VIP or service.",
+      fix="correct the id, or define the resource",
+      source="crmsh; Pacemaker's schema", errata=("E082", "E105", "E130"))
 def dangling(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         known = {*cluster.resources, *(each.id for each in cluster.containers),
@@ -34,7 +35,7 @@ def dangling(cloud: Cloud) -> Hits:
         for what, value in cluster.named:
             if value.text not in known:
                 near = _near(value.text, known)
-                yield Hit(value.at, f"{what} names {value.text}, which is nowhere defined{near}")
+                yield Hit(value.at, f"{what} names {value.text}, which is not defined{near}")
         for id, times in Counter(each.text for each in cluster.ids).items():
             if times > 1:
                 yield Hit([each for each in cluster.ids if each.text == id][-1].at, f"{id} is defined twice")
@@ -47,16 +48,13 @@ def dangling(cloud: Cloud) -> Hits:
 
 
 def _near(name: str, known: set[str]) -> str:
-    """The name that was meant, if one differs from it by one letter."""
-    for other in sorted(known):
-        if abs(len(other) - len(name)) <= 1 and sum(a != b for a, b in zip(name, other, strict=False)) <= 1:
-            return f": {other} is"
-    return ""
+    meant = misspelling_of(name, frozenset(known))
+    return f"; did you mean {meant}?" if meant else ""
 
 
-@rule("PCM010", Severity.ERROR, Effect.OUTAGE, "An address that is tied to no service",
-      consequence="Address and service run on different nodes: clients reach a node where nothing answers.",
-      fix="put both into one group, or colocate the service with the address and order it after it",
+@rule("PCM010", Severity.WARNING, Effect.OUTAGE, "A VIP is not tied to a service",
+      consequence="The VIP and its service can run on different nodes, where clients get no answer.",
+      fix="put both into one group, or colocate and order them",
       source=f"{EXPLAINED}, Colocation", errata=("E082",))
 def loose_address(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
@@ -68,15 +66,15 @@ def loose_address(cloud: Cloud) -> Hits:
             others = [each for each in cluster.primitives
                       if not each.fences and each is not address and each.type not in LOOKS]
             served = beside - {*ADDRESSES, *LOOKS, "Filesystem", "drbd"} or near & unmodelled   # a bundle
-            if not served and others:
-                yield Hit(address.at, f"{address.id} is in no group or colocation with a service")
+            ruled = any(each.ruled and each.resource in near for each in cluster.locations)
+            if not served and others and not ruled:
+                yield Hit(address.at, f"{address.id} is not grouped or colocated with any service")
 
 
-@rule("PCM029", Severity.WARNING, Effect.OUTAGE, "Nothing looks whether clients reach the node",
-      consequence="A node that loses its cable to the clients, and is still heard over another link, keeps "
-                  "the address: it is down until the cable is back.",
-      fix="a clone of ocf:pacemaker:ping that asks the members, and their gateway where two are alone; and a "
-          "rule by which nodes that reach somebody are preferred",
+@rule("PCM029", Severity.WARNING, Effect.OUTAGE, "Connectivity to clients is not monitored",
+      consequence="A node that loses its client link stays in the cluster over another link and keeps the "
+                  "VIP, which is then unreachable.",
+      fix="clone ocf:pacemaker:ping with the gateway in host_list, and add a location rule on its attribute",
       source="ocf_pacemaker_ping(7); Pacemaker Explained, Rules")
 def unreached(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
@@ -84,9 +82,10 @@ def unreached(cloud: Cloud) -> Hits:
         address = next(cluster.of_type(*ADDRESSES), None)
         looked = any(each.type in REACHING for each in cluster.primitives)
         if membership is None or membership.links < 2 or looked or address is None:
-            continue   # who loses its only link is lost, and fenced
-        yield Hit(address.at, f"{address.id} stays on a node that only its clients do not reach: heartbeats "
-                              f"have {membership.links} links")
+            continue   # a node that loses its only link is fenced
+        yield Hit(address.at,
+                  f"{address.id} stays on a node that has lost its client link, because Corosync has "
+                  f"{membership.links} links")
 
 
 def _promotable(cluster: Cluster) -> Iterator[tuple[Container, Primitive]]:
@@ -107,22 +106,35 @@ def _stacked(cluster: Cluster) -> Iterator[tuple[Primitive, Container]]:
                 yield filesystem, clone
 
 
-@rule("PCM011", Severity.ERROR, Effect.OUTAGE, "Order without colocation, or colocation without order",
-      consequence="A service starts before its disc, its address or its database: the start fails, and a "
-                  "failed start keeps it from that node.",
-      fix="both: colocation inf: SERVICE CLONE:Promoted and order CLONE:promote SERVICE:start",
+@rule("PCM011", Severity.ERROR, Effect.OUTAGE, "A resource is not ordered after what it depends on",
+      consequence="A service starts before its disk, VIP or database. The start fails, which bans it from "
+                  "that node.",
+      fix="add both: colocation inf: SERVICE CLONE:Promoted and order CLONE:promote SERVICE:start",
       source=f"{EXPLAINED}, Resource constraints", errata=("E077",))
 def half_bound(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         for filesystem, clone in _stacked(cluster):
             holders = {filesystem.id, *(each.id for each in cluster.around(filesystem.id))}
+            holders |= _before(cluster, holders)
             orders = [each for each in cluster.orders if each.first == clone.id and each.then in holders]
+            orders = [each for each in orders if each.first_action == "promote"] or orders
             for order in orders:
                 if order.first_action != "promote":
                     yield Hit(order.at, f"{order.id} waits for {clone.id} to be started, not promoted")
             if not orders:
                 yield Hit(filesystem.at, f"nothing orders {filesystem.id} after the promotion of {clone.id}")
         yield from _after_the_database(cluster)
+
+
+def _before(cluster: Cluster, names: set[str]) -> set[str]:
+    """Everything that is ordered before these resources, directly or through others."""
+    found, waiting = set[str](), list(names)
+    while waiting:
+        then = waiting.pop()
+        firsts = {each.first for each in cluster.orders if each.then == then} - found
+        found |= firsts
+        waiting += firsts
+    return found
 
 
 _USERS = frozenset(name for name in OPENSTACK if not name.startswith(("neutron-agent", "neutron-metadata",
@@ -145,20 +157,24 @@ def _after_the_database(cluster: Cluster) -> Hits:
                       f"order o_data_before_{group.id} Optional: DATABASE BROKER {group.id}")
 
 
-@rule("PCM012", Severity.ERROR, Effect.DATA, "A file system that is not bound to where DRBD is promoted",
-      consequence="It is mounted on a secondary: that fails, or promotes the secondary beside the primary.",
-      fix="colocation inf: FILESYSTEM CLONE:Promoted", source="Clusters from Scratch, DRBD")
+@rule("PCM012", Severity.ERROR, Effect.DATA, "A file system is not colocated with the DRBD primary",
+      consequence="Pacemaker mounts it on a secondary. That fails, or creates a second primary.",
+      fix="add colocation inf: FILESYSTEM CLONE:Promoted",
+      source="Clusters from Scratch, DRBD")
 def unbound_file_system(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         for filesystem, clone in _stacked(cluster):
-            holders = {filesystem.id, *(each.id for each in cluster.around(filesystem.id))}
-            if not any(each.resource in holders and each.with_resource == clone.id and each.must
-                       and each.with_role in PROMOTED for each in cluster.colocations):
+            holders = cluster.beside(filesystem.id) - {clone.id}
+            if not any(one in holders and other == clone.id and role in PROMOTED
+                       for each in cluster.colocations if each.must
+                       for one, other, role in ((each.resource, each.with_resource, each.with_role),
+                                                (each.with_resource, each.resource, each.role))):
                 yield Hit(filesystem.at, f"{filesystem.id} is not colocated with the promoted {clone.id}")
 
 
-@rule("PCM018", Severity.ERROR, Effect.OUTAGE, "Two resources fight for one address, device or directory",
-      consequence="Each takes from the other what it has just started.", fix="remove one of the two",
+@rule("PCM018", Severity.ERROR, Effect.OUTAGE, "Two resources manage the same address, device or directory",
+      consequence="Stopping or starting one breaks the other.",
+      fix="remove one of the two",
       source="the agents' meta-data, unique")
 def twice_the_same(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
@@ -174,22 +190,27 @@ def twice_the_same(cloud: Cloud) -> Hits:
                 if other is not each and other.parameters != each.parameters:
                     yield Hit(value.at, f"{each.id} and {other.id} have the same {name}")
                 elif other is not each:
-                    yield Hit(each.at, f"{each.id} and {other.id} are the same")
+                    yield Hit(each.at, f"{each.id} and {other.id} are identical")
 
 
-@rule("PCM019", Severity.ERROR, Effect.DATA, "A DRBD clone with the wrong options",
-      consequence="Two primaries write to one file system, or promotion scores go stale and the older data "
-                  "is promoted.",
-      fix="meta promotable=true promoted-max=1 clone-max=2 clone-node-max=1 notify=true",
+@rule("PCM019", Severity.ERROR, Effect.DATA, "DRBD is not in a correctly configured promotable clone",
+      consequence="DRBD is never promoted, two primaries write to one file system, or a node with older "
+                  "data is promoted.",
+      fix="put it in a clone with meta promotable=true promoted-max=1 clone-node-max=1 notify=true",
       source="Clusters from Scratch, DRBD; drbd.conf(5), allow-two-primaries")
 def drbd_clone(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
+        for each in cluster.of_type("drbd"):
+            if not any(container.promotable for container in cluster.around(each.id)):
+                yield Hit(each.at, f"{each.id} is not in a promotable clone, so DRBD never becomes primary")
         local = {clone.id for filesystem, clone in _stacked(cluster)
                  if (kind := filesystem.parameter("fstype")) is None or kind.text not in CLUSTER_FILE_SYSTEMS}
         for clone, device in _promotable(cluster):
-            notify, without = clone.meta.get("notify"), device.parameter("ignore_missing_notifications")
+            notify = cluster.option(device, "notify")
+            without = device.parameter("ignore_missing_notifications")
             if (notify is None or not notify.on) and (without is None or not without.on):
-                yield Hit(notify.at if notify else clone.at, f"{clone.id} has no notify=true")
+                yield Hit(notify.at if notify else clone.at, f"{clone.id} does not set notify=true",
+                          fix="add meta notify=true to the clone")
             most = clone.number("promoted-max", "master-max")
             if most is not None and int(most.text) > 1 and clone.id in local:
                 yield Hit(most.at, f"{clone.id} may be promoted on {most.text} nodes, under a local file "
@@ -199,12 +220,13 @@ def drbd_clone(cloud: Cloud) -> Hits:
                 yield Hit(per_node.at, f"{clone.id} may run {per_node.text} times on one node")
 
 
-@rule("PCM024", Severity.WARNING, Effect.SLOW, "Ordered clones without interleave",
-      consequence="One instance that restarts restarts those of the clone behind it on all nodes.",
-      fix="meta interleave=true", source=f"{EXPLAINED}, Clone options")
+@rule("PCM024", Severity.INFO, Effect.SLOW, "Ordered clones without interleave",
+      consequence="When one instance restarts, the dependent clone restarts on all nodes.",
+      fix="add meta interleave=true",
+      source=f"{EXPLAINED}, Clone options")
 def no_interleave(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
-        clones = {each.id: each for each in cluster.containers if each.kind != "group"}
+        clones = {each.id: each for each in cluster.containers if each.kind not in ("group", "bundle")}
         for order in cluster.orders:
             then = clones.get(order.then)
             if order.first in clones and then is not None:
@@ -214,9 +236,9 @@ def no_interleave(cloud: Cloud) -> Hits:
                               f"{then.id} is ordered after the clone {order.first}, without interleave=true")
 
 
-@rule("PCM025", Severity.WARNING, Effect.OUTAGE, "Services that do not need each other in one group",
-      consequence="A member that fails, or cannot start, stops every member behind it.",
-      fix="clones, or single resources that are each colocated with the address",
+@rule("PCM025", Severity.WARNING, Effect.OUTAGE, "Independent services share one group",
+      consequence="When a member fails or cannot start, all later members stop.",
+      fix="use clones, or colocate each service with the VIP separately",
       source=f"{EXPLAINED}, Groups", errata=("E120", "E131"))
 def unrelated_services(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
@@ -224,9 +246,26 @@ def unrelated_services(cloud: Cloud) -> Hits:
             services = [member.text for member in group.members
                         if (each := cluster.resources.get(member.text)) is not None
                         and each.agent.startswith(("ocf:openstack:", "systemd:", "lsb:", "service:"))]
+            apis = any(cluster.resources[name].agent.startswith("ocf:openstack:") for name in services)
             fatal = cluster.setting("start-failure-is-fatal")
             forgiven = fatal is not None and fatal.off and "failure-timeout" in cluster.resource_defaults
             if group.kind == "group" and len(services) > 1:
                 yield Hit(group.at, f"{group.id} is a chain of {len(services)} services: when {services[0]} "
                                     f"fails, {', '.join(services[1:])} stop too",
-                          Severity.INFO if forgiven else None)
+                          Severity.INFO if forgiven or not apis else None)
+
+
+_NEED_NOTIFICATIONS = ("pgsqlms", "pgsql", "redis", "rabbitmq-server-ha")
+
+
+@rule("PCM050", Severity.WARNING, Effect.OUTAGE, "A promotable clone lacks the notifications its agent needs",
+      consequence="The agent refuses to start, or replicas do not learn which node is the new primary.",
+      fix="add meta notify=true to the clone",
+      source="PAF documentation, configuration; ocf_heartbeat_pgsql(7); ocf_heartbeat_redis(7)")
+def no_notifications(cloud: Cloud) -> Hits:
+    for cluster in clusters(cloud):
+        for each in cluster.of_type(*_NEED_NOTIFICATIONS):
+            clone = next((container for container in cluster.around(each.id) if container.promotable), None)
+            notify = cluster.option(each, "notify")
+            if clone is not None and (notify is None or not notify.on):
+                yield Hit(clone.at, f"{clone.id} does not set notify=true, which {each.type} needs")

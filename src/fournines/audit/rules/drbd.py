@@ -1,4 +1,4 @@
-"""DRBD: two copies that stay one, and what happens when they do not see each other."""
+"""DRBD: replication, fencing and split-brain handling."""
 
 from __future__ import annotations
 
@@ -16,44 +16,52 @@ MANUAL = "drbd.conf(5)"
 LOCAL = frozenset(("xfs", "ext3", "ext4", "btrfs"))
 
 
-@rule("DRB001", Severity.ERROR, Effect.DATA, "Writes that are acknowledged before both copies have them",
-      consequence="What was acknowledged last is lost with the primary; DRBD 8.3 refuses a resource without "
-                  "a protocol.",
-      fix="net { protocol C; }", source=f"{MANUAL}, protocol", errata=("E056",))
+@rule("DRB001", Severity.WARNING, Effect.DATA, "Writes are acknowledged before both replicas have them",
+      consequence="The last acknowledged writes are lost when the primary fails.",
+      fix="use net { protocol C; }, unless this replica is for disaster recovery",
+      source=f"{MANUAL}, protocol", errata=("E056",))
 def not_synchronous(cloud: Cloud) -> Hits:
     for resource in resources(cloud):
         protocol = resource.net("protocol")
         if protocol is None:
-            yield Hit(resource.at, f"{resource.name} names no protocol: 8.3 refuses it, later ones take C",
-                      Severity.WARNING)
+            yield Hit(resource.at, f"{resource.name} names no protocol: 8.3 refuses it, later ones use C",
+                      Severity.INFO)
         elif protocol.value.upper() in ("A", "B"):
             yield Hit(protocol.at, f"{resource.name} replicates with protocol {protocol.value.upper()}",
                       change=new_value("protocol", protocol.value, "C"))
 
 
-@rule("DRB002", Severity.ERROR, Effect.DATA, "Replication without fencing",
-      consequence="The link breaks, then the primary dies: the outdated copy is promoted and the newer data "
-                  "is thrown away; or both sides are primary.",
-      fix="net { fencing resource-and-stonith; } (DRBD 8: in disk), with handlers that fence the peer",
+@rule("DRB002", Severity.ERROR, Effect.DATA, "DRBD has no fencing",
+      consequence="If the link breaks and then the primary fails, the outdated replica is promoted and "
+                  "newer data is lost. Both sides can also become primary.",
+      fix="set net { fencing resource-and-stonith; } (DRBD 8: in disk) with fence-peer handlers, or use "
+          "quorum with three nodes",
       source=f"{MANUAL}, fencing; Clusters from Scratch, DRBD", errata=("E055",))
 def no_fencing(cloud: Cloud) -> Hits:
     unfenced = [cluster for cluster in clusters(cloud)
                 if cluster.primitives and (not cluster.fences or (cluster.fencing and cluster.fencing.off))]
     for resource in resources(cloud):
         policy = resource.fencing
-        if policy is None or policy.value == "dont-care":
-            yield Hit(policy.at if policy else resource.at, f"{resource.name} has no fencing policy")
+        quorum = resource.setting("options", "quorum")
+        if quorum is not None and quorum.value != "off" and len(resource.hosts) > 2:
+            continue   # quorum replaces fencing
+        if policy is None or policy.value == "dont-care":   # failover may be manual, or common was not given
+            yield Hit(policy.at if policy else resource.at, f"{resource.name} has no fencing policy",
+                      None if clusters(cloud) else Severity.WARNING)
         elif policy.value == "resource-only":
-            yield Hit(policy.at, f"{resource.name} marks the peer outdated, which needs a second way to it",
-                      Severity.WARNING)
+            yield Hit(policy.at,
+                      f"{resource.name} marks the peer outdated, which needs a second communication path",
+                      Severity.INFO)
         elif policy.value == "resource-and-stonith" and unfenced:
-            yield Hit(policy.at, f"{resource.name} waits for a node to be fenced, and Pacemaker fences none")
+            yield Hit(policy.at,
+                      f"{resource.name} waits for a node to be fenced, but Pacemaker has no working fencing")
 
 
-@rule("DRB003", Severity.ERROR, Effect.OUTAGE, "Handlers of fencing that are missing, or of another version",
-      consequence="I/O stands still for ever; or the constraint stays and the peer can never be promoted.",
-      fix="fence-peer and unfence-peer with crm-fence-peer.9.sh and crm-unfence-peer.9.sh (DRBD 8: "
-          "crm-fence-peer.sh and, after-resync-target, crm-unfence-peer.sh)",
+@rule("DRB003", Severity.ERROR, Effect.OUTAGE, "Fencing handlers are missing or for another version",
+      consequence="I/O is suspended indefinitely, or the constraint stays and the peer can never be "
+                  "promoted.",
+      fix="set fence-peer to crm-fence-peer.9.sh and unfence-peer to crm-unfence-peer.9.sh (DRBD 8: "
+          "crm-fence-peer.sh, and crm-unfence-peer.sh as after-resync-target)",
       source=f"{MANUAL}, handlers")
 def handlers(cloud: Cloud) -> Hits:
     for resource in resources(cloud):
@@ -64,17 +72,18 @@ def handlers(cloud: Cloud) -> Hits:
         after = resource.setting("handlers",
                                  "unfence-peer") or resource.setting("handlers", "after-resync-target")
         if fence is None:
-            yield Hit(policy.at, f"{resource.name} has the policy {policy.value} and no handler fence-peer")
+            yield Hit(policy.at, f"{resource.name} has the policy {policy.value} but no fence-peer handler")
         elif after is None:
-            yield Hit(fence.at, f"{resource.name} fences its peer and nothing ever lifts that")
+            yield Hit(fence.at, f"{resource.name} fences its peer but has no handler to unfence it")
         for handler in (fence, after):
             if handler is not None and resource.new and re.search(r"crm-(?:un)?fence-peer\.sh",
                                                                   handler.value):
-                yield Hit(handler.at, "the handler is that of DRBD 8")
+                yield Hit(handler.at, "this handler is for DRBD 8")
 
 
-@rule("DRB004", Severity.ERROR, Effect.DATA, "Two primaries under a file system for one",
-      consequence="Two nodes mount it at once and destroy it.", fix="remove allow-two-primaries",
+@rule("DRB004", Severity.ERROR, Effect.DATA, "Dual-primary mode without a cluster file system",
+      consequence="If two nodes mount a local file system at once, they corrupt it.",
+      fix="remove allow-two-primaries, unless it is for GFS2, OCFS2 or live migration",
       source=f"{MANUAL}, allow-two-primaries")
 def two_primaries(cloud: Cloud) -> Hits:
     kinds = {kind.text for cluster in clusters(cloud) for each in cluster.of_type("Filesystem")
@@ -83,15 +92,16 @@ def two_primaries(cloud: Cloud) -> Hits:
         both = resource.net("allow-two-primaries")
         if both is not None and both.on and (not kinds or kinds & LOCAL):
             yield Hit(both.at, f"{resource.name} may be primary on both sides",
+                      None if kinds else Severity.INFO,   # live migration and cluster file systems need it
                       change=Swap(r"\ballow-two-primaries(?:\s+yes)?\s*;", ""))
 
 
 _DISCARDING = re.compile(r"discard-.*|violently.*|call-pri-lost-after-sb")
 
 
-@rule("DRB005", Severity.ERROR, Effect.DATA, "A split brain that is resolved by throwing data away",
-      consequence="The newer database can be the one that is thrown away, and nobody is told.",
-      fix="after-sb-0pri, -1pri and -2pri disconnect, and a handler split-brain that tells somebody",
+@rule("DRB005", Severity.WARNING, Effect.DATA, "Split-brain is resolved by discarding data",
+      consequence="The discarded side can be the one with the newer data, and no one is notified.",
+      fix="set after-sb-0pri, after-sb-1pri and after-sb-2pri to disconnect, and add a split-brain handler",
       source=f"{MANUAL}, after-sb-*")
 def discards(cloud: Cloud) -> Hits:
     for resource in resources(cloud):
@@ -102,12 +112,14 @@ def discards(cloud: Cloud) -> Hits:
                 if setting.value == "discard-zero-changes":
                     continue   # one side has written nothing: there is nothing to lose
                 yield Hit(setting.at, f"{key} of {resource.name} is {setting.value}",
+                          Severity.ERROR if setting.value.startswith("violently") else None,
                           change=new_value(key, setting.value, "disconnect"))
 
 
-@rule("DRB006", Severity.WARNING, Effect.BLIND, "A failing disc that stays attached",
-      consequence="The node reads from its peer, block by block, and the redundancy is gone without a word.",
-      fix="disk { on-io-error detach; }", source=f"{MANUAL}, on-io-error")
+@rule("DRB006", Severity.WARNING, Effect.BLIND, "A failing disk stays attached",
+      consequence="The node reads the bad blocks from its peer, and redundancy is lost without notice.",
+      fix="set disk { on-io-error detach; }",
+      source=f"{MANUAL}, on-io-error")
 def not_detached(cloud: Cloud) -> Hits:
     for resource in resources(cloud):
         policy = resource.setting("disk", "on-io-error")
@@ -116,7 +128,7 @@ def not_detached(cloud: Cloud) -> Hits:
                       change=new_value("on-io-error", "pass_on", "detach"))
         elif (policy is not None and policy.value == "call-local-io-error"
               and resource.setting("handlers", "local-io-error") is None):
-            yield Hit(policy.at, f"{resource.name} calls a handler that is not there")
+            yield Hit(policy.at, f"{resource.name} has no local-io-error handler to call")
 
 
 def _number(setting: Setting | None, default: int) -> int:
@@ -124,9 +136,9 @@ def _number(setting: Setting | None, default: int) -> int:
     return int(setting.value) if setting is not None and number else default
 
 
-@rule("DRB007", Severity.WARNING, Effect.SLOW, "Timers of replication that contradict each other",
-      consequence="Writes stand still longer than the failover takes, or a healthy link is cut.",
-      fix="the defaults: timeout 60 (6 s), connect-int 10, ping-int 10, ping-timeout 5, ko-count 7",
+@rule("DRB007", Severity.WARNING, Effect.SLOW, "Replication timers contradict each other",
+      consequence="Writes stall for longer than a failover takes, or a healthy link is dropped.",
+      fix="use the defaults: timeout 60 (6 s), connect-int 10, ping-int 10, ping-timeout 5, ko-count 7",
       source=f"{MANUAL}, timeout")
 def network_timers(cloud: Cloud) -> Hits:
     for resource in resources(cloud):
@@ -140,14 +152,16 @@ def network_timers(cloud: Cloud) -> Hits:
                 yield Hit(at.at, f"timeout of {resource.name} is {timeout_s:g} s, and {key} "
                                  f"{_number(other, 10)} s")
         if count is not None and count.value == "0":
-            yield Hit(count.at, f"ko-count of {resource.name} is 0: a peer that hangs stops all writes for "
-                                "ever", change=new_value("ko-count", "0", "7"))
+            yield Hit(count.at,
+                      f"ko-count of {resource.name} is 0: a hung peer blocks all writes indefinitely",
+                      change=new_value("ko-count", "0", "7"))
 
 
-@rule("DRB008", Severity.WARNING, Effect.BLIND, "Copies that nobody compares, peers that nobody asks who "
-                                                "they are",
-      consequence="That the copies differ is found out at the failover.",
-      fix="net { verify-alg sha256; cram-hmac-alg sha256; shared-secret ...; }, and verify each month",
+@rule("DRB008", Severity.INFO, Effect.BLIND, "No online verification or peer authentication",
+      consequence="Differences between the replicas show only after a failover, and any host can pose as "
+                  "the peer.",
+      fix="set net { verify-alg sha256; cram-hmac-alg sha256; shared-secret ...; }, and run drbdadm verify "
+          "monthly",
       source=f"{MANUAL}, verify-alg", errata=("E057",))
 def never_compared(cloud: Cloud) -> Hits:
     for resource in resources(cloud):
@@ -155,13 +169,12 @@ def never_compared(cloud: Cloud) -> Hits:
                    what in (("verify-alg", "no verify-alg"), ("cram-hmac-alg", "no cram-hmac-alg"))
                    if resource.net(key) is None]
         if missing:
-            yield Hit(resource.at, f"{resource.name} has {' and '.join(missing)}",
-                      Severity.WARNING if "no verify-alg" in missing else Severity.INFO)
+            yield Hit(resource.at, f"{resource.name} has {' and '.join(missing)}")
 
 
-@rule("DRB009", Severity.ERROR, Effect.OUTAGE, "Hosts, ports or devices that do not fit",
-      consequence="The resource does not come up on that node: there is no second copy, or no service.",
-      fix="the names of the nodes as uname -n gives them; a port for each resource",
+@rule("DRB009", Severity.ERROR, Effect.OUTAGE, "Host names, ports or resource names do not match",
+      consequence="The resource does not come up on that node, so a replica or the whole service is missing.",
+      fix="use the host names from uname -n, the configured resource names, and one port per resource",
       source=f"{MANUAL}, on, address")
 def does_not_fit(cloud: Cloud) -> Hits:
     known = {name for cluster in clusters(cloud) for name in cluster.nodes}
@@ -170,7 +183,8 @@ def does_not_fit(cloud: Cloud) -> Hits:
     for resource in resources(cloud):
         for host in resource.hosts:
             if known and host.name not in known:
-                yield Hit(host.at, f"{resource.name} is on {host.name}, which is no node of the cluster")
+                yield Hit(host.at, f"{resource.name} is on {host.name}, which is not a Pacemaker node",
+                          Severity.WARNING if host.name.partition(".")[0] in known else Severity.INFO)
             for address in host.addresses:
                 other = taken.setdefault((host.name, address.value), resource)
                 if other.name != resource.name:
@@ -179,14 +193,12 @@ def does_not_fit(cloud: Cloud) -> Hits:
         for each in cluster.of_type("drbd"):
             wanted = each.parameter("drbd_resource")
             if wanted is not None and wanted.text not in names:
-                yield Hit(wanted.at, f"{each.id} is for the resource {wanted.text}, which is nowhere "
-                                     "configured")
+                yield Hit(wanted.at, f"{each.id} is for the resource {wanted.text}, which is not configured")
 
 
-@rule("TOP003", Severity.ERROR, Effect.DATA, "Two nodes, and nobody to decide between them",
-      consequence="When they do not see each other, both have half of the votes: either everything stops, or "
-                  "both go on.",
-      fix="a third node or a quorum device on a third machine; at the least two_node: 1 and tested fencing",
+@rule("TOP003", Severity.ERROR, Effect.DATA, "Two nodes without a tiebreaker or fencing",
+      consequence="In a partition each has half of the votes, so either both stop or both continue.",
+      fix="add a third node or a quorum device; at least set two_node: 1 and test fencing",
       source="corosync-qdevice(8); votequorum(5)", errata=("E051",))
 def no_arbiter(cloud: Cloud) -> Hits:
     arbiter = any(membership.has_device or len(membership.nodes) > 2 for membership in memberships(cloud))
@@ -196,5 +208,5 @@ def no_arbiter(cloud: Cloud) -> Hits:
     for resource in resources(cloud):
         hosts |= {host.name: host.at for host in resource.hosts}
     if len(hosts) == 2 and not arbiter and not fenced and (memberships(cloud) or clusters(cloud)):
-        yield Hit(next(iter(hosts.values())), f"{' and '.join(sorted(hosts))} hold everything, without a "
-                                              "third vote and without fencing")
+        yield Hit(next(iter(hosts.values())),
+                  f"{' and '.join(sorted(hosts))} have neither a third vote nor fencing")

@@ -1,4 +1,4 @@
-"""Fencing: whether every node can be made sure to be off, and nobody shoots in vain."""
+"""Fencing: can every node be fenced, reliably and in time?"""
 
 from __future__ import annotations
 
@@ -14,19 +14,24 @@ from fournines.findings import Severity
 EXPLAINED = "Pacemaker Explained"
 TOYS = frozenset(("external/ssh", "ssh", "fence_dummy", "null", "fence_null", "meatware", "fence_ack_manual",
                   "external/vmware-none", "suicide"))
+_MAPPED = r"([^\s;,:=]+)[:=][^\s;,]*"   # the node of NODE:PORT
 SOON_S = 60.0
 MANY_ATTEMPTS = 100   # each takes some seconds
 ON_BOARD = re.compile(r"fence_(?:ipmilan|idrac|ilo[0-9]?(?:_[a-z]+)?|redfish|imm|cisco_ucs)|external/ipmi")
 
 
 def _covers(device: Primitive) -> frozenset[str] | None:
-    """The nodes that a device can fence; None for all, or for whatever it finds out itself."""
+    """The nodes that a device can fence; None if it covers all, or finds them itself."""
     listed = device.parameter("pcmk_host_list", "hostlist", "hostname")
-    mapped = device.parameter("pcmk_host_map")
+    mapped, check = device.parameter("pcmk_host_map"), device.parameter("pcmk_host_check")
+    if device.partial or (check is not None and check.text != "static-list"):
+        return None
+    if listed is not None and mapped is not None:
+        return frozenset(re.findall(r"[^\s,;:=]+", listed.text)) | frozenset(re.findall(_MAPPED, mapped.text))
     if listed is not None:
-        return frozenset(re.split(r"[\s,;]+", listed.text.strip()))
+        return frozenset(re.findall(r"[^\s,;]+", listed.text))
     if mapped is not None:
-        return frozenset(pair.partition(":")[0] for pair in re.split(r"[\s;]+", mapped.text.strip()))
+        return frozenset(re.findall(_MAPPED, mapped.text))
     return None
 
 
@@ -43,18 +48,19 @@ def _uncovered(cluster: Cluster) -> tuple[str, ...]:
 
 
 def _remotes(cluster: Cluster) -> tuple[str, ...]:
-    """The machines that are no members and run pacemaker_remote, each named as its resource."""
+    """The Pacemaker Remote nodes, each named after its resource."""
     return tuple(each.id for each in cluster.of_type("remote"))
 
 
 def _guests(cluster: Cluster) -> frozenset[str]:
-    """The nodes that are a resource's virtual machine: to restart that is to fence them."""
+    """The guest nodes, which are fenced by restarting their virtual machine."""
     return frozenset(name.text for each in cluster.primitives if (name := each.meta.get("remote-node")))
 
 
-@rule("FEN001", Severity.ERROR, Effect.OUTAGE, "A node that nothing can fence",
-      consequence="When that node is lost the whole cluster waits, and nothing fails over.",
-      fix="a device with the node in its pcmk_host_list or pcmk_host_map", source=f"{EXPLAINED}, Fencing")
+@rule("FEN001", Severity.ERROR, Effect.OUTAGE, "A node cannot be fenced",
+      consequence="When that node fails, the cluster waits for fencing and nothing fails over.",
+      fix="add the node to a device's pcmk_host_list or pcmk_host_map",
+      source=f"{EXPLAINED}, Fencing")
 def cannot_be_fenced(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         for node in _uncovered(cluster) if cluster.fences else ():
@@ -62,13 +68,14 @@ def cannot_be_fenced(cloud: Cloud) -> Hits:
         known = {*cluster.nodes, *_remotes(cluster), *_guests(cluster)}
         for device in cluster.fences if cluster.nodes else ():
             for node in sorted((_covers(device) or frozenset()) - known):
-                yield Hit(device.at, f"{device.id} is for {node}, which is no node of this cluster")
+                yield Hit(device.at, f"{device.id} is for {node}, which is not a node of this cluster",
+                          Severity.INFO, "use the node names that crm_node --list prints")
 
 
-@rule("FEN002", Severity.ERROR, Effect.DATA, "A fencing device that is a toy",
-      consequence="It works as long as the node does, and not when it is really dead; or claims to have "
-                  "worked.",
-      fix="a device that takes the power or the storage from the node", source=f"{EXPLAINED}, Fencing")
+@rule("FEN002", Severity.ERROR, Effect.DATA, "A fencing agent that is only for testing",
+      consequence="It fails when the node is really dead, or reports success without fencing it.",
+      fix="use a device that cuts the node's power or storage access",
+      source=f"{EXPLAINED}, Fencing")
 def toys(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         for device in cluster.fences:
@@ -76,10 +83,10 @@ def toys(cloud: Cloud) -> Hits:
                 yield Hit(device.at, f"{device.id} is {device.agent.removeprefix('stonith:')}")
 
 
-@rule("FEN003", Severity.WARNING, Effect.OUTAGE, "Fencing that dies with its node",
-      consequence="A node that loses its power takes its management processor with it: fencing cannot "
-                  "succeed, and the cluster stands still.",
-      fix="a second level that does not hang on the node's own power: a switched outlet, or SBD",
+@rule("FEN003", Severity.WARNING, Effect.OUTAGE, "The only fencing device shares its node's power",
+      consequence="A node that loses power also loses its BMC. Fencing cannot succeed, so nothing fails "
+                  "over.",
+      fix="add a second fencing level with independent power: a switched PDU, or SBD",
       source=f"{EXPLAINED}, Fencing topologies")
 def on_board_only(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
@@ -88,15 +95,14 @@ def on_board_only(cloud: Cloud) -> Hits:
                                 for device in devices)
         where = [address.text for device in devices
                  if (address := device.parameter("ip", "ipaddr", "ipport"))]
-        shared = len(where) > len(set(where))   # one that serves several nodes sits in none of them
+        shared = len(where) > len(set(where))   # a device for several nodes is in none of them
         for device in devices if alone and not shared else ():
-            yield Hit(device.at, f"{device.id} sits in the node that it fences, and nothing stands behind it")
+            yield Hit(device.at, f"{device.id} uses the node's BMC, and there is no fallback device")
 
 
-@rule("FEN004", Severity.ERROR, Effect.OUTAGE, "Two nodes may fence each other",
-      consequence="When their network splits both shoot at once, and both are off.",
-      fix="priority-fencing-delay=30 with a priority for what matters, or pcmk_delay_base on one of the "
-          "devices",
+@rule("FEN004", Severity.ERROR, Effect.OUTAGE, "Two nodes can fence each other",
+      consequence="In a network partition both fence at once, and both are powered off.",
+      fix="set priority-fencing-delay with resource priorities, or pcmk_delay_base on one device",
       source=f"{EXPLAINED}, priority-fencing-delay")
 def duel(cloud: Cloud) -> Hits:
     arbiter = any(membership.has_device for membership in memberships(cloud))
@@ -104,11 +110,11 @@ def duel(cloud: Cloud) -> Hits:
         priority = cluster.setting("priority-fencing-delay")
         safe = arbiter or _is_staggered(cluster) or seconds(priority) > 0
         if len(cluster.nodes) == 2 and cluster.fences and not safe:
-            yield Hit(cluster.fences[0].at, "nothing lets one of the two nodes shoot first")
+            yield Hit(cluster.fences[0].at, "no fencing delay decides which of the two nodes wins")
 
 
 def _is_staggered(cluster: Cluster) -> bool:
-    """Whether the devices wait for different times, for one that differs by node, or for a random one."""
+    """Whether the devices have different, per-node or random delays."""
     waits = {(seconds(device.parameter("pcmk_delay_base")), seconds(device.parameter("delay")))
              for device in cluster.fences}
     bases = [base.text for device in cluster.fences if (base := device.parameter("pcmk_delay_base"))]
@@ -116,10 +122,10 @@ def _is_staggered(cluster: Cluster) -> bool:
             or any(seconds(device.parameter("pcmk_delay_max")) > 0 for device in cluster.fences))
 
 
-@rule("FEN005", Severity.ERROR, Effect.OUTAGE, "Fencing is given up before it can have worked",
-      consequence="The device does its work, Pacemaker counts it as failed, and nothing fails over.",
-      fix="a stonith-timeout, or a pcmk_reboot_timeout of the device, above what it takes, with some to "
-          "spare",
+@rule("FEN005", Severity.ERROR, Effect.OUTAGE, "Fencing times out before the device can finish",
+      consequence="Pacemaker counts a successful fencing as failed, and nothing fails over.",
+      fix="raise stonith-timeout, or the device's pcmk_reboot_timeout, well above the time that the device "
+          "needs",
       source=f"{EXPLAINED}, stonith-timeout and pcmk_reboot_timeout; sbd(8)")
 def impatient_fencing(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
@@ -129,26 +135,28 @@ def impatient_fencing(cloud: Cloud) -> Hits:
             for name in ("power_timeout", "shell_timeout", "delay", "pcmk_delay_base", "pcmk_delay_max"):
                 value = device.parameter(name)
                 if value is not None and seconds(value) >= limit_s:
-                    yield Hit(value.at, f"{name} of {device.id} is {value.text}, and fencing may take "
-                                        f"{limit_s:g} s")
+                    yield Hit(value.at,
+                              f"{name} of {device.id} is {value.text}, but fencing times out after "
+                              f"{limit_s:g} s")
 
 
-@rule("FEN006", Severity.ERROR, Effect.DATA, "SBD with the wrong times",
-      consequence="A node takes itself for alive after the others have taken it for dead.",
-      fix="stonith-watchdog-timeout at least twice SBD_WATCHDOG_TIMEOUT", source="sbd(8)")
+@rule("FEN006", Severity.ERROR, Effect.DATA, "SBD timeouts are inconsistent",
+      consequence="A node can still be running after the others consider it fenced.",
+      fix="set stonith-watchdog-timeout to twice SBD_WATCHDOG_TIMEOUT, and stonith-timeout above that",
+      source="sbd(8)")
 def sbd_times(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         watchdog = cluster.setting("stonith-watchdog-timeout", "fencing-watchdog-timeout")
         limit = cluster.setting("stonith-timeout", "fencing-timeout")
         if watchdog is not None and limit is not None and 0 < seconds(limit) <= seconds(watchdog):
-            yield Hit(watchdog.at, f"the watchdog takes {watchdog.text}, and fencing is given up after "
-                                   f"{limit.text}")
+            yield Hit(watchdog.at,
+                      f"the watchdog takes {watchdog.text}, but fencing times out after {limit.text}")
 
 
-@rule("FEN008", Severity.ERROR, Effect.OUTAGE, "SBD without a disk, and two members alone",
-      consequence="The loss of one is the loss of both: sbd wants to see the other, and resets the member "
-                  "that is left.",
-      fix="a quorum device on a third machine, a third member, or sbd with a shared disk", source="sbd(8)")
+@rule("FEN008", Severity.ERROR, Effect.OUTAGE, "Diskless SBD with only two nodes",
+      consequence="When one node fails, SBD resets the other too.",
+      fix="add a quorum device or a third node, or give SBD a shared disk",
+      source="sbd(8)")
 def watchdog_of_two(cloud: Cloud) -> Hits:
     alone = [each for each in memberships(cloud)
              if len(each.nodes) == 2 and each.value("quorum", "two_node") == "1" and not each.has_device]
@@ -156,14 +164,15 @@ def watchdog_of_two(cloud: Cloud) -> Hits:
         watchdog = cluster.setting("stonith-watchdog-timeout", "fencing-watchdog-timeout")
         by_itself = watchdog is not None and watchdog.text.startswith("-")
         if watchdog is not None and (by_itself or seconds(watchdog) > 0):
-            yield Hit(watchdog.at, f"stonith-watchdog-timeout is {watchdog.text}, and there are two members, "
-                                   "with two_node and no quorum device")
+            yield Hit(watchdog.at,
+                      f"stonith-watchdog-timeout is {watchdog.text}, and there are two nodes with two_node "
+                      "and no quorum device")
 
 
-@rule("FEN009", Severity.WARNING, Effect.OUTAGE, "Fencing that is given up after a minute",
-      consequence="After ten failures in a row nothing is fenced until the next recheck, and nothing fails "
-                  "over: a management network that was away for a minute costs a quarter of an hour.",
-      fix="stonith-max-attempts=INFINITY",
+@rule("FEN009", Severity.INFO, Effect.OUTAGE, "Fencing stops retrying after a few failures",
+      consequence="After ten failures in a row, nothing is fenced until the next recheck. A one-minute "
+                  "outage of the BMC network then delays failover by 15 minutes.",
+      fix="set stonith-max-attempts=INFINITY",
       source=f"{EXPLAINED}, stonith-max-attempts, cluster-recheck-interval")
 def given_up(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
@@ -173,4 +182,4 @@ def given_up(cloud: Cloud) -> Hits:
         if cluster.fences and few and recheck_s > SOON_S:
             tries = attempts.text if attempts else "10 (the default)"
             yield Hit(attempts.at if attempts else cluster.fences[0].at,
-                      f"after {tries} failures in a row the next try is {recheck_s / 60:g} min later")
+                      f"after {tries} failures in a row the next attempt is {recheck_s / 60:g} min later")

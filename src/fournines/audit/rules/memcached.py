@@ -1,4 +1,4 @@
-"""memcached: the same list for all clients, and nobody else on it."""
+"""memcached: all clients must use the same server list, and no one else may connect."""
 
 from __future__ import annotations
 
@@ -11,28 +11,31 @@ from fournines.findings import Severity
 LOOPBACK = frozenset(("localhost", "127.0.0.1", "::1"))
 
 
-@rule("MEM001", Severity.ERROR, Effect.BLIND, "Clients list other memcached servers than their peers",
-      consequence="A key is on one server for this client and on another for that one: what was stored or "
-                  "revoked on one node is not seen on the next.",
-      fix="the same servers in the same order in every service on every node",
+@rule("MEM001", Severity.WARNING, Effect.BLIND, "Nodes use different memcached servers",
+      consequence="Nodes look for a key on different servers, so one does not see what another has stored "
+                  "or revoked.",
+      fix="list the same servers in the same order on every node",
       source="oslo.cache, memcache_servers")
 def lists_differ(cloud: Cloud) -> Hits:
-    first: dict[str, tuple[Service, Option, tuple[Endpoint, ...]]] = {}
+    first: dict[tuple[str, str], tuple[Service, Option, tuple[Endpoint, ...]]] = {}
     for service in services(cloud):
         for option, endpoints in caches_of(service):
             local = [endpoint.host for endpoint in endpoints if endpoint.host in LOOPBACK]
             if local and len(cloud.nodes) > 1:
-                yield Hit(option.at, f"{service.name} uses the memcached of its own node only ({local[0]})")
+                yield Hit(option.at, f"{service.name} uses the memcached of its own node only ({local[0]})",
+                          Severity.INFO)
                 continue
-            peer, _, listed = first.setdefault(option.name, (service, option, endpoints))
+            peer, _, listed = first.setdefault((service.project, option.name), (service, option, endpoints))
             if listed != endpoints:
-                yield Hit(option.at, f"{option.name} of {service.name} is not that of {peer.name} on "
-                                     f"{peer.node}")
+                yield Hit(option.at,
+                          f"{option.name} of {service.name} differs from that of {peer.name} on {peer.node}")
 
 
 @rule("MEM002", Severity.ERROR, Effect.SECURITY, "memcached is open to the network",
-      consequence="Whoever reaches it reads and replaces tokens, and by UDP makes it flood others.",
-      fix="-l with the management address, and -U 0", source="memcached(1)", errata=("E195",))
+      consequence="Anyone who reaches it can read and replace cached tokens, and use UDP for amplification "
+                  "attacks.",
+      fix="set -l to the management address, and -U 0",
+      source="memcached(1)", errata=("E195",))
 def open_to_all(cloud: Cloud) -> Hits:
     for cache in caches(cloud):
         listened = [(address, at) for value, at in cache.values("l") for address in value.split(",")]
@@ -46,9 +49,9 @@ def open_to_all(cloud: Cloud) -> Hits:
                 yield Hit(at, f"memcached answers UDP on port {value}")
 
 
-@rule("MEM003", Severity.INFO, Effect.SECURITY, "Tokens are cached as they are",
-      consequence="Whoever reaches memcached can read what Keystone said about a token, and change it.",
-      fix="memcache_security_strategy = ENCRYPT and memcache_secret_key in [keystone_authtoken]",
+@rule("MEM003", Severity.INFO, Effect.SECURITY, "Tokens are cached unencrypted",
+      consequence="Anyone who reaches memcached can read and forge Keystone's validation results.",
+      fix="set memcache_security_strategy = ENCRYPT and memcache_secret_key in [keystone_authtoken]",
       source="keystonemiddleware, memcache_security_strategy", errata=("E195",))
 def tokens_in_the_clear(cloud: Cloud) -> Hits:
     for service in services(cloud):

@@ -1,4 +1,4 @@
-"""File systems that two would mount: the cluster, and the boot of each node."""
+"""File systems that both fstab and Pacemaker mount."""
 
 from __future__ import annotations
 
@@ -12,10 +12,11 @@ from fournines.audit.systems.resources import Primitive
 from fournines.findings import Severity
 
 
-@rule("FSY002", Severity.ERROR, Effect.DATA, "A file system of the cluster that is mounted at boot",
-      consequence="A node that boots mounts it beside the one that uses it, which destroys a file system for "
-                  "one; or the cluster's own mount fails.",
-      fix="remove the line from fstab; Pacemaker mounts it", source="ocf_heartbeat_Filesystem(7); fstab(5)")
+@rule("FSY002", Severity.ERROR, Effect.DATA, "A file system that Pacemaker manages is also mounted at boot",
+      consequence="A rebooted node mounts it a second time, which corrupts a local file system, or "
+                  "Pacemaker's own mount fails.",
+      fix="remove the line from fstab",
+      source="ocf_heartbeat_Filesystem(7); fstab(5)")
 def mounted_twice(cloud: Cloud) -> Hits:
     managed = [each for cluster in clusters(cloud) for each in cluster.of_type("Filesystem")]
     for file, document in cloud.documents(fstab.Document):

@@ -1,4 +1,4 @@
-"""Names of options, against what the services' packages list (scripts/oslo_options)."""
+"""Check option names against the lists in the services' packages (scripts/oslo_options)."""
 
 from __future__ import annotations
 
@@ -42,11 +42,10 @@ def _known(cloud: Cloud) -> Iterator[tuple[Service, str, Options]]:
             yield service, service.project, options
 
 
-@rule("OSL011", Severity.WARNING, Effect.BLIND, "An option that no version of the service knows",
-      consequence="It is read without a word and does nothing: what was meant for high availability is not "
-                  "there.",
-      fix="correct its name or its section, or remove it; oslo-config-validator says the same on a node",
-      source=SOURCE, versions="Victoria to Epoxy; Horizon is none of these: its settings are Python")
+@rule("OSL011", Severity.WARNING, Effect.BLIND, "An option that the service does not know",
+      consequence="The service ignores it without a warning, so the setting has no effect.",
+      fix="correct its name or section, or remove it; oslo-config-validator checks the same on a node",
+      source=SOURCE, versions="Victoria to Epoxy; not Horizon, whose settings are Python")
 def unknown_option(cloud: Cloud) -> Hits:
     for service, project, options in _known(cloud):
         written, hints, said = _written(service), Hints(), set[str]()
@@ -55,12 +54,14 @@ def unknown_option(cloud: Cloud) -> Hits:
             if option.name in GONE or _is_known(option, section, written, options):
                 continue
             if section in options.known or section in options.moved:
-                yield Hit(option.at, f"{project} knows no {option.name} in [{option.section}]"
-                                     f"{_meant(option, section, options, hints)}")
+                yield Hit(option.at,
+                          f"{project} has no option {option.name} in "
+                          f"[{option.section}]{_meant(option, section, options, hints)}")
             elif section in written.own or _MADE_BY_THE_SERVICE.fullmatch(section):
                 if option.name not in options.names | login():
-                    yield Hit(option.at, f"{project} knows no {option.name} in any section"
-                                         f"{hints.alike(option.name, options.names)}")
+                    yield Hit(option.at,
+                              f"{project} has no option {option.name} in any "
+                              f"section{hints.alike(option.name, options.names)}")
             elif section not in said:
                 said.add(section)
                 near = hints.alike(section, options.known)
@@ -72,9 +73,13 @@ def unknown_option(cloud: Cloud) -> Hits:
 
 @dataclass(frozen=True, slots=True)
 class _Written:
-    """``used``: names that values use (``$here``), and so the file's own. ``logins``: sections with a login
-    plugin. ``own``: whatever values name may be a section: enabled_backends = lvm-1 makes [lvm-1] one.
-    ``names`` of each section."""
+    """What a file defines itself.
+
+    used: names that its values refer to, such as ``$here``.
+    logins: sections with an authentication plugin.
+    own: possible section names, as enabled_backends = lvm-1 makes [lvm-1] one.
+    names: the option names of each section.
+    """
 
     used: frozenset[str]
     logins: frozenset[str]
@@ -101,28 +106,29 @@ def _is_known(option: Option, section: str, written: _Written, options: Options)
 def _meant(option: Option, section: str, options: Options, hints: Hints) -> str:
     elsewhere = options.sections_of(option.name) if option.name in options.names else ()
     if elsewhere:
-        return f": it is known in [{'], ['.join(elsewhere[:3])}]"
+        return f"; it belongs in [{'], ['.join(elsewhere[:3])}]"
     return hints.alike(option.name, options.known.get(section, ()))
 
 
 class Hints:
-    """What is meant, perhaps: for the first mistakes of a file. One with thousands is another file."""
+    """Spelling suggestions, for only the first mistakes of a file because they are slow to compute."""
 
     def __init__(self) -> None:
         self._left = MOST_HINTS
 
     def alike(self, name: str, known: Iterable[str]) -> str:
-        """A part of a sentence; empty where nothing is like it."""
+        """A clause that suggests a similar name; empty if there is none."""
         if not self._left:
             return ""
         self._left -= 1
         near = get_close_matches(name[:LONGEST_NAME], list(known), 1, 0.85)
-        return f": {near[0]} is meant, perhaps" if near else ""
+        return f"; did you mean {near[0]}?" if near else ""
 
 
-@rule("OSL012", Severity.INFO, Effect.BLIND, "An option under an old name, or of old releases",
-      consequence="It is read now, and after an upgrade it is not: what it was meant for ends silently.",
-      fix="write the new name before the upgrade", source=SOURCE, versions="Victoria to Epoxy")
+@rule("OSL012", Severity.INFO, Effect.BLIND, "An option is deprecated or was removed in a later release",
+      consequence="After an upgrade it is ignored without a warning.",
+      fix="use the new name before upgrading",
+      source=SOURCE, versions="Victoria to Epoxy")
 def old_option(cloud: Cloud) -> Hits:
     for service, project, options in _known(cloud):
         for option in service.options:
@@ -138,5 +144,6 @@ def old_option(cloud: Cloud) -> Hits:
                 yield Hit(option.at, f"{option.name} in [{option.section}] is {moved.name} in "
                                      f"[{moved.section}] now; {named(moved.releases)} read the old name too")
             elif bits:
-                yield Hit(option.at, f"{option.name} in [{option.section}] is known to {project} of "
-                                     f"{named(bits)}, and to {releases()[-1]} no more")
+                yield Hit(option.at,
+                          f"{option.name} in [{option.section}] exists in {project} {named(bits)}, but not "
+                          f"in {releases()[-1]}")

@@ -1,4 +1,4 @@
-"""Pacemaker: what a cluster does when nodes are lost, and what of it somebody has switched off."""
+"""Pacemaker's cluster properties, resource defaults and leftover maintenance settings."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from fournines.audit.systems.resources import DEFAULT_RECHECK_S, Value, seconds
 from fournines.findings import Severity
 
 EXPLAINED = "Pacemaker Explained"
-NAP_S = 1.0   # the controller sleeps so long where it has planned too early: a shorter delay saves time
+NAP_S = 1.0   # how long the controller sleeps after scheduling too early
 
 
-@rule("PCM001", Severity.ERROR, Effect.DATA, "Fencing is switched off",
-      consequence="A node that does not answer is taken for dead: its services start a second time, and "
-                  "shared or replicated data diverges.",
+@rule("PCM001", Severity.ERROR, Effect.DATA, "Fencing is disabled",
+      consequence="An unresponsive node is assumed to be dead. Its services start a second time, and shared "
+                  "or replicated data diverges.",
       fix="configure a fencing device for each node, then set stonith-enabled=true",
       source=f"{EXPLAINED}, fencing-enabled", errata=("E046",),
       versions="called fencing-enabled since Pacemaker 3.0.2")
@@ -28,9 +28,9 @@ def fencing_off(cloud: Cloud) -> Hits:
 
 
 @rule("PCM002", Severity.ERROR, Effect.OUTAGE, "No fencing device",
-      consequence="Pacemaker starts nothing; and after the loss of a node nothing fails over, because nobody "
-                  "can make sure that the node is off.",
-      fix="one tested device (or topology) for each node: primitive fence_n1 stonith:fence_redfish ...",
+      consequence="Pacemaker starts no resources, and after a node failure nothing fails over because the "
+                  "node cannot be fenced.",
+      fix="add and test a device for each node, such as: primitive fence_n1 stonith:fence_redfish ...",
       source=f"crm_verify; {EXPLAINED}, Fencing", errata=("E045", "E016"))
 def no_device(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
@@ -38,25 +38,26 @@ def no_device(cloud: Cloud) -> Hits:
             continue
         watchdog = cluster.setting("stonith-watchdog-timeout", "fencing-watchdog-timeout")
         if watchdog is None or seconds(watchdog) == 0:
-            yield Hit(cluster.at, "there is no fencing device, and fencing is on")
+            yield Hit(cluster.at, "fencing is enabled, but there is no fencing device")
 
 
 @rule("PCM003", Severity.ERROR, Effect.DATA, "Loss of quorum is ignored",
-      consequence="Both halves of a partition run all resources: two databases, two holders of each address.",
-      fix="remove it; with two nodes, two_node: 1 in corosync.conf keeps quorum, together with fencing",
+      consequence="Both sides of a partition run all resources, including databases and VIPs.",
+      fix="remove it; with two nodes, use two_node: 1 in corosync.conf and fencing",
       source=f"{EXPLAINED}, no-quorum-policy; votequorum(5)", errata=("E044", "E007"))
 def quorum_ignored(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         policy = cluster.setting("no-quorum-policy")
         if policy is not None and policy.text == "ignore":
-            fenced = "" if cluster.fences else ", and nothing fences the other half"
-            yield Hit(policy.at, f"no-quorum-policy is ignore{fenced}",
+            fenced = "" if cluster.fences else ", and nothing fences the other side"
+            pair = len(cluster.nodes) == 2 and cluster.fences   # the usual setting before Corosync 2
+            yield Hit(policy.at, f"no-quorum-policy is ignore{fenced}", Severity.WARNING if pair else None,
                       change=without_word("no-quorum-policy", policy.text, policy.at.column))
 
 
-@rule("PCM004", Severity.ERROR, Effect.PERSON, "Management was switched off and left so",
-      consequence="The next failure is not noticed, or noticed and not repaired.",
-      fix="switch it on again: crm node ready, crm resource manage, crm configure property "
+@rule("PCM004", Severity.ERROR, Effect.PERSON, "A node or resource is left unmanaged, in standby or stopped",
+      consequence="The next failure is not detected, or not recovered.",
+      fix="end the maintenance: crm node ready, crm resource manage, crm configure property "
           "maintenance-mode=false",
       source=f"{EXPLAINED}, maintenance-mode")
 def management_off(cloud: Cloud) -> Hits:
@@ -64,11 +65,13 @@ def management_off(cloud: Cloud) -> Hits:
         for name in ("maintenance-mode", "stop-all-resources"):
             given = cluster.properties.get(name)
             if given is not None and given.on:
-                yield Hit(given.at, f"{name} is on")
+                yield Hit(given.at, f"{name} is on", fix=f"crm configure property {name}=false")
         managed = cluster.properties.get("is-managed-default")
         if managed is not None and managed.off:
-            yield Hit(managed.at, "is-managed-default is off")
-        yield from (Hit(each.at, each.text) for each in cluster.standby)
+            yield Hit(managed.at, "is-managed-default is off", fix="remove is-managed-default")
+        yield from (Hit(each.at, each.text, Severity.WARNING,
+                        f"crm node {'online' if each.text.endswith('standby') else 'ready'} "
+                        f"{each.text.split(' ')[1]}") for each in cluster.standby)
         for id, meta in (*((each.id, each.meta) for each in cluster.primitives),
                          *((each.id, each.meta) for each in cluster.containers)):
             yield from _left_off(id, meta.get("is-managed"), meta.get("maintenance"), meta.get("target-role"))
@@ -76,17 +79,20 @@ def management_off(cloud: Cloud) -> Hits:
 
 def _left_off(id: str, managed: Value | None, maintenance: Value | None, target: Value | None) -> Hits:
     if managed is not None and managed.off:
-        yield Hit(managed.at, f"{id} is not managed")
+        yield Hit(managed.at, f"{id} is not managed", Severity.WARNING, f"crm resource manage {id}")
     if maintenance is not None and maintenance.on:
-        yield Hit(maintenance.at, f"{id} is in maintenance")
+        yield Hit(maintenance.at, f"{id} is in maintenance", Severity.WARNING,
+                  f"crm resource maintenance {id} off")
     if target is not None and target.text.lower() in ("stopped", "slave", "unpromoted"):
-        yield Hit(target.at, f"{id} is held {target.text}")
+        verb = "start" if target.text.lower() == "stopped" else "promote"
+        yield Hit(target.at, f"{id} has target-role={target.text}", Severity.INFO,
+                  f"if that is not intended: crm resource {verb} {id}")
 
 
 @rule("PCM013", Severity.WARNING, Effect.SLOW, "No resource stickiness",
-      consequence="A node that was repaired pulls its services back: a second outage for every failure.",
-      fix="rsc_defaults resource-stickiness=100", source=f"{EXPLAINED}, resource-stickiness",
-      errata=("E049",))
+      consequence="A repaired node takes its services back, so every failure causes a second outage.",
+      fix="add rsc_defaults resource-stickiness=100",
+      source=f"{EXPLAINED}, resource-stickiness", errata=("E049",))
 def no_stickiness(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         kept = [each for each in cluster.primitives if not each.fences
@@ -94,9 +100,11 @@ def no_stickiness(cloud: Cloud) -> Hits:
         loose = [each.id for each in kept
                  if (option := cluster.option(each, "resource-stickiness")) is None
                  or option.text in ("0", "-0")]
-        if loose and len(loose) == len(kept):
+        if loose and len(loose) == len(kept) and cluster.setting("default-resource-stickiness") is None:
             at = cluster.resource_defaults.get("resource-stickiness")
             yield Hit(at.at if at else cluster.at, "resource-stickiness is 0 for every resource",
+                      None if any(not each.score.startswith("-") and each.node for each in cluster.locations)
+                      else Severity.INFO,
                       change=new_value("resource-stickiness", at.text, "100", at.at.column) if at
                       else Below(("rsc_defaults resource-stickiness=100",), at_end=True))
 
@@ -104,23 +112,23 @@ def no_stickiness(cloud: Cloud) -> Hits:
 _DEFAULTS = {"migration-threshold": "3", "failure-timeout": "2h"}
 
 
-@rule("PCM014", Severity.WARNING, Effect.PERSON, "A failure is retried for ever, or bans for ever",
-      consequence="A monitor that fails restarts its resource on the same bad node again and again; one "
-                  "failed start on each node leaves the service down until somebody cleans up.",
-      fix="rsc_defaults migration-threshold=3 failure-timeout=2h", source=f"{EXPLAINED}, migration-threshold",
-      errata=("E050",))
+@rule("PCM014", Severity.INFO, Effect.PERSON, "Failures are retried forever, or never expire",
+      consequence="A failing resource restarts on the same bad node again and again. One failed start on "
+                  "each node keeps it down until a manual cleanup.",
+      fix="add rsc_defaults migration-threshold=3 failure-timeout=2h",
+      source=f"{EXPLAINED}, migration-threshold", errata=("E050",))
 def failures_kept(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         resources = [each for each in cluster.primitives if not each.fences]
         for name in ("migration-threshold", "failure-timeout"):
             if resources and not any(cluster.option(each, name) for each in resources):
-                yield Hit(cluster.at, f"{name} is set nowhere",
+                yield Hit(cluster.at, f"{name} is not set",
                           change=Below((f"rsc_defaults {name}={_DEFAULTS[name]}",), at_end=True))
 
 
-@rule("PCM015", Severity.ERROR, Effect.BLIND, "Failures are forgotten before they are handled",
-      consequence="A failure can be ignored completely, and the resource is never recovered.",
-      fix="a failure-timeout of hours, well above every timeout of an operation",
+@rule("PCM015", Severity.WARNING, Effect.BLIND, "Failures can expire before they are handled",
+      consequence="A failure can be missed completely, so the resource is not recovered.",
+      fix="set failure-timeout well above every operation timeout",
       source=f"{EXPLAINED}, failure-timeout")
 def forgotten_failures(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
@@ -132,20 +140,24 @@ def forgotten_failures(cloud: Cloud) -> Hits:
                                      f"take {longest_s:g} s")
 
 
-@rule("PCM016", Severity.ERROR, Effect.OUTAGE, "A move or ban that was left behind",
-      consequence="The resource cannot run there even if it is the last node, or goes back at once.",
-      fix="crm resource clear RESOURCE", source="Pacemaker Administration, moving resources")
+@rule("PCM016", Severity.WARNING, Effect.OUTAGE, "A constraint from a manual move or ban is still in place",
+      consequence="The resource cannot run on that node even if it is the last one, or moves back to it at "
+                  "once.",
+      fix="crm resource clear RESOURCE",
+      source="Pacemaker Administration, moving resources")
 def left_behind(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         for each in cluster.locations:
             if each.id.startswith(("cli-ban-", "cli-prefer-", "cli-standby-")) and not each.ruled:
-                yield Hit(each.at, f"{each.id} keeps {each.resource} {'off' if 'ban' in each.id else 'on'} "
-                                   f"{each.node or 'a node'}")
+                where = f"{'on' if 'prefer' in each.id else 'off'} {each.node or 'a node'}"
+                yield Hit(each.at, f"{each.id} keeps {each.resource} {where}",
+                          fix=f"crm resource clear {each.resource}")
 
 
-@rule("PCM017", Severity.ERROR, Effect.OUTAGE, "A resource that only one node may run",
-      consequence="It is in a cluster for nothing: with its node it is gone.",
-      fix="allow it on a second node", source=f"{EXPLAINED}, symmetric-cluster")
+@rule("PCM017", Severity.WARNING, Effect.OUTAGE, "A resource can run on only one node",
+      consequence="It cannot fail over.",
+      fix="allow it on a second node",
+      source=f"{EXPLAINED}, symmetric-cluster")
 def pinned(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         symmetric = cluster.setting("symmetric-cluster")
@@ -162,13 +174,14 @@ def pinned(cloud: Cloud) -> Hits:
                 continue
             left = allowed if opt_in else {*cluster.nodes} - banned
             if (opt_in and len(allowed) == 1) or (not opt_in and len(cluster.nodes) > 1 and len(left) == 1):
-                yield Hit((infinite or own)[0].at, f"{each.id} may run on {', '.join(sorted(left))} alone")
+                yield Hit((infinite or own)[0].at, f"{each.id} can run only on {', '.join(sorted(left))}")
 
 
-@rule("PCM023", Severity.WARNING, Effect.SLOW, "A property that takes from the cluster's safety",
-      consequence="Nodes that were never seen are trusted, a clean shutdown does not fail over, or recovery "
-                  "is slower than it has to be.",
-      fix="leave it at its default", source=f"{EXPLAINED}, cluster options", errata=("E047", "E048"))
+@rule("PCM023", Severity.WARNING, Effect.SLOW, "A cluster property weakens or slows recovery",
+      consequence="Unseen nodes are assumed to be safe, a clean shutdown does not fail over, or recovery is "
+                  "slower than necessary.",
+      fix="remove it, so that the default applies",
+      source=f"{EXPLAINED}, cluster options", errata=("E047", "E048"))
 def risky_properties(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         for name, what in (("startup-fencing", "nodes that were never seen are not fenced"),
@@ -197,16 +210,16 @@ def risky_properties(cloud: Cloud) -> Hits:
                           change=_without(name, series))
 
 
-@rule("PCM030", Severity.INFO, Effect.SLOW, "A second that passes before a lost node is fenced",
-      consequence="The controller plans at the first word of a loss, finds that the rest is not written yet, "
-                  "and sleeps for a second or two: so much longer does every failover take.",
-      fix="transition-delay=100ms, despite what its description says",
+@rule("PCM030", Severity.INFO, Effect.SLOW, "Fencing starts a second late",
+      consequence="The controller schedules before the node's loss is fully recorded and then sleeps, which "
+                  "adds one or two seconds to every failover.",
+      fix="set transition-delay=100ms, despite the property's description",
       source="Pacemaker, daemons/controld/controld_schedulerd.c, do_pe_invoke_callback (2.1.5 and later)")
 def controller_naps(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         delay = cluster.properties.get("transition-delay")
         if cluster.fences and (delay is None or seconds(delay) == 0):
-            yield Hit(delay.at if delay else cluster.fences[0].at, "there is no transition-delay")
+            yield Hit(delay.at if delay else cluster.fences[0].at, "transition-delay is not set")
 
 
 def _without(name: str, given: Value) -> Change:

@@ -1,4 +1,4 @@
-"""What single OpenStack projects need to survive a node: Keystone, Glance, Cinder, Neutron, Nova."""
+"""What Keystone, Glance, Cinder, Neutron and Nova need to survive a node failure."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ def _daemons(cloud: Cloud, name: str) -> tuple[Service, ...]:
 
 
 @rule("KEY002", Severity.ERROR, Effect.OUTAGE, "Too few Fernet keys are kept",
-      consequence="A rotation throws away the key that valid tokens were signed with: everybody is logged "
-                  "out.",
-      fix="max_active_keys = (token lifetime + allow_expired_window) / rotation interval + 2, at least 3",
+      consequence="A rotation deletes the key of tokens that are still valid, so all users are logged out.",
+      fix="set max_active_keys to (token lifetime + allow_expired_window) / rotation interval + 2, and at "
+          "least 3",
       source="Keystone administrator guide, Fernet token FAQ")
 def few_keys(cloud: Cloud) -> Hits:
     for service in _daemons(cloud, "keystone"):
@@ -30,23 +30,24 @@ def few_keys(cloud: Cloud) -> Hits:
             yield Hit(option.at, f"max_active_keys is {option.value}")
 
 
-@rule("GLA001", Severity.INFO, Effect.DATA, "Image files on a node's own disc, perhaps",
-      consequence="Where the directory is each node's own, half of all requests for an image fail, and "
-                  "images are lost with their node.",
-      fix="make sure that the directory is shared, or use a store that is (RBD, Swift, S3)",
+@rule("GLA001", Severity.INFO, Effect.DATA, "Images may be on a local disk",
+      consequence="If the directory is not shared, requests to the other nodes fail, and images are lost "
+                  "with their node.",
+      fix="make sure that the directory is shared, or use a shared store (RBD, Swift, S3)",
       source="OpenStack HA guide, storage", errata=("E111",))
 def local_images(cloud: Cloud) -> Hits:
     daemons = _daemons(cloud, "glance-api")
     for service in daemons if len({service.node for service in daemons}) > 1 else ():
         for option in service.named("filesystem_store_datadir"):
             if not option.section.startswith("os_glance_"):
-                yield Hit(option.at, f"not known from these files: whether all nodes share the directory of "
-                                     f"[{option.section}]")
+                yield Hit(option.at,
+                          "the files do not show whether all nodes share the directory of "
+                          f"[{option.section}]")
 
 
-@rule("GLA002", Severity.ERROR, Effect.OUTAGE, "Image imports that only their own node can finish",
-      consequence="An upload is staged on one node, the import is asked of another, and fails.",
-      fix="worker_self_reference_url = http://NODE:9292, another one on each node",
+@rule("GLA002", Severity.WARNING, Effect.OUTAGE, "Image imports work only on the node that staged them",
+      consequence="With glance-direct, an import fails when it reaches a different node than the upload did.",
+      fix="set worker_self_reference_url = http://NODE:9292, with each node's own address",
       source="Glance administrator guide, interoperable image import")
 def import_staging(cloud: Cloud) -> Hits:
     daemons = _daemons(cloud, "glance-api")
@@ -57,35 +58,36 @@ def import_staging(cloud: Cloud) -> Hits:
         option = service.option("DEFAULT", "worker_self_reference_url")
         if option is None:
             yield Hit(service.file.at(), "glance-api has no worker_self_reference_url")
-        elif (other := taken.setdefault(option.value, service)) is not service:
-            yield Hit(option.at, f"worker_self_reference_url is that of {other.node} too")
+        elif (other := taken.setdefault(option.value, service)).node != service.node:
+            yield Hit(option.at, f"worker_self_reference_url is the same as on {other.node}")
 
 
-@rule("CIN001", Severity.ERROR, Effect.PERSON, "Volumes bound to one cinder-volume, or served by two",
-      consequence="Two that serve one array under one name overwrite each other; under two names volumes "
-                  "stay with the one that died.",
-      fix="cluster = NAME on all with [coordination] backend_url of etcd or redis; or one at a time under "
-          "Pacemaker",
+@rule("CIN001", Severity.ERROR, Effect.PERSON, "cinder-volume is not set up for failover",
+      consequence="Two services with one host name overwrite each other's changes. Without a shared lock "
+                  "service, so do the members of a cluster.",
+      fix="set cluster = NAME and [coordination] backend_url (etcd or Redis) on all nodes, or run one "
+          "instance under Pacemaker",
       source="Cinder contributor guide, high availability", errata=("E114",))
 def volume_owner(cloud: Cloud) -> Hits:
     taken: dict[str, Service] = {}
-    for service in _daemons(cloud, "cinder"):
+    for service in () if runs_once(cloud, "openstack-cinder-volume", "cinder-volume") else _daemons(
+            cloud, "cinder"):
         host = service.option("DEFAULT", "backend_host") or service.option("DEFAULT", "host")
         cluster = service.option("DEFAULT", "cluster")
         if cluster is None and host is not None:
             other = taken.setdefault(host.value, service)
-            if other is not service:
-                yield Hit(host.at, f"cinder-volume has the host of that on {other.node}, and no cluster")
+            if other.node != service.node:
+                yield Hit(host.at, f"cinder-volume has the same host as on {other.node}, and no cluster")
         url = service.option("coordination", "backend_url")
         if cluster is not None and (url is None or url.value.startswith("file:")):
-            yield Hit(url.at if url else cluster.at, "cluster without a coordination that is common to all "
-                                                     "nodes")
+            yield Hit(url.at if url else cluster.at, "cluster is set without a shared coordination backend")
 
 
-@rule("NEU001", Severity.ERROR, Effect.OUTAGE, "One DHCP agent for each network",
-      consequence="When its node is lost, instances of its networks get no address.",
-      fix="dhcp_agents_per_network = 2", source="Neutron configuration reference, dhcp_agents_per_network",
-      errata=("E132",), versions="ML2 with the agents of Open vSwitch or Linux bridge")
+@rule("NEU001", Severity.WARNING, Effect.OUTAGE, "Each network has only one DHCP agent",
+      consequence="When its node fails, instances get no address until the network is rescheduled.",
+      fix="set dhcp_agents_per_network = 2",
+      source="Neutron configuration reference, dhcp_agents_per_network", errata=("E132",),
+      versions="ML2 with the agents of Open vSwitch or Linux bridge")
 def dhcp_agents(cloud: Cloud) -> Hits:
     for service in () if runs_once(cloud, *_DHCP_AGENTS) else _daemons(cloud, "neutron"):
         option = service.option("DEFAULT", "dhcp_agents_per_network")
@@ -93,13 +95,14 @@ def dhcp_agents(cloud: Cloud) -> Hits:
             yield Hit(option.at, f"dhcp_agents_per_network is {option.value}",
                       change=new_value(option.name, option.value, "2"))
         elif option is None and _has_routers(service):
-            yield Hit(_plugins(service).at, "dhcp_agents_per_network is not set, hence 1",
+            yield Hit(_plugins(service).at, "dhcp_agents_per_network is not set and defaults to 1",
                       change=Below(("dhcp_agents_per_network = 2",)))
 
 
-@rule("NEU002", Severity.ERROR, Effect.OUTAGE, "Routers on one node",
-      consequence="When it is lost, every network behind its routers is cut off.",
-      fix="l3_ha = true with max_l3_agents_per_router = 2 or 3",
+@rule("NEU002", Severity.WARNING, Effect.OUTAGE, "New routers are not highly available",
+      consequence="When a router's node fails, its networks are cut off, unless the router was created with "
+                  "--ha.",
+      fix="set l3_ha = true, and max_l3_agents_per_router to 2 or 3",
       source="Neutron configuration reference, l3_ha", errata=("E198",), versions="ML2 with the L3 agent")
 def routers_not_redundant(cloud: Cloud) -> Hits:
     for service in () if runs_once(cloud, *_L3_AGENTS) else _daemons(cloud, "neutron"):
@@ -130,9 +133,9 @@ def _plugins(service: Service) -> Option:
     return option
 
 
-@rule("NEU003", Severity.ERROR, Effect.OUTAGE, "One database of OVN where there are several",
-      consequence="When that one is lost, or is not the leader any more, networks cannot be changed.",
-      fix="name all members: tcp:ONE:6641,tcp:TWO:6641,tcp:THREE:6641", versions="Neutron with OVN",
+@rule("NEU003", Severity.WARNING, Effect.OUTAGE, "Only one OVN database server is listed",
+      consequence="When it fails or loses leadership, networks cannot be changed.",
+      fix="list all servers: tcp:ONE:6641,tcp:TWO:6641,tcp:THREE:6641", versions="Neutron with OVN",
       source="Neutron configuration reference, ovn_nb_connection and ovn_sb_connection")
 def ovn_endpoints(cloud: Cloud) -> Hits:
     for service in services(cloud):
@@ -143,13 +146,14 @@ def ovn_endpoints(cloud: Cloud) -> Hits:
                 continue
             host = named[0].partition(":")[2].rpartition(":")[0]
             if host not in moving(cloud):
-                yield Hit(option.at, f"{name} names {host or named[0]} alone")
+                yield Hit(option.at, f"{name} lists only {host or named[0]}")
 
 
-@rule("NEU004", Severity.ERROR, Effect.SLOW, "Agents are taken for dead, or for each other",
-      consequence="Routers and networks are moved away from agents that are well; two agents of one name "
-                  "fight.",
-      fix="agent_down_time = 75 with report_interval = 30, and host left to the node's name",
+@rule("NEU004", Severity.ERROR, Effect.SLOW,
+      "Neutron agents are wrongly considered dead, or share a host name",
+      consequence="Routers and networks move away from healthy agents, and agents with the same name "
+                  "conflict.",
+      fix="set agent_down_time = 75 with report_interval = 30, and leave host at the node's name",
       source="Neutron configuration reference, agent_down_time")
 def agent_liveness(cloud: Cloud) -> Hits:
     for service in _daemons(cloud, "neutron"):
@@ -165,13 +169,13 @@ def agent_liveness(cloud: Cloud) -> Hits:
     taken: dict[str, Service] = {}
     for service in () if runs_once(cloud, *_DHCP_AGENTS, *_L3_AGENTS) else _daemons(cloud, "neutron"):
         host = service.option("DEFAULT", "host")
-        if host is not None and (other := taken.setdefault(host.value, service)) is not service:
-            yield Hit(host.at, f"host is that of {other.node} too")
+        if host is not None and (other := taken.setdefault(host.value, service)).node != service.node:
+            yield Hit(host.at, f"host is the same as on {other.node}")
 
 
-@rule("NOV001", Severity.ERROR, Effect.SLOW, "Services are taken for dead between two reports",
-      consequence="Schedulers pass over computes that are well, and evacuation takes their instances.",
-      fix="service_down_time = 60 with report_interval = 10",
+@rule("NOV001", Severity.ERROR, Effect.SLOW, "Services are considered down between two reports",
+      consequence="Schedulers skip healthy compute nodes, and automatic evacuation moves their instances.",
+      fix="set service_down_time = 60 with report_interval = 10",
       source="nova and cinder configuration references, service_down_time")
 def service_liveness(cloud: Cloud) -> Hits:
     for service in (*_daemons(cloud, "nova"), *_daemons(cloud, "cinder")):

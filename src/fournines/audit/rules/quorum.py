@@ -1,4 +1,4 @@
-"""Corosync: who may act when nodes do not see each other (votequorum)."""
+"""Corosync's votequorum: which side may act in a partition."""
 
 from __future__ import annotations
 
@@ -14,14 +14,15 @@ MANUAL = "votequorum(5)"
 
 
 @rule("COR001", Severity.ERROR, Effect.DATA, "No quorum provider",
-      consequence="Pacemaker is told nothing about quorum, so both halves of a partition run everything.",
-      fix="quorum { provider: corosync_votequorum }", source=f"{MANUAL}; corosync -t accepts the file "
-                                                             "without it",
-      errata=("E018",), versions="Corosync 2 and newer")
+      consequence="Pacemaker gets no quorum information, so both sides of a partition run everything.",
+      fix="add quorum { provider: corosync_votequorum }",
+      source=f"{MANUAL}; corosync -t accepts the file without it", errata=("E018",),
+      versions="Corosync 2 and newer")
 def no_provider(cloud: Cloud) -> Hits:
     for membership in memberships(cloud):
         if membership.value("quorum", "provider") != "corosync_votequorum":
-            yield Hit(membership.at("quorum", "provider"), "quorum has no provider corosync_votequorum",
+            yield Hit(membership.at("quorum", "provider"), "quorum.provider is not corosync_votequorum",
+                      Severity.WARNING if membership.sections("service") else None,   # Corosync 1
                       change=_provider(membership))
 
 
@@ -32,9 +33,11 @@ def _provider(membership: Membership) -> Change:
     return Below((line,)) if membership.sections("quorum") else Below(("quorum {", f"    {line}", "}"))
 
 
-@rule("COR002", Severity.ERROR, Effect.DATA, "two_node with another number of nodes",
-      consequence="One node alone has quorum until more than two have joined: what happens depends on the "
-                  "order of starts.", fix="remove two_node", source=MANUAL)
+@rule("COR002", Severity.ERROR, Effect.DATA, "two_node is set, but there are not two nodes",
+      consequence="One node has quorum until more than two have joined, so the behaviour depends on the "
+                  "start order.",
+      fix="remove two_node",
+      source=MANUAL)
 def two_node_of_many(cloud: Cloud) -> Hits:
     for membership in memberships(cloud):
         if membership.value("quorum", "two_node") != "1":
@@ -42,34 +45,40 @@ def two_node_of_many(cloud: Cloud) -> Hits:
         expected = membership.number("quorum", "expected_votes", len(membership.nodes))
         if expected != 2 or len(membership.nodes) not in (0, 2):
             yield Hit(membership.at("quorum", "two_node"),
-                      f"two_node, and {len(membership.nodes) or expected} nodes", change=Remove())
+                      f"two_node is set with {len(membership.nodes) or expected} nodes", change=Remove())
 
 
 @rule("COR003", Severity.ERROR, Effect.DATA, "two_node without wait_for_all",
-      consequence="A node that boots while the network is split is quorate alone: it fences the other, or "
-                  "runs everything a second time.", fix="remove wait_for_all: 0", source=MANUAL)
+      consequence="A node that boots during a partition has quorum alone. It fences its peer, or runs "
+                  "everything a second time.",
+      fix="remove wait_for_all: 0",
+      source=MANUAL)
 def no_wait_for_all(cloud: Cloud) -> Hits:
     for membership in memberships(cloud):
         if membership.value("quorum",
                             "two_node") == "1" and membership.value("quorum", "wait_for_all") == "0":
-            yield Hit(membership.at("quorum", "wait_for_all"), "two nodes do not wait for each other at the "
-                                                               "start", change=Remove())
+            yield Hit(membership.at("quorum", "wait_for_all"),
+                      "the two nodes do not wait for each other at startup", change=Remove())
 
 
 @rule("COR004", Severity.ERROR, Effect.OUTAGE, "Two nodes without two_node or a quorum device",
-      consequence="The loss of either node stops everything on the other.",
-      fix="two_node: 1 with fencing, or a quorum device on a third machine", source=MANUAL)
+      consequence="When either node fails, the other loses quorum and stops everything.",
+      fix="set two_node: 1 with fencing, or add a quorum device on a third machine",
+      source=MANUAL)
 def two_without_two_node(cloud: Cloud) -> Hits:
     for membership in memberships(cloud):
         voting = membership.value("quorum", "provider") == "corosync_votequorum"
         if (voting and len(membership.nodes) == 2 and membership.value("quorum", "two_node") != "1"
                 and not membership.has_device):
-            yield Hit(membership.at("quorum"), "two nodes, and neither two_node nor a device")
+            tie_breaker = membership.value("quorum", "auto_tie_breaker") == "1"   # one of the two may fail
+            yield Hit(membership.at("quorum"), "there are two nodes, and neither two_node nor a quorum "
+                                               "device", Severity.WARNING if tie_breaker else None)
 
 
 @rule("COR005", Severity.ERROR, Effect.OUTAGE, "The quorum device is disabled by another option",
-      consequence="votequorum ignores the device: there is no arbiter although one runs.",
-      fix="remove auto_tie_breaker and last_man_standing", source=MANUAL)
+      consequence="votequorum ignores the device, so there is no tiebreaker although one is running.",
+      fix="remove auto_tie_breaker and last_man_standing",
+      source=MANUAL)
 def device_disabled(cloud: Cloud) -> Hits:
     for membership in memberships(cloud):
         for key in ("auto_tie_breaker", "last_man_standing"):
@@ -78,9 +87,10 @@ def device_disabled(cloud: Cloud) -> Hits:
                           change=Remove())
 
 
-@rule("COR006", Severity.ERROR, Effect.DATA, "Quorum that shrinks unsafely",
-      consequence="Two fragments can both count themselves quorate.",
-      fix="wait_for_all: 1 beside last_man_standing; no allow_downscale", source=MANUAL)
+@rule("COR006", Severity.ERROR, Effect.DATA, "Quorum can shrink unsafely",
+      consequence="Two partitions can both have quorum.",
+      fix="set wait_for_all: 1 with last_man_standing, and remove allow_downscale",
+      source=MANUAL)
 def unsafe_shrinking(cloud: Cloud) -> Hits:
     for membership in memberships(cloud):
         if (membership.value("quorum", "last_man_standing") == "1"
@@ -88,7 +98,7 @@ def unsafe_shrinking(cloud: Cloud) -> Hits:
             yield Hit(membership.at("quorum", "last_man_standing"), "last_man_standing without wait_for_all",
                       change=_waiting(membership))
         if membership.value("quorum", "allow_downscale") == "1":
-            yield Hit(membership.at("quorum", "allow_downscale"), "allow_downscale, which is not supported",
+            yield Hit(membership.at("quorum", "allow_downscale"), "allow_downscale is not supported upstream",
                       change=Remove())
 
 
@@ -98,15 +108,17 @@ def _waiting(membership: Membership) -> Change | None:
 
 @rule("COR007", Severity.ERROR, Effect.OUTAGE, "The votes do not add up",
       consequence="Quorum is reached too early, too late, or by one node alone.",
-      fix="remove expected_votes and quorum_votes: every node has one vote", source=MANUAL)
+      fix="remove expected_votes and quorum_votes, so that every node has one vote",
+      source=MANUAL)
 def vote_arithmetic(cloud: Cloud) -> Hits:
     for membership in memberships(cloud):
         votes = [_votes(entry.value if (entry := node.last("quorum_votes")) else "1")
                  for node in membership.nodes]
         expected = membership.entry("quorum", "expected_votes")
         if expected is not None and votes and not membership.has_device and expected.value != str(sum(votes)):
-            yield Hit(membership.file.at(expected.line), f"{expected.value} votes expected, and the nodes "
-                                                         f"have {sum(votes)}", change=Remove())
+            yield Hit(membership.file.at(expected.line),
+                      f"{expected.value} votes are expected, but the nodes have {sum(votes)}",
+                      Severity.WARNING, change=Remove())
         if len(votes) > 2 and not membership.has_device and 2 * max(votes) >= sum(votes):
             node = membership.nodes[votes.index(max(votes))]
             yield Hit(membership.file.at(node.line), f"one node has {max(votes)} of {sum(votes)} votes")
@@ -117,8 +129,9 @@ def _votes(text: str) -> int:
 
 
 @rule("COR018", Severity.ERROR, Effect.OUTAGE, "The quorum device cannot work",
-      consequence="There is no arbiter when it is needed.",
-      fix="cluster_name in totem, a nodelist, and algorithm ffsplit for an even number of nodes",
+      consequence="There is no tiebreaker when one is needed.",
+      fix="set totem.cluster_name and a nodelist, and use algorithm ffsplit only with an even number of "
+          "nodes",
       source="corosync-qdevice(8)", errata=("E020",))
 def device_unsafe(cloud: Cloud) -> Hits:
     for membership in memberships(cloud):

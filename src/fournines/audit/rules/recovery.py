@@ -1,4 +1,4 @@
-"""Timers added up along whole chains: how long a failure lasts for clients, against the goal."""
+"""Add up the timers along each failure path, and compare the total with the recovery target."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from fournines.cluster.timers.timer import Unit
 from fournines.findings import Severity
 
 
-@rule("TOP011", Severity.WARNING, Effect.SLOW, "Recovery takes longer than the goal",
-      consequence="Everything works as configured, and each such failure still breaks the promise: waits "
-                  "follow one another, so it is their sum that clients see.",
-      fix="shorten the longest wait first; fournines audit --timing shows the arithmetic",
+@rule("TOP011", Severity.WARNING, Effect.SLOW, "Recovery takes longer than the target",
+      consequence="Timeouts run one after another, so clients wait for their sum even when everything works "
+                  "as configured.",
+      fix="shorten the longest wait first; fournines audit --timing shows the calculation",
       source="the components' manuals, as named at each value by fournines audit --timing",
       errata=("E008", "E033"))
 def over_the_goal(cloud: Cloud) -> Hits:
@@ -22,27 +22,27 @@ def over_the_goal(cloud: Cloud) -> Hits:
         setting = _longest(chain)
         if setting is not None:
             atleast = "at least" if chain.unknowns else "up to"
-            yield Hit(setting.at, f"{chain.name}: {atleast} {chain.waits_s:g} s, and the goal is "
-                                  f"{found.goal_s:g} s: {_sum(chain)}",
-                      fix=f"shorten the longest first: {setting.shown}")
+            yield Hit(setting.at,
+                      f"{chain.name}: {atleast} {chain.waits_s:g} s, and the target is {found.goal_s:g} s: "
+                      f"{_sum(chain)}; the longest is {setting.shown}",
+                      None if found.stated else Severity.INFO)
     yield from _left(found)
 
 
 def _left(found: RecoveryTimes) -> Hits:
-    """Of the chains that hang on how long actions take, the one that leaves them the least."""
+    """Of the chains that depend on how long actions take, report the one with the least time left."""
     chain = max(found.of(Standing.LEFT), key=lambda each: each.waits_s, default=None)
     setting = _longest(chain) if chain is not None else None
     if chain is not None and setting is not None:
         left_s = round(found.goal_s - chain.waits_s, 3)
-        yield Hit(setting.at, f"{chain.name}: waits take {chain.waits_s:g} s, so the goal of "
-                              f"{found.goal_s:g} s leaves its actions {left_s:g} s, and their timeouts allow "
-                              f"{chain.allowed_s:g} s", Severity.INFO,
-                  "measure how long they take; fournines audit --timing names them")
+        yield Hit(setting.at,
+                  f"{chain.name}: waits take {chain.waits_s:g} s, so the target of {found.goal_s:g} s "
+                  f"leaves its actions {left_s:g} s, and their timeouts allow {chain.allowed_s:g} s",
+                  Severity.INFO, "measure how long the actions take; fournines audit --timing lists them")
 
 
 def _longest(chain: Chain) -> Found | None:
-    """The largest setting of the longest wait, a count only where there is nothing else; None where no file
-    could change one."""
+    """The largest setting of the longest wait, preferring durations to counts. None if no file sets one."""
     return max((value for value in chain.dominating.values if value.at.file),
                key=lambda value: (value.unit is Unit.SECONDS, value.value), default=None)
 

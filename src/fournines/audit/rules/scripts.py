@@ -1,4 +1,4 @@
-"""Scripts: commands that do not do what they are there for, or more than that."""
+"""Administrators' scripts: commands that fail, lose data or weaken security."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ _INSTALLERS = frozenset(("apt-get", "apt", "aptitude", "yum", "dnf", "zypper"))
 
 
 @rule("SCR001", Severity.ERROR, Effect.PERSON, "A command that its program refuses",
-      consequence="The script ends here, or goes on without the step: what follows stands on nothing.",
-      fix="the command's present form", source="the programs' manual pages",
-      errata=("E040", "E080", "E101", "E144", "E148", "E155", "E159"))
+      consequence="The script stops here, or continues without this step.",
+      fix="use the command's current form",
+      source="the programs' manual pages", errata=("E040", "E080", "E101", "E144", "E148", "E155", "E159"))
 def refused(cloud: Cloud) -> Hits:
     for script in scripts(cloud):
         for command in script.commands:
@@ -38,22 +38,23 @@ def _refusals(command: Command) -> Iterator[tuple[str, str]]:
     if command.name == "corosync-objctl":
         yield "corosync-objctl is gone since Corosync 2", "corosync-cmapctl, or corosync-quorumtool -s"
     if command.name == "service" and any(word.startswith("wsrep_") for word in words):
-        yield ("service hands on no settings, and the server takes none without dashes",
-               "galera_new_cluster on the first member, a plain start on the others")
+        yield ("service does not pass settings on, and the server needs them with dashes",
+               "galera_new_cluster on the first node, and a normal start on the others")
     if command.name in _INSTALLERS and "install" in plain:
         for package in sorted({*plain} & _NO_PACKAGES.keys()):
             yield f"there is no package {package}: {_NO_PACKAGES[package]}", "leave it out"
     if command.name in ("iptables", "ip6tables") and any(word.startswith("RH-Firewall") for word in words):
-        yield ("the chain RH-Firewall-1-INPUT is that of RHEL 5, and the rule is gone with the next boot",
+        yield ("the chain RH-Firewall-1-INPUT exists only on RHEL 5, and the rule is lost at the next boot",
                "firewall-cmd --permanent, or a file of nftables")
     for variable in dict.fromkeys(re.findall(r"\$([a-z_]+-[a-z]+)", " ".join(words))):
         head, _, tail = variable.partition("-")
-        yield f"${variable} is ${head} with -{tail} behind it", f"${variable.replace('-', '_')}"
+        yield f"${variable} expands to ${head} followed by -{tail}", f"${variable.replace('-', '_')}"
 
 
-@rule("SCR002", Severity.ERROR, Effect.PERSON, "A file that is made ready under another name than it has",
-      consequence="The file keeps its old mode: an agent that cannot be executed is as good as none.",
-      fix="the name of what was fetched", source="chmod(1)", errata=("E122", "E126"))
+@rule("SCR002", Severity.WARNING, Effect.PERSON, "chmod names a file that was not downloaded",
+      consequence="The downloaded file keeps its mode, so the agent cannot be executed.",
+      fix="use the name of the downloaded file",
+      source="chmod(1)", errata=("E122", "E126"))
 def wrong_name(cloud: Cloud) -> Hits:
     for script in scripts(cloud):
         fetched: set[str] = set()
@@ -63,19 +64,20 @@ def wrong_name(cloud: Cloud) -> Hits:
             if command.name == "chmod" and fetched and not command.has("-R"):
                 for name in command.plain[1:]:
                     if "/" not in name and "*" not in name and name not in fetched:
-                        yield Hit(script.at(command), f"{name} was not fetched; what was is "
+                        yield Hit(script.at(command),
+                                  f"{name} was not downloaded; the script downloads "
                                   f"{', '.join(sorted(fetched)[-3:])}")
 
 
-@rule("SCR003", Severity.ERROR, Effect.DATA, "A command that loses data",
-      consequence="What it leaves out or wipes is gone, and nothing makes it again.",
-      fix="copy and compare before anything is removed", source="the programs' manual pages",
-      errata=("E061", "E167"))
+@rule("SCR003", Severity.WARNING, Effect.DATA, "A command that can lose data",
+      consequence="What it skips or erases cannot be restored.",
+      fix="copy and compare before removing anything",
+      source="the programs' manual pages", errata=("E061", "E167"))
 def loses_data(cloud: Cloud) -> Hits:
     for script, command in commands(cloud, "mv"):
         if any(word.endswith("/*") for word in command.plain[:-1]):
-            yield Hit(script.at(command), "mv with * passes over files that begin with a dot, and across "
-                      "file systems it is a copy that nobody compares",
+            yield Hit(script.at(command),
+                      "mv with * skips hidden files, and does not verify a copy across file systems",
                       fix="rsync -aHAX --checksum, then compare")
     for script, command in commands(cloud, "rabbitmqctl"):
         if command.plain[:1] in (("reset",), ("force_reset",)):
@@ -97,9 +99,10 @@ def _mounts(script: Script) -> Iterator[tuple[Command, str, str, tuple[Command, 
                 inside.append(later)
 
 
-@rule("SCR004", Severity.ERROR, Effect.OUTAGE, "A replicated disc that is mounted where it is not primary",
-      consequence="DRBD 8 refuses the mount; DRBD 9 promotes by itself, which hides that nobody decided it.",
-      fix="drbdadm primary RESOURCE before the mount, drbdadm secondary RESOURCE after the umount",
+@rule("SCR004", Severity.ERROR, Effect.OUTAGE, "A DRBD device is mounted on a secondary",
+      consequence="DRBD 8 refuses the mount. DRBD 9 promotes the node automatically, which hides the "
+                  "mistake.",
+      fix="run drbdadm primary RESOURCE before the mount, and drbdadm secondary RESOURCE after the umount",
       source="drbdadm(8)", errata=("E059",))
 def mounted_secondary(cloud: Cloud) -> Hits:
     for script in scripts(cloud):
@@ -118,10 +121,10 @@ def mounted_secondary(cloud: Cloud) -> Hits:
                         yield Hit(script.at(command), f"{name} was made secondary before it is mounted")
 
 
-@rule("SCR005", Severity.ERROR, Effect.OUTAGE, "Files that their service's user cannot use",
-      consequence="The service does not start on any node: its directory or cookie belongs to root.",
-      fix="chown -R mysql:mysql (rabbitmq:rabbitmq) DIRECTORY before the umount; --user=mysql for "
-          "mysql_install_db; chmod 400 for a cookie",
+@rule("SCR005", Severity.WARNING, Effect.OUTAGE, "Files are left owned by root",
+      consequence="The service starts on no node, because it cannot use its directory or cookie.",
+      fix="run chown -R for the service's user before the umount, pass --user=mysql to mysql_install_db, "
+          "and chmod 400 the cookie",
       source="ocf_heartbeat_mysql(7); Erlang's documentation, magic cookies",
       errata=("E060", "E062", "E081", "E158"))
 def owned_by_root(cloud: Cloud) -> Hits:
@@ -130,20 +133,22 @@ def owned_by_root(cloud: Cloud) -> Hits:
         for mount, _, directory, inside in _mounts(script):
             if inside and not any(directory in command.plain or directory in " ".join(command.words)
                                   for command in owned):
-                yield Hit(script.at(mount), f"{directory} is filled and never given to its service's user")
+                yield Hit(script.at(mount), f"{directory} is filled, but its owner is never changed")
         for command in script.commands:
             if command.name in ("mysql_install_db", "mariadb-install-db") and not command.has("--user", "-u"):
-                yield Hit(script.at(command), f"{command.name} without --user makes files of root")
+                yield Hit(script.at(command), f"{command.name} without --user creates files owned by root")
             cookie = any(word.endswith(".erlang.cookie") for word in command.plain)
             if command.name in ("scp", "cp", "rsync") and cookie and not any(
                     "cookie" in " ".join(each.words) for each in owned):
-                yield Hit(script.at(command), "the Erlang cookie is copied and never given to rabbitmq alone")
+                yield Hit(script.at(command),
+                          "the Erlang cookie is copied, but its owner is never changed to rabbitmq")
 
 
-@rule("SCR006", Severity.WARNING, Effect.SECURITY, "Programs from the head of somebody's branch, run as root",
-      consequence="Whoever can push there runs what he likes on every node; and no two nodes need have the "
-                  "same.",
-      fix="a package, or a release by its checksum", source="OpenStack security guide", errata=("E091",))
+@rule("SCR006", Severity.WARNING, Effect.SECURITY, "Code is downloaded from a moving branch",
+      consequence="Anyone who can push to that branch can run code on every node, and nodes can get "
+                  "different versions.",
+      fix="install a package, or a release with a checksum",
+      source="OpenStack security guide", errata=("E091",))
 def moving_branch(cloud: Cloud) -> Hits:
     for script, command in commands(cloud, "wget", "curl"):
         for word in command.plain:
@@ -154,7 +159,7 @@ def moving_branch(cloud: Cloud) -> Hits:
 
 @rule("SEC005", Severity.WARNING, Effect.SECURITY, "A public endpoint without TLS",
       consequence="Passwords and tokens of every user cross the network in clear text.",
-      fix="https in the public endpoint, with the certificate at the load balancer",
+      fix="use https for the public endpoint, with the certificate on the load balancer",
       source="OpenStack security guide, TLS", errata=("E088",))
 def plain_endpoint(cloud: Cloud) -> Hits:
     for script, command in commands(cloud, "keystone", "openstack"):
@@ -166,10 +171,10 @@ def plain_endpoint(cloud: Cloud) -> Hits:
             yield Hit(script.at(command), "the public endpoint is plain http")
 
 
-@rule("SEC006", Severity.ERROR, Effect.SECURITY, "A database account that is open to all",
-      consequence="Whoever reaches the port and knows, or guesses, one password owns every database.",
-      fix="CREATE USER for localhost or the cluster's hosts, with what it needs and no more; DROP USER "
-          "''@'localhost'",
+@rule("SEC006", Severity.ERROR, Effect.SECURITY, "A database account is open to every host",
+      consequence="Anyone who reaches the port and knows or guesses one password controls every database.",
+      fix="create users for localhost or the cluster's hosts with minimal privileges, and remove accounts "
+          "with DROP USER",
       source="MariaDB Knowledge Base, GRANT", errata=("E139", "E141"))
 def open_account(cloud: Cloud) -> Hits:
     for at, text in statements(cloud):
@@ -177,13 +182,12 @@ def open_account(cloud: Cloud) -> Hits:
             yield Hit(at, "all privileges on everything, from any host")
         direct = re.search(r"(?:delete\s+from|update)\s+mysql\.(?:user|db)\b", text, re.IGNORECASE)
         if direct and not re.search(r"flush\s+privileges", text, re.IGNORECASE):
-            yield Hit(at, "accounts are changed in the table: the server goes on with the old ones until "
-                          "FLUSH PRIVILEGES")
+            yield Hit(at, "accounts are changed in the table, which has no effect until FLUSH PRIVILEGES")
 
 
-@rule("SCR007", Severity.WARNING, Effect.BLIND, "Statements that only one member of the cluster gets",
-      consequence="Members differ: an account is on one of them alone, until a state transfer overwrites it.",
-      fix="run it replicated, or before the cluster is formed on every node",
+@rule("SCR007", Severity.WARNING, Effect.BLIND, "Statements that run on only one Galera node",
+      consequence="The nodes differ: an account exists on one of them until a state transfer overwrites it.",
+      fix="run it with replication on, or on every node before forming the cluster",
       source="Galera documentation, wsrep_on", errata=("E140",))
 def one_member_only(cloud: Cloud) -> Hits:
     for at, text in statements(cloud):
@@ -191,22 +195,22 @@ def one_member_only(cloud: Cloud) -> Hits:
             yield Hit(at, "wsrep_on = OFF: what follows is not replicated")
 
 
-@rule("SCR008", Severity.ERROR, Effect.OUTAGE, "A look that changes the cluster",
-      consequence="The member leaves its cluster and joins again, while clients use it.",
-      fix="SHOW STATUS LIKE 'wsrep%' alone", source="Galera documentation, wsrep_cluster_address",
-      errata=("E151",))
+@rule("SCR008", Severity.ERROR, Effect.OUTAGE, "A status check that changes the cluster",
+      consequence="The node leaves the cluster and rejoins while clients are using it.",
+      fix="run only SHOW STATUS LIKE 'wsrep%'",
+      source="Galera documentation, wsrep_cluster_address", errata=("E151",))
 def changing_look(cloud: Cloud) -> Hits:
     for at, text in statements(cloud):
         if re.search(r"set\s+global\s+wsrep_cluster_address", text, re.IGNORECASE):
-            yield Hit(at, "SET GLOBAL wsrep_cluster_address disconnects the member")
+            yield Hit(at, "SET GLOBAL wsrep_cluster_address disconnects the node")
 
 
 _GALERA_PORTS = {"4567": "the group", "4568": "incremental transfers", "4444": "state transfers"}
 
 
-@rule("GAL012", Severity.ERROR, Effect.PERSON, "Ports that members need are closed",
-      consequence="A new or repaired member never joins: the state cannot be transferred to it.",
-      fix="3306, 4567 (tcp and udp), 4568 and 4444 between members",
+@rule("GAL012", Severity.ERROR, Effect.PERSON, "The firewall blocks Galera's ports",
+      consequence="A new or repaired node cannot get a state transfer, so it never joins.",
+      fix="open 3306, 4567 (TCP and UDP), 4568 and 4444 between the nodes",
       source="Galera documentation, firewall settings", errata=("E143",))
 def closed_ports(cloud: Cloud) -> Hits:
     opened: dict[str, tuple[Script, Command]] = {}
@@ -220,19 +224,20 @@ def closed_ports(cloud: Cloud) -> Hits:
                                                                  for port in missing))
 
 
-@rule("GAL016", Severity.ERROR, Effect.OUTAGE, "A database cluster that is started with one member's address",
-      consequence="While that member is away nobody can join; an empty gcomm:// founds a second cluster.",
-      fix="wsrep_cluster_address = gcomm://ONE,TWO,THREE in every member's file",
+@rule("GAL016", Severity.ERROR, Effect.OUTAGE, "Galera is started with an incomplete node list",
+      consequence="No node can join while the listed one is down. An empty gcomm:// bootstraps a second "
+                  "cluster.",
+      fix="set wsrep_cluster_address = gcomm://ONE,TWO,THREE in every node's file",
       source="Galera documentation, wsrep_cluster_address", errata=("E146", "E147", "E149", "E150"))
 def started_with_one(cloud: Cloud) -> Hits:
     behind = {server.address for balancer, proxy in balanced(cloud) if balancer.service(proxy) == "mysql"
               for server in proxy.servers}
     for at, _, members in galera_starts(cloud):
         if not members:
-            yield Hit(at, "an empty gcomm:// founds a new cluster whenever this is run", Severity.WARNING,
-                      "galera_new_cluster, once, by a person")
+            yield Hit(at, "an empty gcomm:// bootstraps a new cluster every time this runs", Severity.WARNING,
+                      "run galera_new_cluster once, by hand")
         if len(members) == 1:
-            yield Hit(at, f"{members[0]} is the only member that is named")
+            yield Hit(at, f"{members[0]} is the only listed node")
         for member in members:
             if behind and member not in behind:
-                yield Hit(at, f"{member} is a member, and none of the servers behind HAProxy")
+                yield Hit(at, f"{member} is a Galera node, but not a server in HAProxy")

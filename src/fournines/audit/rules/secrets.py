@@ -1,10 +1,10 @@
-"""Secrets: none that everybody knows, none that everybody can read. No secret is ever repeated."""
+"""Well-known passwords and world-readable secrets. A finding never quotes a secret."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
-from fournines.artifacts import ini
+from fournines.artifacts import ini, proxysql
 from fournines.artifacts.ini import Dialect
 from fournines.audit.cloud import Cloud, File
 from fournines.audit.rule import Effect, Hit, Hits, rule
@@ -17,24 +17,25 @@ from fournines.findings import Place, Severity
 KNOWN = frozenset((
     "admin", "admin_pass", "changeme", "change_me", "default", "glance_dbpass", "glance_pass", "guest",
     "keystone_dbpass", "neutron_dbpass", "neutron_pass", "nova_dbpass", "nova_pass", "openstack", "pass",
+    "radmin",
     "password",
     "rabbit_pass", "root", "secret", "secrete", "service_password", "test", "wspass", "1234", "12345",
     "123456",
     "notgood but just long enough i t", "cinder_dbpass", "cinder_pass",
 ))
-"""Those of guides and packages, in lower case."""
+"""Example and default passwords, in lower case."""
 
 _NAMED_SECRET = ("password", "passwd", "admin_token", "secret_key", "shared_secret", "auth_encryption_key")
 
 
-@rule("SEC002", Severity.WARNING, Effect.SECURITY, "A password out of a guide",
-      consequence="It is the first one that an attacker tries.",
-      fix="make a random one: openssl rand -hex 16", source="the guides and packages that these come from",
-      errata=("E093", "E110"))
+@rule("SEC002", Severity.WARNING, Effect.SECURITY, "A well-known password",
+      consequence="It is among the first that an attacker tries.",
+      fix="generate a random one: openssl rand -hex 16",
+      source="the guides and packages that these come from", errata=("E093", "E110"))
 def known_password(cloud: Cloud) -> Hits:
     for at, what, secret in _secrets(cloud):
         if secret.strip().lower() in KNOWN:
-            yield Hit(at, f"the password in {what} is one of the examples that everybody knows")
+            yield Hit(at, f"the password in {what} is a well-known example or default")
 
 
 def _secrets(cloud: Cloud) -> Iterator[tuple[Place, str, str]]:
@@ -47,6 +48,11 @@ def _secrets(cloud: Cloud) -> Iterator[tuple[Place, str, str]]:
     for file, document in cloud.documents(ini.Document):
         if document.dialect is Dialect.MY_CNF:
             yield from _of_my_cnf(file, document)
+    for file, settings in cloud.documents(proxysql.Document):
+        entry = settings.entry("admin_variables.admin_credentials")
+        if entry is not None:   # the account admin can log in only from localhost
+            yield from ((file.at(entry.line), "admin_credentials", account.partition(":")[2])
+                        for account in entry.value.split(";") if not account.startswith("admin:"))
     for broker in brokers(cloud):
         for setting in broker.settings:
             if setting.name == "default_pass":
@@ -75,13 +81,13 @@ def _of_my_cnf(file: File, document: ini.Document) -> Iterator[tuple[Place, str,
 _EVERYBODY = 0o004
 
 
-@rule("SEC003", Severity.WARNING, Effect.SECURITY, "A file with secrets that everybody on the node can read",
-      consequence="One account on the node, of whatever service, is enough for all databases and brokers.",
-      fix="chmod o-rwx, with the service's group as the file's",
+@rule("SEC003", Severity.WARNING, Effect.SECURITY, "A file with secrets is world-readable",
+      consequence="Any local account can read the credentials for the databases and brokers.",
+      fix="run chmod o-rwx, and give the file to the service's group",
       source="OpenStack security guide, file ownership")
 def readable_secrets(cloud: Cloud) -> Hits:
     secret = {place.file: what for place, what, value in _secrets(cloud) if value}
     for file in cloud.files:
         if file.mode is not None and file.mode & _EVERYBODY and file.shown in secret:
-            yield Hit(file.at(), f"everybody on the node can read it (mode {file.mode:04o}), and it holds "
-                                 f"{secret[file.shown]}")
+            yield Hit(file.at(),
+                      f"it is world-readable (mode {file.mode:04o}), and it holds {secret[file.shown]}")

@@ -1,4 +1,4 @@
-"""OpenStack services: brokers, queues, databases, and options that mean nothing."""
+"""OpenStack services: brokers, queues, databases and obsolete options."""
 
 from __future__ import annotations
 
@@ -25,15 +25,18 @@ MESSAGING = "oslo.messaging, options of the rabbit driver"
 DATABASE = "oslo.db, options"
 
 
-@rule("OSL001", Severity.ERROR, Effect.OUTAGE, "A service does not know all brokers",
-      consequence="When that broker is lost the service stands still although the others live; behind a VIP "
-                  "with no load balancer it keeps half-open connections.",
-      fix="name every broker: transport_url = rabbit://USER:PASSWORD@ONE:5672,USER:PASSWORD@TWO:5672,.../; "
-          "or a VIP whose load balancer checks them",
+@rule("OSL001", Severity.ERROR, Effect.OUTAGE, "A service does not list all brokers",
+      consequence="The service stops when its broker fails, although the others are up. Behind a VIP "
+                  "without a load balancer, it keeps half-open connections.",
+      fix="list every broker in transport_url (rabbit://USER:PASSWORD@ONE:5672,USER:PASSWORD@TWO:5672/), or "
+          "use a load balancer that checks them",
       source="OpenStack HA guide, messaging", errata=("E087", "E163"))
 def not_all_brokers(cloud: Cloud) -> Hits:
     behind = [len(proxy.servers) for balancer, proxy in balanced(cloud) if balancer.service(proxy) == "amqp"]
     known = max([len(broker.peers) for broker in brokers(cloud)] + behind, default=0)
+    listed = {peer.value.rpartition("@")[2] for broker in brokers(cloud) for peer in broker.peers}
+    listed |= {setting.value.rpartition(":")[0] for broker in brokers(cloud)
+               for setting in broker.starting("listeners.")}   # any other host may be a load balancer
     for service in services(cloud):
         named = brokers_of(service)
         if named is None:
@@ -43,16 +46,17 @@ def not_all_brokers(cloud: Cloud) -> Hits:
         if len(hosts) == 1 and hosts & moving(cloud):
             if not behind:
                 yield Hit(option.at, f"{service.name} reaches its brokers through the VIP "
-                                     f"{endpoints[0].host}", Severity.WARNING)
+                                     f"{endpoints[0].host}", Severity.INFO)
         elif len(hosts) == 1 and known != 1:
-            yield Hit(option.at, f"{service.name} names one broker")
+            yield Hit(option.at, f"{service.name} lists only one broker",
+                      None if known > 1 and hosts <= listed else Severity.WARNING)
         elif known > len(hosts):
-            yield Hit(option.at, f"{service.name} names {len(hosts)} of {known} brokers")
+            yield Hit(option.at, f"{service.name} lists {len(hosts)} of {known} brokers", Severity.WARNING)
 
 
-@rule("OSL002", Severity.WARNING, Effect.SLOW, "Timers of messaging that contradict each other",
-      consequence="A dead connection is not noticed, or a call has given up before its reply can come.",
-      fix="heartbeat_timeout_threshold above 0, kombu_missing_consumer_retry_timeout at most "
+@rule("OSL002", Severity.WARNING, Effect.SLOW, "Messaging timers contradict each other",
+      consequence="A dead connection goes unnoticed, or a call times out before its reply can arrive.",
+      fix="set heartbeat_timeout_threshold above 0, and kombu_missing_consumer_retry_timeout no higher than "
           "rpc_response_timeout",
       source=MESSAGING)
 def messaging_timers(cloud: Cloud) -> Hits:
@@ -64,46 +68,50 @@ def messaging_timers(cloud: Cloud) -> Hits:
         retry = service.option(RABBIT, "kombu_missing_consumer_retry_timeout")
         patience_s = service.number("DEFAULT", "rpc_response_timeout", 60)
         if retry is not None and service.number(RABBIT, retry.name, 60) > patience_s:
-            yield Hit(retry.at, f"{service.name} looks for a consumer longer than a call waits "
-                                f"({patience_s:g} s)")
+            yield Hit(retry.at,
+                      f"{service.name} waits for a missing consumer longer than a call waits "
+                      f"({patience_s:g} s)")
 
 
-@rule("OSL003", Severity.ERROR, Effect.DATA, "Queue options that contradict each other",
-      consequence="One queue is declared in two ways and refused (PRECONDITION_FAILED), or is gone with its "
-                  "broker.",
-      fix="rabbit_quorum_queue = true everywhere, without rabbit_ha_queues", source=MESSAGING,
-      errata=("E165",))
+@rule("OSL003", Severity.ERROR, Effect.DATA, "Queue options contradict each other",
+      consequence="A queue is declared in two ways and refused with PRECONDITION_FAILED, or is lost with "
+                  "its broker.",
+      fix="set rabbit_quorum_queue = true everywhere, and remove rabbit_ha_queues",
+      source=MESSAGING, errata=("E165",))
 def queue_options(cloud: Cloud) -> Hits:
     chosen: dict[bool, tuple[Service, Option]] = {}
     for service in services(cloud):
         quorum, mirrored = service.option(RABBIT,
                                           "rabbit_quorum_queue"), service.option(RABBIT, "rabbit_ha_queues")
         if is_on(quorum) and mirrored is not None and is_on(mirrored):
-            yield Hit(mirrored.at, f"{service.name} asks for quorum queues and for mirrored ones")
+            yield Hit(mirrored.at, f"{service.name} enables both quorum and mirrored queues")
         for option in service.named("rabbit_durable_queues", "amqp_durable_queues"):
             if not is_on(option) and not is_on(quorum):
-                yield Hit(option.at, f"queues of {service.name} are not durable: they are gone with their "
-                                     "broker")
+                yield Hit(option.at,
+                          f"queues of {service.name} are not durable: they are lost when their broker "
+                          "restarts", Severity.INFO, "set rabbit_quorum_queue = true")
         named = brokers_of(service)
         if named is not None:
             chosen.setdefault(is_on(quorum), (service, named[0]))
     if len(chosen) == 2:
         (classic, at_classic), (modern, _) = chosen[False], chosen[True]
         yield Hit(at_classic.at, f"{classic.name} declares classic queues, and {modern.name} quorum queues",
-                  Severity.WARNING)
+                  Severity.INFO)
 
 
-@rule("OSL006", Severity.WARNING, Effect.PERSON, "A service gives up before its database is back",
-      consequence="After a power cut of the whole site services end after 100 s and stay down.",
-      fix="[database] max_retries = -1", source=DATABASE, errata=("E075",))
+@rule("OSL006", Severity.INFO, Effect.PERSON, "A service exits if its database starts late",
+      consequence="After a site-wide power failure, services exit after 100 s and stay down unless "
+                  "something restarts them.",
+      fix="set [database] max_retries = -1",
+      source=DATABASE, errata=("E075",))
 def gives_up(cloud: Cloud) -> Hits:
     for service in services(cloud):
         connection = next((option for option, _ in databases_of(service)), None)
         retries = service.option("database", "max_retries")
         if connection is not None and service.number("database", "max_retries", 10) >= 0:
-            yield Hit(retries.at if retries else connection.at, f"{service.name} tries its database "
-                      f"{service.number('database', 'max_retries', 10):g} times at the start, then ends",
-                      change=_forever(retries, connection))
+            yield Hit(retries.at if retries else connection.at,
+                      f"{service.name} tries its database {service.number('database', 'max_retries', 10):g} "
+                      "times at startup, then exits", change=_forever(retries, connection))
 
 
 def _forever(retries: Option | None, connection: Option) -> Change | None:
@@ -120,8 +128,8 @@ _ONE_VALUE = frozenset(("bind_host", "bind_port", "connection", "transport_url",
                         "memcached_servers", "public_endpoint"))
 
 
-@rule("OSL008", Severity.WARNING, Effect.BLIND, "An option without effect",
-      consequence="What was meant for high availability is silently not there.",
+@rule("OSL008", Severity.WARNING, Effect.BLIND, "An option has no effect",
+      consequence="The service ignores it without a warning.",
       fix="use the option's successor, in the section that reads it",
       source="the projects' release notes; oslo-config-validator",
       errata=("E074", "E100", "E106", "E109", "E116", "E118", "E119", "E164"),
@@ -138,15 +146,15 @@ def without_effect(cloud: Cloud) -> Hits:
         for option in service.options:
             gone = GONE.get(option.name)
             if gone is not None:
-                yield Hit(option.at, f"{option.name} of {service.name} is gone: {gone}",
+                yield Hit(option.at, f"{option.name} of {service.name} was removed: {gone}",
                           change=Remove() if option.name in NOTHING_LOST else None)
             first = seen.setdefault((option.section, option.name), option)
             if first is not option and first.at.file == option.at.file and option.name in _ONE_VALUE:
-                yield Hit(option.at, f"{option.name} stands twice in [{option.section}]; this one holds",
+                yield Hit(option.at, f"{option.name} is set twice in [{option.section}]; this line wins",
                           Severity.WARNING if first.value != option.value else Severity.INFO)
         for option in service.named("glance_api_servers", "api_servers"):
             endpoints = url_endpoints(option.value)
             if not option.value.startswith("http") or any(endpoint.port is None for endpoint in endpoints):
-                yield Hit(option.at, f"{option.name} has no scheme or port: Compute then asks port 80, not "
-                                     "9292",
-                          Severity.ERROR, "write http://HOST:9292, or leave it to the catalog")
+                yield Hit(option.at,
+                          f"{option.name} has no scheme or port: Nova then connects to port 80, not 9292",
+                          Severity.WARNING, "write http://HOST:9292, or leave it to the catalog")

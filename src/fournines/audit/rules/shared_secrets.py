@@ -1,4 +1,4 @@
-"""Secrets that all nodes must have alike: Erlang's cookie, and the keys of Keystone. Compared as digests."""
+"""Secrets that must be equal on all nodes: the Erlang cookie and Keystone's keys. Digests are compared."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fournines.audit.systems.services import is_on, services
 from fournines.findings import Severity
 
 COOKIE_LENGTH = 20
-"""What Erlang and RabbitMQ make themselves is 20 random letters."""
+"""The length of the cookie that Erlang and RabbitMQ generate."""
 
 _KEYS = re.compile(r"/etc/keystone/(?P<kind>fernet|credential)-keys/(?P<number>[0-9]+)")
 _OTHERS = 0o007
@@ -23,11 +23,12 @@ def _secrets(cloud: Cloud) -> Iterator[tuple[File, secret_file.Document]]:
     return cloud.documents(secret_file.Document)
 
 
-@rule("RMQ005", Severity.ERROR, Effect.PERSON, "The Erlang cookie",
-      consequence="A broker with another cookie cannot join after its restart; one whose cookie others may "
-                  "read does not start; whoever guesses it runs what he likes on all nodes.",
-      fix="the same random text of 20 letters or more in /var/lib/rabbitmq/.erlang.cookie of all nodes, mode "
-          "0400, and in no environment", source="RabbitMQ documentation, clustering: the Erlang cookie")
+@rule("RMQ005", Severity.ERROR, Effect.PERSON, "The Erlang cookie differs, is weak or is readable",
+      consequence="A node with a different cookie cannot rejoin, and one with a readable cookie does not "
+                  "start. Anyone who guesses it can run code on all nodes.",
+      fix="put the same random cookie of at least 20 characters in /var/lib/rabbitmq/.erlang.cookie on all "
+          "nodes, with mode 0400",
+      source="RabbitMQ documentation, clustering: the Erlang cookie")
 def cookie(cloud: Cloud) -> Hits:
     first: tuple[File, secret_file.Document] | None = None
     for file, secret in _secrets(cloud):
@@ -35,7 +36,7 @@ def cookie(cloud: Cloud) -> Hits:
             continue
         first = first or (file, secret)
         if secret.digest != first[1].digest:
-            yield Hit(file.at(), f"it is another than that of {first[0].node}")
+            yield Hit(file.at(), f"it differs from that on {first[0].node}")
         if secret.length < COOKIE_LENGTH:
             yield Hit(file.at(), f"it has {secret.length} characters", Severity.WARNING)
         if file.mode is not None and file.mode & 0o077:
@@ -44,11 +45,11 @@ def cookie(cloud: Cloud) -> Hits:
              if setting.name == "ERLANG_COOKIE" or "-setcookie" in setting.value}
     for node, setting in given.items():
         if len(given) < len(brokers(cloud)):
-            yield Hit(setting.at, f"{node} has its cookie from the environment, and others have not")
+            yield Hit(setting.at, f"{node} takes its cookie from the environment, but other nodes do not")
 
 
 @rule("RMQ009", Severity.ERROR, Effect.OUTAGE, "Queues that the broker refuses to declare",
-      consequence="Replies and fanouts have no queue: no call between services is ever answered.",
+      consequence="Reply and fanout queues cannot be created, so no RPC call is ever answered.",
       fix="[oslo_messaging_rabbit] rabbit_transient_quorum_queue = true and rabbit_stream_fanout = true, or "
           "deprecated_features.permit.transient_nonexcl_queues = true",
       source="RabbitMQ documentation, deprecated features; oslo.messaging, options of the rabbit driver",
@@ -68,10 +69,10 @@ def refused_queues(cloud: Cloud) -> Hits:
                                                 f"which {refusing[0].at} forbids")
 
 
-@rule("KEY001", Severity.ERROR, Effect.OUTAGE, "Keys of Keystone that differ between nodes",
-      consequence="A token is good on one node only: behind the load balancer every other request is "
-                  "refused; credentials encrypted there cannot be read here.",
-      fix="rotate on one node and copy the whole directory to the others at once, mode 0600",
+@rule("KEY001", Severity.ERROR, Effect.OUTAGE, "Keystone's keys differ between nodes",
+      consequence="A token is valid on only one node, so requests through the load balancer fail at random. "
+                  "Credentials encrypted on one node cannot be read on another.",
+      fix="rotate on one node and copy the whole directory to the others at once, with mode 0600",
       source="Keystone administrator guide, Fernet token FAQ and credential encryption")
 def unlike_keys(cloud: Cloud) -> Hits:
     repositories: dict[str, dict[str, dict[str, tuple[File, secret_file.Document]]]] = {}
@@ -81,7 +82,7 @@ def unlike_keys(cloud: Cloud) -> Hits:
             of_kind = repositories.setdefault(match["kind"], {})
             of_kind.setdefault(file.node, {})[match["number"]] = file, secret
             if file.mode is not None and file.mode & _OTHERS:
-                yield Hit(file.at(), f"everybody on the node can use it (mode {file.mode:04o})",
+                yield Hit(file.at(), f"every local user can access it (mode {file.mode:04o})",
                           Severity.WARNING)
     for kind, of_kind in repositories.items():
         first, *others = sorted(of_kind)
@@ -94,12 +95,12 @@ def unlike_keys(cloud: Cloud) -> Hits:
 
 def _differences(ones: dict[str, tuple[File, secret_file.Document]],
                  others: dict[str, tuple[File, secret_file.Document]], first: str) -> Hits:
-    """Key 0 is the next one, which a rotation under way has on one node before the others."""
+    """Key 0 is the staged key, which may differ while a rotation is in progress."""
     for number, (file, secret) in others.items():
         if number != "0" and number not in ones:
             yield Hit(file.at(), f"{first} has no key {number}")
         elif number != "0" and ones[number][1].digest != secret.digest:
-            yield Hit(file.at(), f"key {number} is another than that of {first}")
+            yield Hit(file.at(), f"key {number} differs from that on {first}")
     for number, (file, _) in ones.items():
         if number != "0" and number not in others:
             yield Hit(file.at(), f"only some nodes have key {number}")

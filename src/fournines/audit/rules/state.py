@@ -1,4 +1,4 @@
-"""What is wrong now, from what commands on nodes print: redundancy that is used up before a failure."""
+"""The current state, from the output of commands on the nodes: is redundancy already lost?"""
 
 from __future__ import annotations
 
@@ -12,18 +12,18 @@ from fournines.audit.systems.galera import servers
 from fournines.findings import Severity
 
 _OUTAGE_S = 1800.0
-"""A planned outage of a member that should not cost a whole state transfer."""
+"""The length of a planned outage that should not need a full state transfer."""
 
 _DEFAULT_GCACHE = 128 << 20
 _UNITS = {"": 1, "K": 1 << 10, "M": 1 << 20, "G": 1 << 30, "T": 1 << 40}
-_MEMBER = {"unclean": "is to be fenced, and is not yet", "pending": "is still joining"}
+_MEMBER = {"unclean": "is unclean and not yet fenced", "pending": "is still joining"}
 _MEMBER_BY_HAND = {"standby": "is in standby", "maintenance": "is in maintenance"}
 _RESOURCE = {"failed": "has failed", "blocked": "is blocked after a failed stop",
-             "orphaned": "runs, and is in no configuration any more"}
+             "orphaned": "is running, but no longer configured"}
 
 
 def _clusters(cloud: Cloud) -> list[tuple[File, crm_mon.Document]]:
-    """Each cluster once, as a node tells it that has a coordinator."""
+    """Each cluster once, preferably from a node that has a DC."""
     found: dict[frozenset[str], tuple[File, crm_mon.Document]] = {}
     for file, state in cloud.documents(crm_mon.Document):
         names = frozenset(each.name for each in state.members)
@@ -33,12 +33,13 @@ def _clusters(cloud: Cloud) -> list[tuple[File, crm_mon.Document]]:
 
 
 @rule("PCM026", Severity.ERROR, Effect.OUTAGE, "The cluster has failures now",
-      consequence="Redundancy is used up: the next failure is the first that clients notice.",
-      fix="repair what it says, then crm_resource --cleanup", source="crm_mon(8)")
+      consequence="Redundancy is reduced, so the next failure can cause an outage.",
+      fix="repair the cause, then run crm_resource --cleanup",
+      source="crm_mon(8)")
 def present_failures(cloud: Cloud) -> Hits:
     for file, state in _clusters(cloud):
         if not state.coordinator:
-            yield Hit(file.at(), "no node is the coordinator: nothing is decided")
+            yield Hit(file.at(), "there is no designated controller (DC), so nothing is scheduled")
         elif not state.quorum:
             yield Hit(file.at(), "there is no quorum")
         for member in state.members:
@@ -64,12 +65,12 @@ def _resources(file: File, state: crm_mon.Document) -> Hits:
             yield Hit(file.at(each.line), f"{each.id} is not managed: nothing restarts it", Severity.WARNING)
         if each.id not in active | stopped and each.target_role.lower() != "stopped":
             stopped.add(each.id)
-            yield Hit(file.at(each.line), f"{each.id} runs nowhere")
+            yield Hit(file.at(each.line), f"{each.id} is not running on any node")
 
 
-@rule("FEN007", Severity.WARNING, Effect.UNKNOWN, "Fencing that nobody has seen work",
-      consequence="Whether a lost node can be fenced is known when it is lost.",
-      fix="fence each node once, when it may be lost: stonith_admin --reboot NODE",
+@rule("FEN007", Severity.WARNING, Effect.UNKNOWN, "Fencing is untested",
+      consequence="A broken fencing device shows only when a node fails.",
+      fix="fence each node once during maintenance: stonith_admin --reboot NODE",
       source="stonith_admin(8), --history; crm_mon(8), --fence-history")
 def unproven_fencing(cloud: Cloud) -> Hits:
     for file, state in _clusters(cloud):
@@ -78,14 +79,15 @@ def unproven_fencing(cloud: Cloud) -> Hits:
         for member in state.members if state.history else ():
             failed = last.get(member.name)
             if failed is not None and failed.status == "failed":
-                yield Hit(file.at(failed.line), f"the last try to fence {member.name} failed", Severity.ERROR)
+                yield Hit(file.at(failed.line), f"the last attempt to fence {member.name} failed",
+                          Severity.ERROR)
             elif member.name not in done:
-                yield Hit(file.at(member.line), f"no fencing of {member.name} that worked is on record")
+                yield Hit(file.at(member.line), f"the history has no successful fencing of {member.name}")
 
 
-@rule("DRB010", Severity.ERROR, Effect.DATA, "A replica that could not take over now",
+@rule("DRB010", Severity.ERROR, Effect.DATA, "A DRBD replica cannot take over now",
       consequence="A failover loses data, or is refused.",
-      fix="reconnect and wait until all is in sync; after a split brain one side is thrown away by hand",
+      fix="reconnect and wait for the resync; after a split-brain, discard one side by hand",
       source="drbdsetup(8), status; DRBD 8.4 User's Guide, /proc/drbd")
 def unhealthy_replica(cloud: Cloud) -> Hits:
     for file, state in cloud.documents(drbd_status.Document):
@@ -103,8 +105,8 @@ def unhealthy_replica(cloud: Cloud) -> Hits:
                     if disk != "UpToDate":
                         yield Hit(file.at(), f"{each.name}: the disk of {peer.name} is {disk}")
                 if peer.out_of_sync_kib:
-                    yield Hit(file.at(), f"{each.name}: {peer.out_of_sync_kib} KiB are not the same on "
-                                         f"{peer.name}")
+                    yield Hit(file.at(),
+                              f"{each.name}: {peer.out_of_sync_kib} KiB are out of sync on {peer.name}")
 
 
 _WANTED = {"wsrep_cluster_status": "Primary", "wsrep_local_state": "4", "wsrep_ready": "ON",
@@ -112,14 +114,14 @@ _WANTED = {"wsrep_cluster_status": "Primary", "wsrep_local_state": "4", "wsrep_r
 
 
 def _members(cloud: Cloud) -> list[tuple[File, wsrep_status.Document]]:
-    """Of servers with a provider: any MariaDB has these variables."""
+    """The states of servers that have a Galera provider. Every MariaDB has these variables."""
     return [(file, state) for file, state in cloud.documents(wsrep_status.Document)
             if (name := state.entry("wsrep_provider_name")) is not None and name.value]
 
 
-@rule("GAL014", Severity.ERROR, Effect.OUTAGE, "A member of Galera that is not well now",
-      consequence="Redundancy is used up: the next failure stops the database.",
-      fix="let it join again, and look why it left: its error log says it",
+@rule("GAL014", Severity.ERROR, Effect.OUTAGE, "A Galera node is unhealthy now",
+      consequence="Redundancy is reduced, so the next failure can stop the database.",
+      fix="find the cause in its error log, and let it rejoin",
       source="Galera manual, monitoring the cluster")
 def unwell_member(cloud: Cloud) -> Hits:
     members = _members(cloud)
@@ -134,17 +136,17 @@ def unwell_member(cloud: Cloud) -> Hits:
         if size is not None and size.value.isdecimal() and int(size.value[:9]) < max(expected, len(members)):
             yield Hit(file.at(size.line), f"it sees {size.value} of {max(expected, len(members))} members")
         if uuid is not None and uuid.value != uuids.most_common(1)[0][0]:
-            yield Hit(file.at(uuid.line), "it is of another cluster than the others")
+            yield Hit(file.at(uuid.line), "it belongs to a different cluster than the others")
         paused = state.entry("wsrep_flow_control_paused")
         if paused is not None and _number(paused.value) > 0.1:
-            yield Hit(file.at(paused.line), f"writes stood still for {_number(paused.value):.0%} of the "
-                                            "time, for a member that does not keep up", Severity.WARNING)
+            yield Hit(file.at(paused.line),
+                      f"flow control paused writes for {_number(paused.value):.0%} of the time",
+                      Severity.WARNING)
 
 
-@rule("GAL008", Severity.WARNING, Effect.SLOW, "A write cache too small for a short outage",
-      consequence="A member that was away for maintenance needs a whole state transfer, and another member "
-                  "gives it.",
-      fix="gcache.size in wsrep_provider_options: what is written in the longest outage that is planned",
+@rule("GAL008", Severity.WARNING, Effect.SLOW, "The gcache is too small for a short outage",
+      consequence="A node that was down for maintenance needs a full state transfer, which loads a donor.",
+      fix="set gcache.size in wsrep_provider_options to what is written during the longest planned outage",
       source="Galera manual, galera parameters: gcache.size")
 def small_cache(cloud: Cloud) -> Hits:
     caches = {server.node: server.provider_options.get("gcache.size", "") for server in servers(cloud)}
@@ -165,7 +167,7 @@ def _number(text: str) -> float:
 
 
 def _bytes(text: str) -> int | None:
-    """Galera's sizes, ``1G``; its default where nothing is set, None where it is no size."""
+    """Parse a Galera size such as ``1G``. The default if it is empty, None if it is invalid."""
     match = re.fullmatch(r"([0-9]{1,15})([KMGT]?)", text.strip().upper())
     if match is None:
         return None if text else _DEFAULT_GCACHE

@@ -1,4 +1,4 @@
-"""Timers along a chain: a pooled connection, the proxy in between, and the server at its end."""
+"""Idle timeouts along the database path: the connection pool, the proxy and the server."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ DEFAULT_RECYCLE_S = 3600
 MYSQL_PORT = 3306
 
 
-@rule("OSL005", Severity.WARNING, Effect.SLOW, "Database connections are kept longer than their path",
-      consequence="The proxy or the server cuts idle connections of the pool: reconnects at best, a failed "
-                  "request where a transaction was open. TCP keepalive does not count as use.",
-      fix="timeout client and server of the database's listener above connection_recycle_time, or that below "
-          "them",
+@rule("OSL005", Severity.WARNING, Effect.SLOW, "Pooled database connections outlive an idle timeout",
+      consequence="The proxy or server closes idle pooled connections, which causes reconnects or failed "
+                  "requests. TCP keepalives do not count as activity.",
+      fix="set connection_recycle_time below HAProxy's timeout client and timeout server, and below "
+          "wait_timeout",
       source="oslo.db, connection_recycle_time; HAProxy configuration manual, timeout client",
       errata=("E171",))
 def recycled_too_late(cloud: Cloud) -> Hits:
@@ -35,15 +35,17 @@ def recycled_too_late(cloud: Cloud) -> Hits:
         who = "" if clients else " by oslo.db's default"
         for name, cut_s, at in _cuts(proxy):
             if cut_s <= longest_s:
-                yield Hit(at, f"{proxy.name} cuts connections idle for {cut_s:g} s (timeout {name}), and "
-                              f"services keep them{who} for {longest_s:g} s")
+                yield Hit(at,
+                          f"{proxy.name} closes connections idle for {cut_s:g} s (timeout {name}), and "
+                          f"services keep them{who} for {longest_s:g} s")
     for server in servers(cloud):
         wait = server.option("wait_timeout")
         for service in using:
             if (wait is not None and re.fullmatch(r"[0-9]{1,9}", wait.value) and any(databases_of(service))
                     and int(wait.value) <= _recycle_s(service)):
-                yield Hit(wait.at, f"the server cuts connections idle for {wait.value} s, and {service.name} "
-                                   f"keeps them for {_recycle_s(service):g} s")
+                yield Hit(wait.at,
+                          f"the server closes connections idle for {wait.value} s, and {service.name} keeps "
+                          f"them for {_recycle_s(service):g} s")
 
 
 def _recycle_s(service: Service) -> float:

@@ -13,11 +13,11 @@ from fournines.findings import Severity
 _DEBIANS = "neutron-api-uwsgi.ini"
 
 
-@rule("OSL013", Severity.WARNING, Effect.OUTAGE, "Neutron's API in several threads of one process",
-      consequence="It puts eventlet's locks in place of Python's, for which no two threads can wait: of two "
-                  "first requests one keeps the lock, and the process answers nobody until somebody restarts "
-                  "it.",
-      fix="threads = 1, and more processes", versions="as long as it is started by the script neutron-api",
+@rule("OSL013", Severity.WARNING, Effect.OUTAGE, "Neutron's API runs with several threads per process",
+      consequence="eventlet replaces Python's locks with ones that are not safe across threads. Two "
+                  "simultaneous first requests can deadlock the process until it is restarted.",
+      fix="set threads = 1 and use more processes",
+      versions="as long as it is started by the script neutron-api",
       source="Neutron administrator guide, installing the API via WSGI (no threads, Apache's threads=1); "
              "eventlet issue 662; seen in a drill")
 def threads_of_neutron(cloud: Cloud) -> Hits:
@@ -31,7 +31,7 @@ def threads_of_neutron(cloud: Cloud) -> Hits:
 
 
 def _of_neutron(cloud: Cloud) -> Iterator[tuple[File, Wsgi]]:
-    """Debian's own file is in force only where no other is beside it."""
+    """Debian's default file applies only if there is no other."""
     found = [(file, wsgi) for file, wsgi in cloud.documents(Wsgi) if project_of(file.path) == "neutron"]
     others = {file.node for file, _ in found if not file.path.endswith(f"/{_DEBIANS}")}
     return ((file, wsgi) for file, wsgi in found

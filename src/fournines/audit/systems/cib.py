@@ -1,4 +1,4 @@
-"""From the CIB to a ``Cluster``: the same values as crm shell text gives, at the lines of their elements."""
+"""Build a ``Cluster`` from a parsed CIB."""
 
 from __future__ import annotations
 
@@ -38,7 +38,9 @@ def cluster(file: File, configuration: Configuration, ours: bool) -> Cluster:
         tuple(Level(each.target, tuple(Value(device, file.at(each.line)) for device in each.devices),
                     file.at(each.line)) for each in configuration.levels),
         _of(file, configuration.properties), _of(file, configuration.resource_defaults),
-        _of(file, configuration.operation_defaults), configuration.nodes, (),
+        _of(file, configuration.operation_defaults), configuration.nodes,
+        tuple(Value(f"node {each.name} is in {each.value}", file.at(each.line))
+              for each in configuration.node_modes),
         tuple(_named(file, configuration)), ours, tuple(_ids(file, configuration)))
 
 
@@ -70,11 +72,12 @@ def _containers(file: File, configuration: Configuration) -> Iterator[Container]
         at = file.at(group.line)
         yield Container(group.id, "group", tuple(Value(member, at) for member in group.members),
                         _values(file, group.meta, group.line), at)
-    for clone in configuration.resources.clones:
-        meta = {**({"promotable": "true"} if clone.promotable else {}), **clone.meta}
-        at = file.at(clone.line)
-        yield Container(clone.id, "clone", (Value(clone.of, at),) if clone.of else (),
-                        _values(file, meta, clone.line), at)
+    for kind, clones in (("clone", configuration.resources.clones), ("bundle", configuration.bundles)):
+        for clone in clones:
+            meta = {**({"promotable": "true"} if clone.promotable else {}), **clone.meta}
+            at = file.at(clone.line)
+            yield Container(clone.id, kind, (Value(clone.of, at),) if clone.of else (),
+                            _values(file, meta, clone.line), at)
 
 
 def _named(file: File, configuration: Configuration) -> Iterator[tuple[str, Value]]:
@@ -99,6 +102,6 @@ def _ids(file: File, configuration: Configuration) -> Iterator[Value]:
     found = configuration.resources
     for id, line in (*((each.id, each.line) for each in found.primitives),
                      *((each.id, each.line) for each in found.groups),
-                     *((each.id, each.line) for each in found.clones),
-                     *((each.id, each.line) for each in configuration.others)):
+                     *((each.id, each.line) for each in (*found.clones, *configuration.bundles)),
+                     *dict.fromkeys((each.id, each.line) for each in configuration.others if each.id)):
         yield Value(id, file.at(line))

@@ -14,6 +14,7 @@ from functools import lru_cache
 from fournines.artifacts import ini
 from fournines.artifacts.ini import Dialect
 from fournines.audit.cloud import Cloud, File
+from fournines.audit.layouts import container_of, inner_path
 from fournines.audit.systems.services import endpoint
 from fournines.findings import Place
 
@@ -34,6 +35,7 @@ class Option:
     name: str
     value: str
     at: Place
+    loose: bool = False   # written with the prefix loose-, so the server ignores it if it is unknown
 
     @property
     def is_on(self) -> bool:
@@ -78,7 +80,8 @@ class Server:
     @property
     def is_percona(self) -> bool:
         """Whether it is Percona XtraDB Cluster: its defaults are others than MariaDB's."""
-        return any(option.name.startswith("pxc_") for option in self.options)
+        return any(option.name.startswith("pxc_") or re.search(r"/galera[34]/|percona", option.value)
+                   for option in self.options)
 
     @property
     def members(self) -> tuple[str, ...]:
@@ -99,11 +102,17 @@ class Server:
 @lru_cache(maxsize=1)
 def servers(cloud: Cloud) -> tuple[Server, ...]:
     """The database server of each node with a my.cnf or a part of one."""
-    found: dict[str, dict[str, tuple[File, ini.Document]]] = {}
+    found: dict[tuple[str, str], dict[str, tuple[File, ini.Document]]] = {}
     for file, document in cloud.documents(ini.Document):
         if document.dialect is Dialect.MY_CNF:
-            found.setdefault(file.node, {})[file.path] = (file, document)
-    return tuple(_server(node, files) for node, files in found.items())
+            found.setdefault((file.node, container_of(file.path)), {})[inner_path(file.path)] = file, document
+    chosen: dict[str, Server] = {}
+    for (node, container), files in sorted(found.items(), key=lambda item: bool(item[0][1])):
+        server = _server(node, files)   # the host and most containers have a my.cnf only for clients
+        before = chosen.setdefault(node, server)
+        if container and server.options and server.clustered >= before.clustered:
+            chosen[node] = server
+    return tuple(chosen[node] for node in dict.fromkeys(node for node, _ in found))
 
 
 def serves(document: object) -> bool:
@@ -159,9 +168,10 @@ class _Reader:
                 if entry.key.startswith("!"):
                     self._include(entry, file, depth)
                 elif serves or not section.name:
-                    name = entry.key.replace("-", "_").lower().removeprefix("loose_")
+                    name = entry.key.replace("-", "_").lower()
                     kept = self.options if serves else self.stray
-                    kept.append(Option(name, entry.value or "", file.at(entry.line)))
+                    kept.append(Option(name.removeprefix("loose_"), entry.value or "", file.at(entry.line),
+                                       name.startswith("loose_")))
 
     def _include(self, entry: ini.Entry, file: File, depth: int) -> None:
         path = entry.value or ""

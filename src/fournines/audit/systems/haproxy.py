@@ -12,7 +12,8 @@ from functools import cached_property, lru_cache
 
 from fournines.artifacts import haproxy
 from fournines.audit.cloud import Cloud, File
-from fournines.audit.systems.services import service_on
+from fournines.audit.layouts import container_of
+from fournines.audit.systems.services import SHARED_PORTS, service_on
 from fournines.findings import Place
 
 PROXY_KINDS = ("frontend", "backend", "listen")
@@ -95,7 +96,9 @@ _HEALTH_CHECKS = frozenset((
     "ssl-hello-chk",
     "external-check", "spop-check",
 ))
-
+_CHECKED_SERVICES = {"mysql-check": "mysql", "pgsql-check": "postgresql", "redis-check": "redis",
+                     "ldap-check": "ldap", "smtpchk": "smtp"}
+_NOT_HTTP = ("mysql", "amqp", "memcached", "postgresql", "redis")
 
 _ANSWERS = (("stats",), ("monitor-uri",), ("http-request", "return"))
 
@@ -184,16 +187,29 @@ class Balancer:
         return {proxy: self._service(proxy) for proxy in self.proxies}
 
     def service(self, proxy: Proxy) -> str:
-        """The service that it balances, by the well-known ports of its listeners, else of its servers."""
+        """The service that a proxy balances; empty if that is unknown."""
         return self._services[proxy]
 
     def _service(self, proxy: Proxy) -> str:
+        """The health check decides first, then the servers' ports, and only then the frontend's port."""
         check = proxy.health_check
-        if check is not None and check.words[1] == "mysql-check":
-            return "mysql"
-        ports = [bind.port for front in self.fronts(proxy) for bind in front.binds]
-        ports += [server.port for server in proxy.servers]
-        return next((service for port in ports if (service := service_on(port))), "")
+        if check is not None and check.words[1] in _CHECKED_SERVICES:
+            return _CHECKED_SERVICES[check.words[1]]
+        ports = [server.port for server in proxy.servers]
+        ports += [bind.port for front in self.fronts(proxy) for bind in front.binds]
+        found = [service for port in ports if (service := self.service_on(proxy, port))]
+        specific = next((service for service in found if service != "https"), "")
+        if specific in _NOT_HTTP and proxy.mode == "http":
+            return ""
+        return specific or next(iter(found), "")
+
+    def service_on(self, proxy: Proxy, port: int | None) -> str:
+        """The service that a port stands for. A port that many programs use needs a second sign."""
+        service = service_on(port)
+        if port not in SHARED_PORTS:
+            return service
+        names = " ".join(each.name.lower() for each in (proxy, *self.fronts(proxy)))
+        return service if any(word in names for word in SHARED_PORTS[port]) else ""
 
 
 @lru_cache(maxsize=1)
@@ -202,7 +218,24 @@ def balancers(cloud: Cloud) -> tuple[Balancer, ...]:
     found: dict[str, list[tuple[File, haproxy.Document]]] = {}
     for file, document in cloud.documents(haproxy.Document):
         found.setdefault(file.node, []).append((file, document))
-    return tuple(_balancer(node, files) for node, files in found.items())
+    return tuple(_balancer(node, instance) for node, files in found.items() for instance in _instances(files))
+
+
+def _instances(files: list[tuple[File, haproxy.Document]]) -> list[list[tuple[File, haproxy.Document]]]:
+    """Split a node's files by process. Each has one main file, which is read before its fragments."""
+    def is_main(file: File, document: haproxy.Document) -> bool:
+        return not file.path.rpartition("/")[0].endswith(".d") and any(
+            section.kind == "global" for section in document.sections)
+
+    ordered = sorted(files, key=lambda pair: (not is_main(*pair), not pair[0].path.endswith("/haproxy.cfg")))
+    instances: list[list[tuple[File, haproxy.Document]]] = []
+    for file, document in ordered:
+        same = [each for each in instances if container_of(each[0][0].path) == container_of(file.path)]
+        if is_main(file, document) or not same:
+            instances.append([(file, document)])
+        else:
+            same[0].append((file, document))
+    return instances
 
 
 def balanced(cloud: Cloud) -> Iterator[tuple[Balancer, Proxy]]:
@@ -229,6 +262,8 @@ def _balancer(node: str, files: list[tuple[File, haproxy.Document]]) -> Balancer
             elif section.kind == "defaults":
                 defaults = named[name] = Settings((*(base.lines if base else ()), *lines))
             elif section.kind in PROXY_KINDS:
+                if ":" in "".join(section.arguments[1:2]):   # HAProxy 1.5 took the address on this line
+                    lines = (Setting(("bind", section.arguments[1]), file.at(section.number)), *lines)
                 proxies.append(Proxy(node, section.kind, name, file.at(section.number), Settings(lines),
                                      base or defaults))
     return Balancer(node, Settings(globals_), tuple(proxies))
@@ -274,7 +309,8 @@ _WITH_VALUE = frozenset((
 ))
 
 
-def _options(words: tuple[str, ...]) -> dict[str, str]:
+def server_options(words: tuple[str, ...]) -> dict[str, str]:
+    """The options of a server line by name. A flag has an empty value."""
     options: dict[str, str] = {}
     position = 0
     while position < len(words):
@@ -291,9 +327,9 @@ def _servers(settings: Iterable[Setting]) -> Iterator[Server]:
     defaults: dict[str, str] = {}
     for setting in settings:
         if setting.words[0] == "default-server":
-            defaults = {**defaults, **_options(setting.words[1:])}
+            defaults = {**defaults, **server_options(setting.words[1:])}
         elif setting.words[0] == "server" and len(setting.words) > 2:
-            own = _options(setting.words[3:])
+            own = server_options(setting.words[3:])
             merged = {name: value for name, value in defaults.items() if f"no-{name}" not in own}
             address, port = _endpoint(setting.words[2])
             yield Server(setting.words[1], address, port, {**merged, **own}, setting.at)

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 
+from fournines.artifacts.cib_reading import seconds_of
 from fournines.audit.knowledge.agents import Agent, agent
 from fournines.findings import Place
 
@@ -37,9 +38,6 @@ class Value:
 
 Values = Mapping[str, Value]
 
-_UNITS_S = {"": 1.0, "s": 1.0, "sec": 1.0, "ms": 0.001, "msec": 0.001, "us": 1e-6, "usec": 1e-6,
-            "m": 60.0, "min": 60.0, "h": 3600.0, "hr": 3600.0}
-
 
 def seconds(value: Value | None, default_s: float = 0.0) -> float:
     """A duration (``30``, ``30s``, ``2min``), the longest of those for nodes (``node1:5s;node2:2s``); the
@@ -47,9 +45,8 @@ def seconds(value: Value | None, default_s: float = 0.0) -> float:
     if value and ":" in value.text:
         return max(seconds(replace(value, text=each.rpartition(":")[2]), default_s)
                    for each in re.split(r"[;\s]+", value.text.strip("; \t")))
-    text = value.text.strip().lower() if value else ""
-    match = re.fullmatch(r"([0-9]{1,9}(?:\.[0-9]{1,6})?)\s*([a-z]{0,5})", text)
-    return float(match[1]) * _UNITS_S[match[2]] if match and match[2] in _UNITS_S else default_s
+    found = seconds_of(value.text) if value else None
+    return default_s if found is None else found
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,7 +69,11 @@ class Operation:
 
 @dataclass(frozen=True, slots=True)
 class Primitive:
-    """One resource; ``agent`` is CLASS:PROVIDER:TYPE or CLASS:TYPE, empty where a template gives it."""
+    """One resource.
+
+    agent: CLASS:PROVIDER:TYPE or CLASS:TYPE; empty if it comes from a template that was not read.
+    partial: whether it refers to parameters or operations that could not be resolved.
+    """
 
     id: str
     agent: str
@@ -80,6 +81,7 @@ class Primitive:
     meta: Values
     operations: tuple[Operation, ...]
     at: Place
+    partial: bool = False
 
     @property
     def type(self) -> str:
@@ -105,8 +107,7 @@ class Primitive:
 
 @dataclass(frozen=True, slots=True)
 class Container:
-    """A group (``members`` in order) or a clone (of one); ``kind`` as it is written: group, clone, ms,
-    master."""
+    """A resource that holds others. ``kind`` is group, clone, ms, master or bundle."""
 
     id: str
     kind: str

@@ -7,7 +7,7 @@ URLs.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import lru_cache
 
@@ -18,14 +18,18 @@ from fournines.audit.formats import project_of
 from fournines.findings import Place
 
 PORTS = {
-    3306: "mysql", 5672: "amqp", 5671: "amqp", 11211: "memcached",
+    3306: "mysql", 5672: "amqp", 5671: "amqp", 11211: "memcached", 5432: "postgresql", 6379: "redis",
     443: "https", 5000: "keystone", 35357: "keystone admin", 9292: "glance", 9191: "glance registry",
     8773: "nova ec2", 8774: "nova", 8775: "nova metadata", 8778: "placement", 8776: "cinder", 9696: "neutron",
     8777: "ceilometer", 8042: "aodh", 8041: "gnocchi", 8004: "heat", 8000: "heat cfn", 8080: "swift",
     9311: "barbican", 9876: "octavia", 9001: "designate", 8786: "manila", 9511: "magnum", 6385: "ironic",
     6080: "novnc", 6082: "spice",
 }
-HTTP_APIS = frozenset(PORTS.values()) - {"mysql", "amqp", "memcached"}
+HTTP_APIS = frozenset(PORTS.values()) - {"mysql", "amqp", "memcached", "postgresql", "redis"}
+SHARED_PORTS: Mapping[int | None, tuple[str, ...]] = {
+    5000: ("keystone", "identity"), 8000: ("heat", "cfn"), 8004: ("heat", "orchestration"),
+    8080: ("swift", "object", "rgw", "radosgw"), 9001: ("designate", "dns"), 9191: ("glance",)}
+"""Ports that many other programs use too, and the words in a proxy's name that confirm the service."""
 
 
 def is_on(option: Option | None) -> bool:
