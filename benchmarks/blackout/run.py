@@ -15,16 +15,16 @@ import tempfile
 import time
 from pathlib import Path
 
-from fournines.cli.opened import Opened, open_cluster
-from fournines.cli.reaching import Via, connected
-from fournines.drills import history
+from fournines.api.connection import Via, connected
+from fournines.api.context import Opened, open_cluster
 from fournines.drills.checkers.writes import compare
-from fournines.drills.crowd import crowd
-from fournines.drills.history import HistoryWriter
-from fournines.drills.place import health_of
-from fournines.drills.reading import drop, rows_everywhere
-from fournines.drills.settings import AMQP, SQL_STANDING
-from fournines.drills.targets import clients_of
+from fournines.drills.clients import history
+from fournines.drills.clients.endpoints import clients_of
+from fournines.drills.clients.history import HistoryWriter
+from fournines.drills.clients.process import crowd
+from fournines.drills.model.settings import AMQP, SQL_STANDING
+from fournines.drills.observe.environment import health_of
+from fournines.drills.observe.readback import drop, rows_everywhere
 from fournines.lab.lab import Lab
 
 ROOT = Path(__file__).resolve().parents[2]

@@ -10,7 +10,7 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from fournines.drills.judged import judged
+from fournines.drills.store.reevaluate import judged
 
 
 @dataclass(frozen=True, slots=True)

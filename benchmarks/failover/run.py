@@ -28,10 +28,10 @@ from profiles import OURS, Profile, read_profiles
 from ruamel.yaml import YAML
 from table import summary
 
-from fournines.cli.opened import open_cluster
+from fournines.api.context import open_cluster
 from fournines.cli.options import duration
 from fournines.errors import FourninesError
-from fournines.lab.places import Places
+from fournines.lab.paths import Places
 
 ROOT = Path(__file__).resolve().parents[2]
 EXAMPLES = ROOT / "examples"

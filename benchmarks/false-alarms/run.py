@@ -26,13 +26,13 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from fournines.api.connection import Via, connected
+from fournines.api.context import Opened, open_cluster
+from fournines.api.drill_environment import place_of
 from fournines.blueprint.requests import Failed, JsonValue, Request, Run, UnixAsk
-from fournines.cli.drill_place import place_of
-from fournines.cli.opened import Opened, open_cluster
-from fournines.cli.reaching import Via, connected
-from fournines.drills.crowd import crowd
-from fournines.drills.history import HistoryWriter, read
-from fournines.drills.settings import PERIOD_S
+from fournines.drills.clients.history import HistoryWriter, read
+from fournines.drills.clients.process import crowd
+from fournines.drills.model.settings import PERIOD_S
 from fournines.lab.lab import Lab
 from fournines.layers.api.errands import UNIT as ERRANDS
 from fournines.layers.cache.artifacts import GUARD_UNIT as CACHE_GUARD

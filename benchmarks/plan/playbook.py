@@ -10,8 +10,8 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from fournines.blueprint.files import NodeDirectory, NodeFile
-from fournines.engine import wanted
 from fournines.engine.compile import Blueprint
+from fournines.engine.steps import desired_state
 
 Task = dict[str, object]
 
@@ -38,7 +38,7 @@ def write_playbook(blueprint: Blueprint, where: Path, ssh_config: Path) -> list[
 
 
 def _tasks(blueprint: Blueprint) -> list[Task]:
-    units = {node: probe_request.units for probe in blueprint.probes if probe.name == wanted.UNITS
+    units = {node: probe_request.units for probe in blueprint.probes if probe.name == desired_state.UNITS
              for node, probe_request in probe.requests.items()}  # type: ignore[attr-defined]
     return [
         *_per_group(blueprint.packages, _packages),

@@ -18,7 +18,7 @@ from pathlib import Path
 
 from playbook import write_playbook
 
-from fournines.cli.opened import open_cluster
+from fournines.api.context import open_cluster
 from fournines.lab.lab import Lab
 
 HERE = Path(__file__).resolve().parent

@@ -16,7 +16,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from fournines.audit.formats import SERVICES
-from fournines.lab.archive import access_settings, archives
+from fournines.lab.image.apt_sources import access_settings, archives
 
 HERE = Path(__file__).parent
 KEPT = HERE.parents[1] / "src" / "fournines" / "audit" / "knowledge" / "options.json"

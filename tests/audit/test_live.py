@@ -10,14 +10,14 @@ from pathlib import Path
 
 import pytest
 
+from fournines.api.connection import doors_of_hosts
 from fournines.audit import live
 from fournines.audit.judge import judge
 from fournines.audit.live import collect_live, described
 from fournines.blueprint.requests import Failed, ReadTree, Reply, Request, Run
-from fournines.cli.reaching import doors_of_hosts
 from fournines.errors import FourninesError, Unreachable
-from fournines.nodes.door import CommandDoor
 from fournines.nodes.pipe import PipeNode
+from fournines.nodes.transport import CommandDoor
 
 CFG = "listen a\n server a 10.0.0.1:80 check\n server b 10.0.0.2:80\n"
 NOBODY = 65534

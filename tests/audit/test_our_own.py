@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
+from fournines.api.context import Opened, open_cluster
 from fournines.audit.cloud import Cloud, Goal
 from fournines.audit.collect import collect
 from fournines.audit.formats import read
 from fournines.audit.judge import Audit, judge
-from fournines.cli.opened import Opened, open_cluster
 from fournines.errors import ClusterFileError
 from fournines.findings import Severity
 

@@ -12,13 +12,13 @@ from xml.etree import ElementTree
 import pytest
 
 from fournines import cli
+from fournines.api.context import open_cluster
 from fournines.audit.spof.analysis import WeakPoints, weak_points
 from fournines.audit.spof.cuts import cuts
 from fournines.audit.spof.plant import Component, plant_of
 from fournines.audit.spof.state import Outcome, outcomes
-from fournines.cli.opened import open_cluster
 from fournines.cluster.topology import Cluster
-from fournines.report.spof_picture import picture
+from fournines.report.audit.spof_picture import picture
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "three-controllers.yaml"
 EVERY = ("the database", "messaging", "images", "the cache", "the address of clients", "keystone", "glance")

@@ -23,9 +23,9 @@ from drills.servers import RABBITMQ, Server, mariadb, rabbitmq
 from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Snapshot
 from fournines.cluster.topology import Cluster, Network, Node, Recovery, Vip
-from fournines.drills.drill import Capability
-from fournines.drills.place import Health, Place
-from fournines.drills.settings import TCP, ClientSettings
+from fournines.drills.model.drill import Capability
+from fournines.drills.model.settings import TCP, ClientSettings
+from fournines.drills.observe.environment import Health, Place
 from fournines.nodes.fake import FakeNode
 
 
@@ -48,14 +48,14 @@ def broker(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 @pytest.fixture
 def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
     """Who waits for a fault that does not come, or for a cluster that stays ill, gives up soon."""
-    monkeypatch.setattr("fournines.drills.acting.EFFECT_TIMEOUT_S", 0.5)
-    monkeypatch.setattr("fournines.drills.convergence.LOOK_AGAIN_S", 0.3)
-    monkeypatch.setattr("fournines.drills.runner.TURN_TIMEOUT_S", 1.0)
+    monkeypatch.setattr("fournines.drills.run.actions.EFFECT_TIMEOUT_S", 0.5)
+    monkeypatch.setattr("fournines.drills.run.convergence.LOOK_AGAIN_S", 0.3)
+    monkeypatch.setattr("fournines.drills.run.runner.TURN_TIMEOUT_S", 1.0)
 
 
 @pytest.fixture(autouse=True)
 def made_up_clusters_settle_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("fournines.drills.runner.SETTLE_S", 0.0)
+    monkeypatch.setattr("fournines.drills.run.runner.SETTLE_S", 0.0)
 
 
 @pytest.fixture

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from fournines.drills.operation import Operation, Outcome
-from fournines.drills.schedule import Timeline
+from fournines.drills.model.operation import Operation, Outcome
+from fournines.drills.model.schedule import Timeline
 
 TIMELINE = Timeline(0.0, 10.0, 20.0, 30.0)
 

@@ -21,11 +21,11 @@ import pytest
 from drills.servers import stop_listening
 from fournines.blueprint.requests import Reply, Request, Run, UnitFacts, UnitProcesses
 from fournines.drills.catalog import DRILLS
-from fournines.drills.drill import Drill
-from fournines.drills.place import Place
-from fournines.drills.runner import run
-from fournines.nodes.door import CommandDoor
+from fournines.drills.model.drill import Drill
+from fournines.drills.observe.environment import Place
+from fournines.drills.run.runner import run
 from fournines.nodes.fake import FakeNode
+from fournines.nodes.transport import CommandDoor
 
 VIP = IPv4Address("192.0.2.100")
 MOMENT_S = 0.05

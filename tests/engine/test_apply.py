@@ -18,7 +18,6 @@ from fournines.blueprint.requests import (
     WriteFile,
 )
 from fournines.blueprint.steps import Gate, On, Step
-from fournines.engine.acting import DAEMON_RELOAD, Reloads
 from fournines.engine.apply import apply
 from fournines.engine.compile import Blueprint
 from fournines.engine.events import (
@@ -31,6 +30,7 @@ from fournines.engine.events import (
     Event,
     StepSkipped,
 )
+from fournines.engine.execute_step import DAEMON_RELOAD, Reloads
 from fournines.nodes.fake import FakeFile, FakeNode, FakeUnit
 from store_cluster import (
     MAKE_ACCOUNT,

@@ -8,7 +8,7 @@ from base64 import b64encode
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 
-from fournines.cli.opened import open_cluster
+from fournines.api.context import open_cluster
 from fournines.engine.compile import exchange
 from fournines.lab.lab import Lab
 from fournines.lab.process import Finished, run

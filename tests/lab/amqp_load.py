@@ -17,7 +17,7 @@ import aiormq.exceptions
 from aio_pika.abc import AbstractChannel, AbstractQueue
 
 from fournines.lab.lab import Lab
-from fournines.lab.wires import enter_network
+from fournines.lab.network.bridges import enter_network
 
 PERIOD_S, REPLY_S = 0.05, 3.0
 LOST = (TimeoutError, OSError, RuntimeError, aiormq.exceptions.AMQPError)

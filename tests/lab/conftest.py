@@ -14,11 +14,11 @@ import pytest
 from fournines.blueprint.hardware import Hardware
 from fournines.errors import CommandFailed
 from fournines.findings import Finding
-from fournines.lab.driver import Power
+from fournines.lab.drivers.driver import Power
 from fournines.lab.lab import Lab
+from fournines.lab.network.bridges import fabric_socket
 from fournines.lab.process import run
 from fournines.lab.requirements import findings
-from fournines.lab.wires import fabric_socket
 from lab_cluster import small_cluster
 
 TIMEOUT_S = 120.0   # for what takes a second on an idle computer

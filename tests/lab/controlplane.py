@@ -11,11 +11,11 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from fournines.cli.opened import open_cluster
+from fournines.api.context import open_cluster
 from fournines.cluster.identity import identity_file
 from fournines.cluster.secrets import open_store
 from fournines.errors import CommandFailed
-from fournines.lab.driver import Power
+from fournines.lab.drivers.driver import Power
 from fournines.lab.lab import Lab
 from lab.conftest import on
 

@@ -13,10 +13,10 @@ from pathlib import Path
 
 import pytest
 
-from fournines.cli.opened import open_cluster
-from fournines.cli.reaching import Via, doors_of, leave
-from fournines.drills.sampler import COROSYNC
-from fournines.drills.sampling import sampling
+from fournines.api.connection import Via, doors_of, leave
+from fournines.api.context import open_cluster
+from fournines.drills.observe.node_sampler import COROSYNC
+from fournines.drills.observe.sampling import sampling
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, one_at_a_time, up_and_applied
 

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from fournines.lab.driver import Power
+from fournines.lab.drivers.driver import Power
 from fournines.lab.lab import Lab
 from fournines.lab.process import Finished, run
 from lab.conftest import TIMEOUT_S, on

@@ -15,9 +15,9 @@ BUILD = """
 import sys
 from pathlib import Path
 from fournines.distros import DISTROS
-from fournines.lab.archive import archives
+from fournines.lab.image.apt_sources import archives
 from fournines.lab.image import ensure
-from fournines.lab.recipe import recipe_for
+from fournines.lab.image.recipe import recipe_for
 debian = DISTROS["debian12"]
 ensure(Path(sys.argv[1]), recipe_for(debian, archives(debian.codename)),
        lambda event: print(event.message, flush=True))

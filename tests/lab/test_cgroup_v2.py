@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 from fournines.lab.lab import Lab
-from fournines.lab.places import Places
+from fournines.lab.paths import Places
 from lab.conftest import TIMEOUT_S, traces
 
 PROGRAM = """
@@ -17,7 +17,7 @@ from lab_cluster import small_cluster
 from fournines.errors import CommandFailed
 from fournines.lab.lab import Lab
 from fournines.lab.process import run
-from fournines.lab.process_machine import DEATH_TIMEOUT_S
+from fournines.lab.drivers.process_machine import DEATH_TIMEOUT_S
 run(["umount", "--recursive", "/sys/fs/cgroup"])
 run(["mount", "-t", "cgroup2", "cgroup2", "/sys/fs/cgroup"])
 lab = Lab(small_cluster({name!r}, nodes=1))

@@ -12,7 +12,7 @@ pytestmark = pytest.mark.alone   # processes of a lab beside it stand still for 
 
 COMES_AND_GOES = """
 import sys
-from fournines.lab.cgroups import ControlGroup
+from fournines.lab.drivers.cgroups import ControlGroup
 group = ControlGroup(sys.argv[1], sys.argv[2])
 for _ in range(int(sys.argv[3])):
     group.create()

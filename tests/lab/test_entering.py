@@ -10,8 +10,8 @@ from fournines.blueprint.requests import Failed, Run, RunInUnit
 from fournines.errors import Unreachable
 from fournines.lab.lab import Lab
 from fournines.lab.process import run
-from fournines.nodes.door import CommandDoor
 from fournines.nodes.pipe import PipeNode
+from fournines.nodes.transport import CommandDoor
 from lab.conftest import eventually, on
 
 HOSTNAME = [Run(("hostname",))]

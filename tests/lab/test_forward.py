@@ -7,8 +7,8 @@ from ipaddress import IPv4Address
 import pytest
 
 from fournines.errors import LabError
-from fournines.lab.forward import Target, forwarded
 from fournines.lab.lab import Lab
+from fournines.lab.network.forward import Target, forwarded
 
 SSH = Target(IPv4Address("192.168.42.11"), 22)
 

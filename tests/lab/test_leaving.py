@@ -115,7 +115,7 @@ def test_a_lab_made_for_another_cluster_is_refused_but_can_be_taken_down(name: s
 
 def test_a_machine_that_cannot_start_says_why_and_leaves_nothing(name: str, lab: Lab,
                                                                  monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("fournines.lab.nspawn.CAPABILITIES", "CAP_NO_SUCH_THING")
+    monkeypatch.setattr("fournines.lab.drivers.nspawn.CAPABILITIES", "CAP_NO_SUCH_THING")
 
     with pytest.raises(LabError, match=r"ctl1 did not start.*CAP_NO_SUCH_THING"):
         Lab(small_cluster(name)).up()

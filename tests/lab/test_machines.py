@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 from fournines.errors import CommandFailed, LabError
-from fournines.lab.driver import Power
+from fournines.lab.drivers.driver import Power
 from fournines.lab.lab import Lab
 from fournines.lab.process import run
 from lab.conftest import connect, eventually, hears, loses_power_without_a_word, on

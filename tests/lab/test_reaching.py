@@ -20,13 +20,13 @@ from fournines.blueprint.requests import (
     WriteFile,
 )
 from fournines.cluster.topology import Reach
-from fournines.drills.sampling import sampling
+from fournines.drills.observe.sampling import sampling
 from fournines.errors import Unreachable
 from fournines.lab.lab import Lab
-from fournines.nodes.door import CommandDoor
 from fournines.nodes.hosts import SshDoor
 from fournines.nodes.openssh import SshFiles
 from fournines.nodes.pipe import PipeNode
+from fournines.nodes.transport import CommandDoor
 
 POLICY = "/usr/sbin/policy-rc.d"
 BROKEN = ("[Service]\nType=oneshot\n"

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.cli.opened import open_cluster
+from fournines.api.context import open_cluster
 from fournines.engine.compile import exchange
 from fournines.layers import LAYERS
 from fournines.layers.network.artifacts import AGENTS as NETWORK_AGENTS

@@ -13,9 +13,9 @@ import pytest
 
 from fournines.blueprint.hardware import Disk, Hardware
 from fournines.errors import CommandFailed
+from fournines.lab.drivers.shared_disk import THAW, shut_down
 from fournines.lab.lab import Lab
 from fournines.lab.requirements import findings
-from fournines.lab.shared_disk import THAW, shut_down
 from lab.conftest import lab_with, on
 
 DISK = Disk("/dev/san/mysql", 400, shared=True)

@@ -13,10 +13,10 @@ import pytest
 
 from fournines.blueprint.hardware import Disk, Hardware
 from fournines.errors import CommandFailed, LabError
-from fournines.lab.cgroups import ControlGroup
-from fournines.lab.driver import Power
+from fournines.lab.drivers.cgroups import ControlGroup
+from fournines.lab.drivers.driver import Power
 from fournines.lab.lab import Lab
-from fournines.lab.places import Places
+from fournines.lab.paths import Places
 from fournines.lab.process import run
 from fournines.lab.requirements import findings
 from lab.conftest import (

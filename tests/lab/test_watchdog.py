@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from fournines.drills.checkers.majorities import QUESTIONS
-from fournines.drills.sampler import COROSYNC
+from fournines.drills.observe.node_sampler import COROSYNC
 from fournines.errors import CommandFailed
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, up_and_applied

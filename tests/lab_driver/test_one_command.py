@@ -8,7 +8,7 @@ import pytest
 
 from fournines.errors import FourninesError, Refused
 from fournines.lab.lab import Lab
-from fournines.lab.places import Places
+from fournines.lab.paths import Places
 from lab_cluster import small_cluster
 
 

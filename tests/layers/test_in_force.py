@@ -13,7 +13,7 @@ from fournines.blueprint.in_force import Configuration, InForce, changed, parse_
 from fournines.blueprint.requests import Run, RunInUnit
 from fournines.blueprint.resources import LOAD_SERVICES, RESOURCES, Placed, Placements
 from fournines.blueprint.snapshot import Gone, Snapshot, Unreadable
-from fournines.engine.decide import Verdict, decide
+from fournines.engine.steps.decide import DecisionKind, decide
 
 STARTED_S = 1_700_000_000.25
 TOLD = "ExecMainStartTimestamp=Tue 2023-11-14 22:13:20.250000 UTC"   # as systemd 252 says that
@@ -94,7 +94,7 @@ def test_what_a_stop_would_take_away_is_restarted_by_systemd_where_it_runs() -> 
     assert step.do["ctl2"] == (Run(("systemctl", "try-restart", "l3.service"), timeout_s=120.0),)
     told = {"ctl1": Configuration(()), "ctl2": Configuration(("/etc/l3.ini",)), "ctl3": Configuration(())}
     seen = Snapshot({node: {routers.probe: value} for node, value in told.items()}, {})
-    assert [each.node for each in decide(step, seen) if each.verdict is Verdict.ACT] == ["ctl2"]
+    assert [each.node for each in decide(step, seen) if each.verdict is DecisionKind.ACT] == ["ctl2"]
 
 
 @pytest.mark.parametrize(("runs_on", "done"), [("ctl2", True), ("", False)])

@@ -8,7 +8,7 @@ from fournines.blueprint.left_alone import Boot, LeftAlone, parse_boot
 from fournines.blueprint.requests import Unit
 from fournines.blueprint.resources import RESOURCES, Placed, Placements
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
-from fournines.engine.decide import Verdict, decide_for
+from fournines.engine.steps.decide import DecisionKind, decide_for
 
 NODES, UNIT = ("node1", "node2"), "mariadb.service"
 STOP = LeftAlone("database.boot", (UNIT,), NODES).stop("database: stop it", "p_mysql")
@@ -43,7 +43,7 @@ FAILED = Placed("p_mysql", "node1", "Started", failed=True)
 def test_what_pacemaker_runs_is_not_stopped(seen: Boot, view: object, acts: bool, may: bool | None) -> None:
     snapshot = Snapshot({"node1": {"database.boot": seen, RESOURCES: view}}, {"node2": Gone("off")})
     decision = decide_for(STOP, "node1", snapshot)
-    assert (decision.verdict is not Verdict.NOTHING) is acts
+    assert (decision.verdict is not DecisionKind.NOTHING) is acts
     if acts:
         assert STOP.only_if is not None
         assert (STOP.only_if.judge(snapshot, "node1").truth is True) is may

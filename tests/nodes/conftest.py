@@ -6,8 +6,8 @@ from collections.abc import AsyncIterator
 
 import pytest_asyncio
 
-from fournines.nodes.door import CommandDoor
 from fournines.nodes.pipe import PipeNode
+from fournines.nodes.transport import CommandDoor
 
 
 @pytest_asyncio.fixture

@@ -7,8 +7,8 @@ import os
 import signal
 
 from fournines.blueprint.requests import PackageFacts, Request, UnitFacts, UnitProcesses
-from fournines.lab.cgroups import ControlGroup
-from fournines.lab.pids import ProcessId
+from fournines.lab.drivers.cgroups import ControlGroup
+from fournines.lab.drivers.pids import ProcessId
 from fournines.nodes.pipe import PipeNode
 from nodes.asked import as_root, mapping, refused
 

@@ -16,8 +16,8 @@ from hypothesis import strategies as st
 from fournines.blueprint.requests import Failed, JsonValue, Reply, Run, WriteFile
 from fournines.errors import Unreachable
 from fournines.nodes.agent import MAX_FRAME
-from fournines.nodes.door import CommandDoor
 from fournines.nodes.pipe import PipeNode, pack, send_program, unpack
+from fournines.nodes.transport import CommandDoor
 
 json_values = st.recursive(
     st.none() | st.booleans() | st.integers() | st.floats(allow_nan=False, allow_infinity=False) | st.text(),

@@ -8,16 +8,16 @@ from dataclasses import asdict, replace
 from pathlib import Path
 
 from fournines.cluster.timers import derive
-from fournines.drills.aftermath import Traces
-from fournines.drills.breakdown import Step
-from fournines.drills.convergence import Redundancy
-from fournines.drills.effects import Sight
-from fournines.drills.folder import OBSERVED, TIMELINE, RunFolder
-from fournines.drills.observed import Observed
-from fournines.drills.operation import Outcome
-from fournines.drills.recorded import Recorded, read_run
-from fournines.drills.schedule import Deed
-from fournines.drills.settings import AMQP, SQL_NEW, SQL_STANDING
+from fournines.drills.analysis.observed import Observed
+from fournines.drills.faults.effects import Sight
+from fournines.drills.model.operation import Outcome
+from fournines.drills.model.redundancy import Redundancy
+from fournines.drills.model.schedule import Deed
+from fournines.drills.model.settings import AMQP, SQL_NEW, SQL_STANDING
+from fournines.drills.observe.leftovers import Traces
+from fournines.drills.observe.pacemaker_log import TakeoverStep
+from fournines.drills.store.reader import Recorded, read_run
+from fournines.drills.store.writer import OBSERVED, TIMELINE, RunFolder
 
 OUTPUTS = Path(__file__).parent / "outputs"
 KEPT = OUTPUTS / "20261126T232230Z-power-off-vip-holder"
@@ -50,8 +50,9 @@ def run_of_all() -> Recorded:
 def fenced_run() -> Recorded:
     """A run on a cluster with Pacemaker, whose journals told what it did."""
     run = kept_run()
-    steps = (Step("detection", "node1", 0.0, 10.1), Step("fencing", "node1", 10.1, 13.4),
-             Step("promote mysql", "node2", 13.9, 24.2), Step("mount mysql", "node2", 24.3, 27.0))
+    steps = (TakeoverStep("detection", "node1", 0.0, 10.1), TakeoverStep("fencing", "node1", 10.1, 13.4),
+             TakeoverStep("promote mysql", "node2", 13.9, 24.2),
+             TakeoverStep("mount mysql", "node2", 24.3, 27.0))
     return replace(run, result=replace(run.result, steps=steps))
 
 

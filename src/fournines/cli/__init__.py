@@ -13,17 +13,7 @@ from collections.abc import Sequence
 
 import typer
 
-from fournines.cli import (
-    auditing,
-    changing,
-    describing,
-    drilling,
-    judging,
-    looking,
-    machines,
-    recovering,
-    reporting,
-)
+from fournines.cli import apply, audit, check, drill, drill_judge, lab, recover, report, status
 from fournines.errors import ClusterFileError, FourninesError, Interrupted
 
 app = typer.Typer(
@@ -31,18 +21,18 @@ app = typer.Typer(
     context_settings={"help_option_names": ["-h", "--help"]},
     help="One file becomes a highly available OpenStack control plane: planned, applied, verified, broken on "
          "purpose and measured.")
-for part in (describing, auditing, changing, looking):
+for part in (check, audit, apply, status):
     part.add_to(app)
-app.add_typer(machines.app, name="lab")
-app.add_typer(drilling.app, name="drill")
-judging.add_to(drilling.app)
-app.add_typer(recovering.app, name="recover")
-reporting.add_to(app)
+app.add_typer(lab.app, name="lab")
+app.add_typer(drill.app, name="drill")
+drill_judge.add_to(drill.app)
+app.add_typer(recover.app, name="recover")
+report.add_to(app)
 
 
 @app.callback()
 def _root(version: bool = typer.Option(False, "--version", help="Show the version.", is_eager=True,
-                                       callback=describing.show_version)) -> None:
+                                       callback=check.show_version)) -> None:
     """The options that come before a command."""
 
 

@@ -7,7 +7,7 @@ from typing import Annotated, TypeAlias
 
 import typer
 
-from fournines.cli.reaching import Via
+from fournines.api.connection import Via
 from fournines.cluster.notation import Wrong, parse_duration
 from fournines.errors import FourninesError
 

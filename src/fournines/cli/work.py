@@ -10,11 +10,11 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from fournines.cli import stopping
-from fournines.cli.opened import Opened
-from fournines.cli.planning import snapshot_for_plan
-from fournines.cli.reaching import Via, connected
-from fournines.cli.rotating import note_keys
+from fournines.api.connection import Via, connected
+from fournines.api.context import Opened
+from fournines.api.planning import snapshot_for_plan
+from fournines.api.rotation import note_keys
+from fournines.cli import signals
 from fournines.engine.apply import apply
 from fournines.engine.compile import Blueprint
 from fournines.engine.events import CARRIED_OUT, ApplyEnded, Event
@@ -26,8 +26,8 @@ from fournines.engine.planner import make_plan
 from fournines.errors import Interrupted
 
 if TYPE_CHECKING:
-    from fournines.engine.acting import Tell
-    from fournines.engine.difference import Mask
+    from fournines.engine.diff import Mask
+    from fournines.engine.execute_step import Tell
 
 _EXIT_CODES = {"done": 0, "not whole": 1, "failed": 1, "interrupted": Interrupted.exit_code}
 
@@ -40,7 +40,7 @@ def bring_about(opened: Opened, via: Via, ssh_config: Path | None, *, as_json: b
         blueprint = opened.blueprint(store)
         for note in store.notes:
             print(f"note: {note}", file=sys.stderr)
-        ended = stopping.run(_apply(opened, blueprint, store.mask, via, ssh_config, as_json, saved),
+        ended = signals.run(_apply(opened, blueprint, store.mask, via, ssh_config, as_json, saved),
                              "the same apply goes on from here")
         if ended.outcome in CARRIED_OUT:   # either way the keys are on every node
             note_keys(opened, store, via)
@@ -54,7 +54,7 @@ async def _apply(opened: Opened, blueprint: Blueprint, mask: Mask, via: Via, ssh
         plan = make_plan(blueprint, await snapshot_for_plan(blueprint, nodes), mask)
         if saved is not None:
             refuse_stale(saved, plan)
-        with Journal(opened.state) as book, _view(as_json) as show, stopping.stop_on_signals() as stop:
+        with Journal(opened.state) as book, _view(as_json) as show, signals.stop_on_signals() as stop:
             def tell(event: Event) -> None:
                 book.write(event)
                 # Whoever was reading may be gone, as after Ctrl-C on `apply | tee`, a closed terminal too: no
@@ -72,7 +72,7 @@ def _view(as_json: bool) -> Iterator[Tell]:
     if as_json:
         yield lambda event: print(json.dumps(event_data(event)), flush=True)
         return
-    from fournines.report.progress import ApplyView
+    from fournines.report.cluster.progress import ApplyView
 
     with ApplyView() as view:
         yield view.tell

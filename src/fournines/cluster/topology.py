@@ -71,7 +71,7 @@ class Recovery:
 
 @dataclass(frozen=True, slots=True)
 class DrillRules:
-    """What drills may do to the real machines of the cluster, by the names of ``drills/drill.py``."""
+    """What drills may do to the real machines of the cluster, as in ``drills/model/drill.py``."""
 
     allow: tuple[str, ...] = ()
 

@@ -15,9 +15,8 @@ from enum import StrEnum
 
 from fournines.blueprint.steps import On
 from fournines.engine import graph
-from fournines.engine.acting import Acting, Tell
 from fournines.engine.compile import Blueprint
-from fournines.engine.difference import Mask
+from fournines.engine.diff import Mask
 from fournines.engine.events import (
     ActionDone,
     ActionFailed,
@@ -30,9 +29,10 @@ from fournines.engine.events import (
     StepSkipped,
     masked,
 )
+from fournines.engine.execute_step import Acting, Tell
 from fournines.engine.plan import Action, Plan, PlannedStep
 from fournines.engine.verify import missing
-from fournines.engine.whole import check
+from fournines.engine.wait_healthy import check
 from fournines.errors import FourninesError, Interrupted, Refused
 from fournines.nodes.node import Node
 
@@ -41,7 +41,7 @@ COMES_LATE_S = 120.0
 _AGAIN = "mend it and apply again; what was done stays done"
 
 
-class Outcome(StrEnum):
+class ActionOutcome(StrEnum):
     """How an action, a step or a whole apply ended."""
 
     DONE = "done"
@@ -79,7 +79,7 @@ class _Run:
         self._acting = Acting(blueprint, nodes, tell, stop)
         self._steps = {step.name: step for step in blueprint.steps}
         self._needs = blueprint.needs
-        self._outcomes: dict[tuple[str, str], Outcome] = {}
+        self._outcomes: dict[tuple[str, str], ActionOutcome] = {}
         self._ended = {step.name: asyncio.Event() for step in plan.steps}
         self._one_alone = asyncio.Lock()
         self._clock = asyncio.get_running_loop().time
@@ -87,17 +87,17 @@ class _Run:
     async def carry_out(self, resumes: str, comes_late_s: float) -> ApplyEnded:
         began = self._clock()
         self._tell(ApplyBegan(self._plan.cluster, len(self._plan.actions), resumes))
-        outcome = Outcome.INTERRUPTED
+        outcome = ActionOutcome.INTERRUPTED
         wrong: tuple[str, ...] = ()
         try:
             async with asyncio.TaskGroup() as tasks:
                 for planned in self._plan.steps:
                     tasks.create_task(self._step(planned), name=planned.name)
             seen = set(self._outcomes.values())
-            worst = [each for each in (Outcome.INTERRUPTED, Outcome.FAILED) if each in seen]
+            worst = [each for each in (ActionOutcome.INTERRUPTED, ActionOutcome.FAILED) if each in seen]
             if not worst:
                 wrong = await self._missing(comes_late_s)
-            outcome = worst[0] if worst else Outcome.NOT_WHOLE if wrong else Outcome.DONE
+            outcome = worst[0] if worst else ActionOutcome.NOT_WHOLE if wrong else ActionOutcome.DONE
         except Interrupted:   # while it was looked at what is missing
             pass
         finally:
@@ -113,9 +113,10 @@ class _Run:
         self._tell(CheckBegan(len(self._blueprint.invariants)))
         return missing(await check(self._blueprint, self._nodes, within_s, progress, self._stop))
 
-    def _summary(self, outcome: Outcome, seconds: float, wrong: tuple[str, ...]) -> ApplyEnded:
+    def _summary(self, outcome: ActionOutcome, seconds: float, wrong: tuple[str, ...]) -> ApplyEnded:
         count = list(self._outcomes.values()).count
-        done, already, failed = count(Outcome.DONE), count(Outcome.ALREADY), count(Outcome.FAILED)
+        done, already = count(ActionOutcome.DONE), count(ActionOutcome.ALREADY)
+        failed = count(ActionOutcome.FAILED)
         return ApplyEnded(outcome.value, seconds, done, already, failed,
                           skipped=len(self._plan.actions) - done - already - failed, missing=wrong)
 
@@ -130,9 +131,9 @@ class _Run:
         for name in before:
             await self._ended[name].wait()
         if self._stop.is_set():
-            self._settle(planned, Outcome.INTERRUPTED)
+            self._settle(planned, ActionOutcome.INTERRUPTED)
         elif broken := [name for name in before if self._fell_short(name)]:
-            self._settle(planned, Outcome.SKIPPED)
+            self._settle(planned, ActionOutcome.SKIPPED)
             more = f" and {len(broken) - 1} more that failed" if len(broken) > 1 else ""
             self._tell(StepSkipped(planned.name, f"it needs: {broken[0]}{more}"))
         else:
@@ -145,13 +146,13 @@ class _Run:
             else:
                 await go(planned)
 
-    def _settle(self, planned: PlannedStep, outcome: Outcome) -> None:
+    def _settle(self, planned: PlannedStep, outcome: ActionOutcome) -> None:
         for action in planned.actions:
             self._outcomes[action.step, action.node] = outcome
 
     def _fell_short(self, step: str) -> bool:
         """Some of its actions failed. Steps skipped for that are not named: they are not to blame."""
-        return any(name == step and outcome is Outcome.FAILED
+        return any(name == step and outcome is ActionOutcome.FAILED
                    for (name, _), outcome in self._outcomes.items())
 
     async def _together(self, planned: PlannedStep) -> None:
@@ -164,31 +165,31 @@ class _Run:
             if position and not self._stop.is_set():
                 await self._acting.settle(self._steps[action.step], action.node)
             outcome = await self._action(action)
-            if outcome not in (Outcome.DONE, Outcome.ALREADY):
+            if outcome not in (ActionOutcome.DONE, ActionOutcome.ALREADY):
                 because = f"left as it is: {action.node} {outcome.value}"
                 for left in planned.actions[position + 1:]:
-                    self._outcomes[left.step, left.node] = Outcome.SKIPPED
+                    self._outcomes[left.step, left.node] = ActionOutcome.SKIPPED
                     self._tell(ActionSkipped(left.step, left.node, because))
                 return
 
-    async def _action(self, action: Action) -> Outcome:
+    async def _action(self, action: Action) -> ActionOutcome:
         outcome = await self._attempt(action)
         self._outcomes[action.step, action.node] = outcome
         return outcome
 
-    async def _attempt(self, action: Action) -> Outcome:
+    async def _attempt(self, action: Action) -> ActionOutcome:
         began = self._clock()
         if self._stop.is_set():
-            return Outcome.INTERRUPTED
+            return ActionOutcome.INTERRUPTED
         try:
             already = await self._acting.act(self._steps[action.step], action.node)
         except Interrupted:
-            return Outcome.INTERRUPTED
+            return ActionOutcome.INTERRUPTED
         except FourninesError as problem:
             self._tell(ActionFailed(action.step, action.node, problem.message, problem.hint or _AGAIN))
-            return Outcome.FAILED
+            return ActionOutcome.FAILED
         if already:
             self._tell(ActionSkipped(action.step, action.node, f"already so: {already}"))
-            return Outcome.ALREADY
+            return ActionOutcome.ALREADY
         self._tell(ActionDone(action.step, action.node, self._clock() - began))
-        return Outcome.DONE
+        return ActionOutcome.DONE

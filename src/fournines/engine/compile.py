@@ -18,9 +18,9 @@ from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Service, Step
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
-from fournines.engine import wanted
-from fournines.engine.order import ordered_steps, refuse_twice
-from fournines.engine.services import service_steps
+from fournines.engine.steps import desired_state
+from fournines.engine.steps.service_steps import service_steps
+from fournines.engine.steps.step_order import ordered_steps, refuse_twice
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding
 from fournines.layers.layer import Layer, Site
@@ -162,4 +162,4 @@ def _own_probes(blueprint: Blueprint, parts: Mapping[str, Contribution]) -> tupl
                        *(item.path for item in blueprint.files[node]), *dict.fromkeys(stamps)]
     units = {node: [service.unit for part in parts.values() for service in part.services
                     if node in service.nodes] for node in blueprint.nodes}
-    return wanted.probes(paths, blueprint.packages, units)
+    return desired_state.probes(paths, blueprint.packages, units)

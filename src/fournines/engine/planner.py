@@ -10,12 +10,12 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.steps import Step
 from fournines.engine import graph
 from fournines.engine.compile import Blueprint
-from fournines.engine.decide import Decision, Verdict, decide, drift, guard_now, still_needed
-from fournines.engine.difference import Mask, masked_diff
+from fournines.engine.diff import Mask, masked_diff
 from fournines.engine.fingerprint import fingerprint
 from fournines.engine.plan import Action, FileChange, Plan, PlannedStep, Wave
-from fournines.engine.services import STAMPS
-from fournines.engine.wanted import file_state
+from fournines.engine.steps.decide import Decision, DecisionKind, decide, drift, guard_now, still_needed
+from fournines.engine.steps.desired_state import file_state
+from fournines.engine.steps.service_steps import STAMPS
 from fournines.findings import Finding, Severity
 
 Contents = Mapping[tuple[str, str], bytes]
@@ -53,7 +53,7 @@ def _planned(blueprint: Blueprint, step: Step, decisions: Sequence[Decision], sn
              old: Contents) -> PlannedStep:
     actions = []
     for decision in decisions:
-        if decision.verdict is not Verdict.ACT:
+        if decision.verdict is not DecisionKind.ACT:
             continue
         node = decision.node
         requests = still_needed(step.do[node], snapshot, node)
@@ -108,7 +108,7 @@ def _of_others(blueprint: Blueprint, snapshot: Snapshot) -> tuple[Finding, ...]:
 def _out_of_reach(snapshot: Snapshot, decided: Mapping[str, Sequence[Decision]]) -> tuple[Finding, ...]:
     """One finding for each node that cannot be reached, where a decision would have needed one."""
     undecided = [step for step, decisions in decided.items()
-                 if any(each.verdict is Verdict.UNKNOWN for each in decisions)]
+                 if any(each.verdict is DecisionKind.UNKNOWN for each in decisions)]
     if not undecided:
         return ()
     named = ", ".join(undecided[:_NAMED]) + (f" and {len(undecided) - _NAMED} other steps"

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from fournines.cluster.topology import Cluster
 from fournines.durable import write_durably
-from fournines.lab.dial import dial
+from fournines.lab.network.dial import dial
 
 KIND = "ssh-ed25519"
 PUBLIC_FILE = 0o644

@@ -18,16 +18,18 @@ from fournines.cluster.topology import Cluster
 from fournines.distros import DISTROS
 from fournines.durable import write_durably
 from fournines.errors import LabError
-from fournines.lab import image, keys, removal, rootfs, shared_disk, uml_disk
-from fournines.lab.archive import archives
-from fournines.lab.bmc import Bmc, BmcStatus
-from fournines.lab.driver import Machine, Power
+from fournines.lab import keys, teardown
+from fournines.lab.bmc.control import Bmc, BmcStatus
+from fournines.lab.drivers import shared_disk, uml_disk
+from fournines.lab.drivers.driver import Machine, Power
 from fournines.lab.events import Event, Progress, silently
+from fournines.lab.image import builder, rootfs
+from fournines.lab.image.apt_sources import archives
+from fournines.lab.image.recipe import recipe_for
 from fournines.lab.layout import Driver, Layout, Made, machines_of, read_layout, write_layout
-from fournines.lab.places import Places
-from fournines.lab.recipe import recipe_for
+from fournines.lab.network.bridges import Fabric, client_address
+from fournines.lab.paths import Places
 from fournines.lab.requirements import demand
-from fournines.lab.wires import Fabric, client_address
 
 BOOT_TIMEOUT_S = 300.0   # a second each on an idle computer
 
@@ -129,7 +131,7 @@ class Lab:
         ``hardware`` is what layers need of the nodes, by name; a node that needs a kernel or disks of its own
         gets them, the rest are containers. ``own_kernel`` gives every node a kernel of its own."""
         wanted = self._wanted(hardware, own_kernel=own_kernel)
-        with removal.alone(self.name, self._everywhere):
+        with teardown.alone(self.name, self._everywhere):
             fresh = not self._places.state.exists()
             started: list[Machine] = []
             try:
@@ -143,7 +145,7 @@ class Lab:
             except BaseException:
                 self._progress(Event("lab", "taking back what was begun"))
                 if fresh:
-                    removal.remove(self.name, self._everywhere, self._progress)
+                    teardown.remove(self.name, self._everywhere, self._progress)
                 else:
                     for machine in started:
                         machine.power_off()
@@ -162,7 +164,7 @@ class Lab:
 
     def down(self) -> None:
         """See ``removal``."""
-        removal.take_down(self.name, self._everywhere, self._progress)
+        teardown.take_down(self.name, self._everywhere, self._progress)
 
     def inside(self, argv: Sequence[str] = ()) -> tuple[str, ...]:
         """The command, run on this computer, that runs ``argv`` as a client in the lab's network."""
@@ -186,7 +188,7 @@ class Lab:
         distro = DISTROS[self._cluster.distro]
         found = archives(distro.codename)
         recipe = recipe_for(distro, found)
-        made = image.ensure(self._everywhere.images, recipe, self._progress, self._used())
+        made = builder.ensure(self._everywhere.images, recipe, self._progress, self._used())
         kernels = any(machine.driver is Driver.UML for machine in wanted.values())
         if not kernels:
             return made, ""
@@ -198,7 +200,7 @@ class Lab:
         made, system = self._bootable(wanted)
         shutil.rmtree(self._places.nodes, ignore_errors=True)
         self.bmc.prepare()
-        trusted = rootfs.trust(image.root_of(made), self.bmc.authority.encode())
+        trusted = rootfs.trust(builder.root_of(made), self.bmc.authority.encode())
         login = keys.write_login_key(self._places.key, f"fournines lab {self.name}")
         known = []
         for node in self._cluster.nodes:

@@ -13,12 +13,13 @@ from fournines.blueprint.hardware import Disk, Hardware
 from fournines.cluster.topology import Cluster
 from fournines.durable import write_durably
 from fournines.errors import LabError
-from fournines.lab import image, rootfs, uml_disk
-from fournines.lab.driver import Machine
-from fournines.lab.nspawn import NspawnMachine
-from fournines.lab.places import LabPlaces
-from fournines.lab.uml import UmlMachine
-from fournines.lab.wires import Cables
+from fournines.lab.drivers import uml_disk
+from fournines.lab.drivers.driver import Machine
+from fournines.lab.drivers.nspawn import NspawnMachine
+from fournines.lab.drivers.uml import UmlMachine
+from fournines.lab.image import builder, rootfs
+from fournines.lab.network.bridges import Cables
+from fournines.lab.paths import LabPlaces
 
 
 class Driver(StrEnum):
@@ -55,7 +56,7 @@ class Layout:
         cables = Cables(self.lab, list(self.machines), self.networks)
         if made.driver is Driver.NSPAWN:
             return NspawnMachine(self.lab, name, made.interfaces, places.node(name), cables,
-                                 image.root_of(images / self.image), made.disks)
+                                 builder.root_of(images / self.image), made.disks)
         system = images / self.image / self.system
         return UmlMachine(self.lab, name, made.interfaces, places, cables, uml_disk.kernel_of(system),
                           uml_disk.disks_of(places.node(name), system, made.disks))

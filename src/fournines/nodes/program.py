@@ -12,5 +12,5 @@ def program(package: str, start: str) -> bytes:
     besides has to be in the standard library of the node."""
     sources = {f"{package}.{file.name}".removesuffix(".py").removesuffix(".__init__"): file.read_text("utf-8")
                for file in resources.files(package).iterdir() if file.name.endswith(".py")}
-    ahead = resources.files("fournines.nodes").joinpath("sent.py").read_text("utf-8")
+    ahead = resources.files("fournines.nodes").joinpath("bootstrap.py").read_text("utf-8")
     return f"{ahead}\n\nstart({sources!r}, {f'{package}.{start}'!r})\n".encode()

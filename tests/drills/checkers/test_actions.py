@@ -6,7 +6,7 @@ import pytest
 
 from fournines.blueprint.constraints import Precedence
 from fournines.drills.checkers.actions import Action, in_order, untouched
-from fournines.drills.schedule import Window
+from fournines.drills.model.schedule import Window
 
 RULES = (Precedence("drbd", "promote", "fs"),)
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from fournines.drills.checkers.bank import Books, balanced
-from fournines.drills.workloads.transactions import ACCOUNTS, OPENING, transfer_of
+from fournines.drills.clients.workloads.transactions import ACCOUNTS, OPENING, transfer_of
 
 
 def books(*values: str) -> Books:

@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 
 from drills.histories import TIMELINE, probes
 from fournines.drills.checkers.gaps import gaps, measure, recovered_by_itself, recovered_within
-from fournines.drills.operation import Operation, Outcome
-from fournines.drills.schedule import Timeline
+from fournines.drills.model.operation import Operation, Outcome
+from fournines.drills.model.schedule import Timeline
 
 SLOW_S = 1.0
 

@@ -6,8 +6,8 @@ from dataclasses import replace
 import pytest
 
 from fournines.drills.checkers.images import images_kept
-from fournines.drills.operation import NOT_AT_ONCE, ImageState, Operation, Outcome, StoredImage
-from fournines.drills.verdict import Verdict
+from fournines.drills.model.operation import NOT_AT_ONCE, ImageState, Operation, Outcome, StoredImage
+from fournines.drills.model.verdict import Verdict
 
 HEALED_S = 20.0
 UPLOADS = [Operation("I", "upload", number, f"v{number}", due_s, due_s, due_s + 1.0, Outcome.OK,

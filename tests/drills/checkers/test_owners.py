@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fournines.drills.checkers.owners import Sample, clashes, holdings, one_owner
-from fournines.drills.schedule import Window
+from fournines.drills.model.schedule import Window
 
 WINDOW = Window(0.0, 30.0)
 NOBODY = Window(-1.0, -1.0)

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fournines.drills.checkers.register import register
-from fournines.drills.operation import Operation, Outcome
+from fournines.drills.model.operation import Operation, Outcome
 
 
 def exchanges(count: int = 10) -> list[Operation]:

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from fournines.drills.checkers.writers import one_writer
-from fournines.drills.operation import Operation, Outcome
+from fournines.drills.model.operation import Operation, Outcome
 
 
 def inserts(*nodes: str) -> list[Operation]:

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from drills.histories import probes
 from fournines.drills.checkers.writes import compare, kept
-from fournines.drills.operation import Operation, Outcome
+from fournines.drills.model.operation import Operation, Outcome
 
 OPERATIONS = [*probes([3], until_s=1.0), *probes([7], until_s=1.0, path="B", bad_outcome=Outcome.UNKNOWN)]
 ACKNOWLEDGED = [item.value for item in OPERATIONS if item.outcome is Outcome.OK]

@@ -8,14 +8,14 @@ from pathlib import Path
 
 import pytest
 
+from fournines.api.context import open_cluster
 from fournines.blueprint.requests import Failed
-from fournines.cli.opened import open_cluster
-from fournines.drills import alarm
+from fournines.drills.faults import memory_limit
 from fournines.layers.messaging import health
 from fournines.layers.messaging.artifacts import BROKER_UNIT
 from fournines.layers.messaging.node import broker_guard
-from fournines.nodes.door import CommandDoor
 from fournines.nodes.pipe import PipeNode
+from fournines.nodes.transport import CommandDoor
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 
@@ -90,7 +90,7 @@ def test_a_broker_that_is_short_of_memory_is_restarted_unless_messages_are_only_
     address = str(open_cluster(plane.file).cluster.node("ctl3").replication)
 
     def ask(expressions: str) -> str:
-        return on(plane.lab, "ctl3", *alarm.asked(address, expressions))
+        return on(plane.lab, "ctl3", *memory_limit.asked(address, expressions))
 
     def acted() -> bool:
         return "short of memory" in on(plane.lab, "ctl3", "journalctl", "--unit=fournines-broker-guard")
@@ -99,13 +99,13 @@ def test_a_broker_that_is_short_of_memory_is_restarted_unless_messages_are_only_
     ask(f'rabbit_amqqueue:declare({name}, false, false, [{{<<"x-queue-type">>, longstr, <<"classic">>}}], '
         'none, <<"test">>), rabbit_basic:publish(rabbit_misc:r(<<"/">>, exchange, <<>>), <<"only here">>, '
         '[], <<"kept">>).')
-    ask(alarm.RAISE)
+    ask(memory_limit.RAISE)
     time.sleep(4 * open_cluster(plane.file).timers.seconds("rabbitmq.net_ticktime"))
-    assert (ask(alarm.LOOK), acted()) == ("true", False)
-    ask(alarm.CLEAR)
-    eventually(lambda: ask(alarm.LOOK) == "false", "the alarm is over")
+    assert (ask(memory_limit.LOOK), acted()) == ("true", False)
+    ask(memory_limit.CLEAR)
+    eventually(lambda: ask(memory_limit.LOOK) == "false", "the alarm is over")
     ask(f'{{ok, Q}} = rabbit_amqqueue:lookup({name}), rabbit_amqqueue:delete(Q, false, false, <<"test">>).')
-    ask(alarm.RAISE)
+    ask(memory_limit.RAISE)
     eventually(acted, "its guard acts")
     plane.become_whole()
 

@@ -7,7 +7,7 @@ import signal
 
 import pytest
 
-from fournines.drills.judge import WHOLE_AGAIN
+from fournines.drills.analysis.evaluate import WHOLE_AGAIN
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from lab.three_controllers import NODES

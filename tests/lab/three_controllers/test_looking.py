@@ -10,7 +10,7 @@ import urllib.request
 
 import pytest
 
-from fournines.cli.opened import open_cluster
+from fournines.api.context import open_cluster
 from fournines.engine.compile import exchange
 from fournines.layers import LAYERS
 from lab.conftest import on

@@ -6,7 +6,7 @@ import pytest
 
 from fournines.blueprint.requests import WriteFile
 from fournines.cluster.fernet import FernetKeys
-from fournines.engine.services import writes
+from fournines.engine.steps.service_steps import writes
 from fournines.layers.api import LAYER
 from fournines.layers.api.services.keystone import FERNET_KEYS, FERNET_SECRET
 from fournines.layers.layer import Site

@@ -18,7 +18,7 @@ from fournines.blueprint.requests import JsonValue, UnitFacts
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot, Unreadable
 from fournines.blueprint.steps import Step
 from fournines.cluster.timers.derive import derive
-from fournines.engine.services import service_steps
+from fournines.engine.steps.service_steps import service_steps
 from fournines.layers.database import LAYER, artifacts, health, procedures
 from fournines.layers.database.node.galera_health import Settings as HealthSettings
 from fournines.layers.database.node.galera_start import NOBODY

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
+from fournines.api.context import Opened, open_cluster
 from fournines.blueprint.requests import Run
 from fournines.blueprint.resources import Clone, Colocation, Group, Primitive, Resources
 from fournines.blueprint.snapshot import Snapshot
-from fournines.cli.opened import Opened, open_cluster
 from fournines.cluster.timers import Timers, derive
 from fournines.cluster.topology import Cluster
 from fournines.findings import Severity

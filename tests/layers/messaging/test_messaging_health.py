@@ -12,7 +12,7 @@ from fournines.blueprint.predicate import holders
 from fournines.blueprint.snapshot import Absent, Snapshot, Unreadable
 from fournines.engine import graph
 from fournines.engine.compile import compile
-from fournines.engine.decide import Verdict, decide
+from fournines.engine.steps.decide import DecisionKind, decide
 from fournines.engine.verify import verify_one
 from fournines.layers.layer import Site
 from fournines.layers.messaging import LAYER, health
@@ -146,7 +146,7 @@ def test_completing_waits_for_nobody_who_does_not_serve(site: Site, ctl2: object
     (step,) = [each for each in LAYER.contribute(site).steps if each.name == COMPLETE]
     look = snapshot(ctl2=ctl2, ctl3=ctl3)
     (decision,) = decide(step, look)
-    assert (decision.node if decision.verdict is Verdict.ACT else "") == chosen
+    assert (decision.node if decision.verdict is DecisionKind.ACT else "") == chosen
     assert step.until is not None
     assert step.until.holds.judge(look, "ctl1").truth is over
 
@@ -154,7 +154,7 @@ def test_completing_waits_for_nobody_who_does_not_serve(site: Site, ctl2: object
 def test_a_broker_that_hangs_does_not_complete_queues_itself(site: Site) -> None:
     (step,) = [each for each in LAYER.contribute(site).steps if each.name == COMPLETE]
     (decision,) = decide(step, snapshot(ctl1=Absent("no answer")))
-    assert (decision.node, decision.verdict) == ("ctl2", Verdict.ACT)
+    assert (decision.node, decision.verdict) == ("ctl2", DecisionKind.ACT)
 
 
 def test_where_none_is_known_to_serve_nothing_is_refused(site: Site) -> None:
@@ -164,7 +164,7 @@ def test_where_none_is_known_to_serve_nothing_is_refused(site: Site) -> None:
     (decision,) = decide(step, snapshot(**dict.fromkeys(EVERYBODY, Absent("no answer"))))
     assert step.only_if is not None
     assert step.only_if.judge(snapshot(**dict.fromkeys(EVERYBODY, Absent("no answer"))), "ctl1").truth is True
-    assert (decision.node, decision.verdict) == ("ctl1", Verdict.ACT)
+    assert (decision.node, decision.verdict) == ("ctl1", DecisionKind.ACT)
 
 
 def test_a_broker_alone_has_nothing_to_complete(site: Site) -> None:

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from fournines.drills.catalog import (
     arbitrator,
-    attendants,
+    auxiliary,
     cascades,
     links,
     machines,
@@ -15,10 +15,10 @@ from fournines.drills.catalog import (
     resources,
     rolling,
 )
-from fournines.drills.drill import Drill
+from fournines.drills.model.drill import Drill
 
 FAMILIES: Mapping[str, tuple[Drill, ...]] = {
-    "processes": processes.DRILLS, "attendants": attendants.DRILLS, "links": links.DRILLS,
+    "processes": processes.DRILLS, "attendants": auxiliary.DRILLS, "links": links.DRILLS,
     "machines": machines.DRILLS, "resources": resources.DRILLS, "pacemaker": pacemaker.DRILLS,
     "arbitrator": arbitrator.DRILLS, "cascades": cascades.DRILLS, "rolling": rolling.DRILLS}
 DRILLS: Mapping[str, Drill] = {drill.name: drill for family in FAMILIES.values() for drill in family}

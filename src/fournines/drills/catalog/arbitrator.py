@@ -4,8 +4,8 @@ may move. What it is for shows when a member is lost, which is in the other fami
 from __future__ import annotations
 
 from fournines.drills.catalog.processes import Process
-from fournines.drills.drill import Drill, Target
-from fournines.drills.faults import cut, freeze, power_off
+from fournines.drills.faults.kinds import cut, freeze, power_off
+from fournines.drills.model.drill import Drill, Target
 from fournines.layers.membership.arbitrator import QDEVICE_UNIT, QNETD_UNIT
 
 _PROCESSES = (

@@ -6,8 +6,8 @@ once are more than any cluster promises to survive.
 
 from __future__ import annotations
 
-from fournines.drills.drill import Drill, Target
-from fournines.drills.faults import hang, kill, power_off
+from fournines.drills.faults.kinds import hang, kill, power_off
+from fournines.drills.model.drill import Drill, Target
 from fournines.layers.api.services.keystone import UNIT as KEYSTONE
 from fournines.layers.database.artifacts import MARIADB_UNIT
 from fournines.layers.loadbalancer.artifacts import HAPROXY_UNIT, KEEPALIVED_UNIT

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from fournines.cluster.timers.chains import MANAGEMENT_CUT, REPLICATION_CUT
-from fournines.drills.drill import Direction, Drill, Target
-from fournines.drills.faults import cut, drop, drop_of_one
+from fournines.drills.faults.kinds import cut, drop, drop_of_one
+from fournines.drills.model.drill import Direction, Drill, Target
 
 DRILLS = (
     Drill("cut-management-of-vip-holder",

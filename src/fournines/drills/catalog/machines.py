@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from fournines.drills.drill import Drill, Target
-from fournines.drills.faults import freeze, power_off, throttle
+from fournines.drills.faults.kinds import freeze, power_off, throttle
+from fournines.drills.model.drill import Drill, Target
 
 DRILLS = (
     Drill("power-off-vip-holder",

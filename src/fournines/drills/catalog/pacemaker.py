@@ -5,8 +5,7 @@ from __future__ import annotations
 
 from fournines.cluster.timers.chains import ACTIVE_PASSIVE, FENCED_ALIVE
 from fournines.drills.catalog.processes import Process
-from fournines.drills.drill import Drill, Target
-from fournines.drills.faults import (
+from fournines.drills.faults.kinds import (
     detach,
     hang,
     kill,
@@ -17,6 +16,7 @@ from fournines.drills.faults import (
     unreach_fencing,
     wrong_fencing_password,
 )
+from fournines.drills.model.drill import Drill, Target
 from fournines.layers.database.artifacts import DATADIR as DATABASE_VOLUME
 from fournines.layers.database.artifacts import MARIADB_UNIT
 from fournines.layers.membership.units import COROSYNC_UNIT, PACEMAKER_UNIT

@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 from fournines.cluster.timers.chains import ACTIVE_ACTIVE
-from fournines.drills.drill import Drill, Fault, Target
-from fournines.drills.faults import hang, kill, restart, stop, swallow
+from fournines.drills.faults.kinds import hang, kill, restart, stop, swallow
+from fournines.drills.model.drill import Drill, Fault, Target
 from fournines.layers.api.services.cinder import UNIT as CINDER
 from fournines.layers.api.services.glance import UNIT as GLANCE
 from fournines.layers.api.services.keystone import UNIT as KEYSTONE

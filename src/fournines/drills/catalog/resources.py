@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from fournines.cluster.timers.chains import ACTIVE_ACTIVE, API_FAILS
-from fournines.drills.drill import Drill, Target
-from fournines.drills.faults import (
+from fournines.drills.faults.kinds import (
     delay,
     expired_certificate,
     fill,
@@ -16,6 +15,7 @@ from fournines.drills.faults import (
     set_clock,
     starve,
 )
+from fournines.drills.model.drill import Drill, Target
 from fournines.layers.api.services.glance import UNIT as GLANCE
 from fournines.layers.api.services.keystone import UNIT as KEYSTONE
 from fournines.layers.database.artifacts import DATADIR, MARIADB_UNIT

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from fournines.drills.drill import Drill, Target
-from fournines.drills.faults import restart
+from fournines.drills.faults.kinds import restart
+from fournines.drills.model.drill import Drill, Target
 from fournines.layers.api.services.keystone import UNIT as KEYSTONE
 from fournines.layers.database.artifacts import MARIADB_UNIT
 from fournines.layers.loadbalancer.artifacts import HAPROXY_UNIT

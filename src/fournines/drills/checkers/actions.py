@@ -10,8 +10,8 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from fournines.blueprint.constraints import Precedence
-from fournines.drills.schedule import Window
-from fournines.drills.verdict import Verdict
+from fournines.drills.model.schedule import Window
+from fournines.drills.model.verdict import Verdict
 
 IN_ORDER = "resources are started and stopped in their order"
 UNTOUCHED = "Pacemaker touches nothing while it is in maintenance"

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from fournines.drills.verdict import Verdict
-from fournines.drills.workloads.transactions import ACCOUNTS, OPENING, transfer_of
+from fournines.drills.clients.workloads.transactions import ACCOUNTS, OPENING, transfer_of
+from fournines.drills.model.verdict import Verdict
 
 
 @dataclass(frozen=True, slots=True)

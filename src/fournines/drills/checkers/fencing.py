@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 
 from fournines.drills.checkers.owners import SILENCE_S, Sample
-from fournines.drills.verdict import Verdict
+from fournines.drills.model.verdict import Verdict
 
 QUESTION = "fencing precedes the takeover of a volume"
 

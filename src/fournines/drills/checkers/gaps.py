@@ -13,9 +13,9 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from itertools import groupby, pairwise
 
-from fournines.drills.operation import Operation, Outcome
-from fournines.drills.schedule import Timeline
-from fournines.drills.verdict import Verdict
+from fournines.drills.model.operation import Operation, Outcome
+from fournines.drills.model.schedule import Timeline
+from fournines.drills.model.verdict import Verdict
 
 LEAST_BASELINE = 5          # probes before the fault, to call anything steady
 STEADY_SHARE = 0.95         # of them must have been good

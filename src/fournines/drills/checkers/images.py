@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from fournines.drills.checkers.writes import SHOWN
-from fournines.drills.operation import (
+from fournines.drills.model.operation import (
     NOT_AT_ONCE,
     OTHER_BYTES,
     ImageState,
@@ -13,7 +13,7 @@ from fournines.drills.operation import (
     Outcome,
     StoredImage,
 )
-from fournines.drills.verdict import Verdict
+from fournines.drills.model.verdict import Verdict
 
 
 def images_kept(path: str, operations: Sequence[Operation], stored: Mapping[str, StoredImage],

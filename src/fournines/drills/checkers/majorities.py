@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import combinations
 
-from fournines.drills.sampler import BROKERS, COROSYNC, DATABASE
-from fournines.drills.verdict import Verdict
+from fournines.drills.model.groups import BROKERS, COROSYNC, DATABASE
+from fournines.drills.model.verdict import Verdict
 
 QUESTIONS = {DATABASE: "the database is never in two primary components",
              BROKERS: "the brokers never have two majorities",

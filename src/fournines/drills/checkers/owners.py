@@ -11,9 +11,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import combinations, pairwise
 
-from fournines.drills.operation import Operation, Outcome
-from fournines.drills.schedule import Window
-from fournines.drills.verdict import Verdict
+from fournines.drills.model.operation import Operation, Outcome
+from fournines.drills.model.schedule import Window
+from fournines.drills.model.verdict import Verdict
 
 SILENCE_S = 1.0   # without a sample, a node's holdings are not known
 # Nor after this where it was told of every change: it may have stood still, and then it holds nothing.

@@ -14,8 +14,8 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from fournines.drills.checkers.writes import SHOWN
-from fournines.drills.operation import Operation, Outcome
-from fournines.drills.verdict import Verdict
+from fournines.drills.model.operation import Operation, Outcome
+from fournines.drills.model.verdict import Verdict
 
 NOTHING = ""   # what was there before the first value; of a cache, also what was forgotten
 

@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fournines.drills.operation import Operation, Outcome
-from fournines.drills.verdict import Verdict
+from fournines.drills.model.operation import Operation, Outcome
+from fournines.drills.model.verdict import Verdict
 
 MOST_CHANGES = 2   # away and back
 

@@ -8,8 +8,8 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from fournines.drills.operation import Operation, Outcome
-from fournines.drills.verdict import Verdict
+from fournines.drills.model.operation import Operation, Outcome
+from fournines.drills.model.verdict import Verdict
 
 SHOWN = 5   # values named in a verdict's evidence
 

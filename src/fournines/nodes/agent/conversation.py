@@ -13,11 +13,11 @@ import threading
 import time
 
 from fournines.nodes.agent import MAX_FRAME, READY, Refusal
-from fournines.nodes.agent.asking import http_get, tcp_connect, unix_ask
 from fournines.nodes.agent.commands import Batch, run
-from fournines.nodes.agent.lasting import run_in_unit
 from fournines.nodes.agent.packages import HOLDING_BACK, install_packages, package_facts
 from fournines.nodes.agent.reading import file_facts, read_file, read_tree
+from fournines.nodes.agent.sockets import http_get, tcp_connect, unix_ask
+from fournines.nodes.agent.transient_units import run_in_unit
 from fournines.nodes.agent.units import unit, unit_facts, unit_processes
 from fournines.nodes.agent.writing import make_directory, remove_file, write_file
 

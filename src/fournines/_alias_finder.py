@@ -1,0 +1,114 @@
+"""An import hook that serves the old import paths listed in ``_aliases.py``.
+
+Every command loads this module, so it imports nothing that Python has not loaded already.
+"""
+
+from __future__ import annotations
+
+import sys
+
+from fournines._aliases import MODULES, NAMES
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+    from importlib.machinery import ModuleSpec
+    from types import CodeType, ModuleType
+    from typing import Any
+
+
+class AliasFinder:
+    """A meta path finder for moved modules, and for modules that have lost a name."""
+
+    def __init__(self, root: str, modules: Mapping[str, str], names: Mapping[str, str]) -> None:
+        self._modules = {f"{root}.{old}": f"{root}.{new}" for old, new in modules.items()}
+        self._names: dict[str, dict[str, str]] = {}
+        for old, new in names.items():
+            module, _, name = f"{root}.{old}".rpartition(".")
+            self._names.setdefault(self._current(module), {})[name] = f"{root}.{new}"
+
+    def _current(self, module: str) -> str:
+        while module in self._modules:
+            module = self._modules[module]
+        return module
+
+    def find_spec(self, name: str, path: Sequence[str] | None = None,
+                  target: ModuleType | None = None) -> ModuleSpec | None:
+        if name in self._modules:
+            from importlib.machinery import ModuleSpec
+
+            loader: Any = _MovedModule(self._current(name))
+            return ModuleSpec(name, loader)
+        if name in self._names:
+            for finder in sys.meta_path:
+                if finder is not self and (spec := finder.find_spec(name, path, target)):
+                    loader = _WithOldNames(spec.loader, self._names[name])
+                    spec.loader = loader
+                    return spec
+        return None
+
+
+class _MovedModule:
+    """Loads the new module under the old name too. Both names are one object, so patching either works."""
+
+    def __init__(self, new: str) -> None:
+        self._new = new
+
+    def create_module(self, spec: ModuleSpec) -> None:
+        """Use a default module as a placeholder."""
+
+    def exec_module(self, module: ModuleType) -> None:
+        from importlib import import_module
+
+        _warn(module.__name__, self._new)
+        sys.modules[module.__name__] = import_module(self._new)
+
+    def get_code(self, name: str) -> CodeType:
+        """Support ``python -m OLD_NAME``."""
+        from importlib.util import find_spec
+
+        _warn(name, self._new)
+        spec: Any = find_spec(self._new)
+        code: CodeType = spec.loader.get_code(self._new)
+        return code
+
+
+class _WithOldNames:
+    """Gives a module a ``__getattr__`` for its old names, then hands it back to its real loader."""
+
+    def __init__(self, loader: Any, names: Mapping[str, str]) -> None:
+        self._loader, self._names = loader, names
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._loader, name)
+
+    def create_module(self, spec: ModuleSpec) -> ModuleType:
+        def old_name(name: str) -> object:
+            if name not in self._names:
+                raise AttributeError(f"module {spec.name!r} has no attribute {name!r}")
+            from importlib import import_module
+
+            _warn(f"{spec.name}.{name}", self._names[name])
+            home, _, new = self._names[name].rpartition(".")
+            return getattr(import_module(home), new)
+
+        spec.loader = self._loader
+        module = type(sys)(spec.name)
+        vars(module)["__getattr__"] = old_name
+        return module
+
+
+def _warn(old: str, new: str) -> None:
+    """Attribute the warning to the code that used the old path."""
+    import warnings
+
+    frame, level = sys._getframe(2), 3
+    while frame.f_back and frame.f_globals.get("__name__", "").startswith(("importlib", "_frozen_importlib")):
+        level += "_bootstrap" not in frame.f_code.co_filename   # warn() skips those frames by itself
+        frame = frame.f_back
+    warnings.warn(f"{old} is deprecated: use {new}", DeprecationWarning, stacklevel=level)
+
+
+def install() -> None:
+    """Go first: the path finder would load a module of a moved package a second time, under its old name."""
+    sys.meta_path.insert(0, AliasFinder("fournines", MODULES, NAMES))

@@ -1,0 +1,249 @@
+"""Judge: from everything that was recorded to verdicts and the table. Pure."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from fournines.drills.analysis.evidence import Evidence
+from fournines.drills.analysis.predicted_gap import Foreseen, if_possible, too_slow
+from fournines.drills.analysis.result import Row, row
+from fournines.drills.checkers.actions import in_order, untouched
+from fournines.drills.checkers.bank import balanced
+from fournines.drills.checkers.fencing import fenced_first
+from fournines.drills.checkers.gaps import measure, recovered_by_itself, recovered_within
+from fournines.drills.checkers.images import images_kept
+from fournines.drills.checkers.majorities import APART_S, View, one_majority
+from fournines.drills.checkers.owners import SILENCE_S, one_answers, one_owner, was_held
+from fournines.drills.checkers.register import register
+from fournines.drills.checkers.stalled import no_deaf_connection
+from fournines.drills.checkers.writers import MOST_CHANGES, one_writer
+from fournines.drills.checkers.writes import Writes, compare, kept
+from fournines.drills.faults.effects import Sight
+from fournines.drills.model.drill import Act
+from fournines.drills.model.groups import DATABASE
+from fournines.drills.model.operation import Operation, Outcome
+from fournines.drills.model.schedule import Window
+from fournines.drills.model.settings import (
+    AMQP,
+    ARP,
+    CACHE,
+    CHECKED_ONLY,
+    IMAGES,
+    SQL_BANK,
+    SQL_NEW,
+    SQL_REGISTER,
+    SQL_STANDING,
+    allowed_s,
+    in_time_s,
+)
+from fournines.drills.model.verdict import Verdict
+from fournines.drills.observe.leftovers import calm, left_as_found, nothing_broke
+from fournines.findings import Finding
+
+NOT_KEPT = "the run has no record of what this rests on"
+WHOLE_AGAIN = "the cluster becomes whole again"
+INSERTS = (SQL_STANDING, SQL_NEW)
+WRITING = (*INSERTS, AMQP)
+POOLED = (SQL_STANDING,)   # paths whose clients keep connections for later
+SILENT_AFTER_S = 2.0   # what may still arrive of a machine that is off
+
+
+def took_effect(evidence: Evidence) -> Verdict:
+    """Whether the fault hit machines that served, just before, and then were what the fault makes of them."""
+    question = f"{evidence.target} were hit, each of which {evidence.role}" if len(evidence.targets) > 1 \
+        else f"{evidence.target} {evidence.role} and was hit"
+    served = evidence.served or _held_it(evidence)
+    for sight in (served, evidence.effect):
+        if not sight.shown:
+            return Verdict(question, None, sight.because)
+    until_s = evidence.timeline.healed_s if evidence.silent_until_s is None else evidence.silent_until_s
+    silent = Window(evidence.timeline.injected_s + SILENT_AFTER_S, until_s)
+    if not evidence.silences or silent.end_s <= silent.start_s:   # it may speak again before that shows
+        return Verdict(question, True, f"{served.because}; then {evidence.effect.because}")
+    if loud := [node for node in evidence.targets
+                if any(sample.lo_s in silent for sample in evidence.samples.get(node, ()))]:
+        return Verdict(question, None, f"{', '.join(loud)} went on speaking after the fault")
+    return Verdict(question, True, f"{served.because}, fell silent, and {evidence.effect.because}")
+
+
+def _held_it(evidence: Evidence) -> Sight:
+    """As the node itself saw it, many times a second."""
+    (target,) = evidence.targets   # an address has one holder
+    before = [sample for sample in evidence.samples.get(target, ())
+              if sample.hi_s < evidence.timeline.injected_s]
+    last = max(before, key=lambda sample: sample.lo_s, default=None)
+    if last is None or not last.holds or last.lo_s < evidence.timeline.injected_s - SILENCE_S:
+        return Sight(False, "it was not seen to hold the address just before the fault")
+    return Sight(True, "it held the address")
+
+
+def judge(evidence: Evidence, *, recover_within_s: float, slow_s: float,
+          foreseen: Mapping[str, Foreseen]) -> tuple[list[Verdict], list[Row], list[Finding]]:
+    """Every verdict, a row per path, and the paths that were slower than ``foreseen``. Where the fault cannot
+    be shown to have taken effect, a recovery that was measured proves nothing and is unknown; a lost write is
+    lost all the same."""
+    effect = took_effect(evidence)
+    store_of = _stores(evidence)
+    verdicts, rows, findings = [effect], [], []
+    for path in evidence.history.paths:
+        if path in CHECKED_ONLY:
+            continue
+        recovery, found = _recovery(evidence, path, store_of.get(path), recover_within_s, slow_s)
+        bounds = foreseen.get(path)
+        if bounds is not None:
+            found = replace(found, predicted_lower_s=bounds.lower_s, predicted_upper_s=bounds.upper_s)
+        if effect.truth is not True:
+            recovery = replace(recovery, truth=None, because=f"not shown: {effect.because}")
+        elif bounds is not None:
+            recovery = if_possible(recovery, found, bounds, slow_s)
+            findings.append(too_slow(found, bounds, slow_s))
+        verdicts.append(recovery)
+        rows.append(replace(found, truth=recovery.truth))
+    verdicts += _keeping(evidence, store_of)
+    verdicts += _checked(evidence)
+    verdicts += [_if_kept(evidence, verdict) for verdict in (
+        left_as_found(evidence.traces_before, evidence.traces_after),
+        nothing_broke(evidence.traces_before, evidence.traces_after,
+                      [fault.unit for fault in evidence.faults if fault.unit]))]
+    verdicts += _owners(evidence)
+    verdicts += [no_deaf_connection(path, evidence.history.pooled.get(path))
+                 for path in evidence.history.paths if path in POOLED]
+    verdicts += [_of_majority(group, views, APART_S, evidence)
+                 for group, views in evidence.majorities.items()]
+    verdicts += filter(None, [in_order(evidence.actions, evidence.orders)])
+    if evidence.blocks:
+        verdicts += [_held_back(evidence),
+                     Verdict("verify says what is wrong meanwhile", bool(evidence.said_meanwhile),
+                             next(iter(evidence.said_meanwhile), "it found nothing"))]
+    verdicts.append(Verdict(WHOLE_AGAIN, evidence.whole_again, evidence.convergence))
+    return verdicts, rows, [finding for finding in findings if finding is not None]
+
+
+def _recovery(evidence: Evidence, path: str, writes: Writes | None, recover_within_s: float,
+              slow_s: float) -> tuple[Verdict, Row]:
+    """How long the path was away, against the promise."""
+    blocked_until_s = evidence.timeline.healed_s if evidence.blocks else -math.inf
+    measured = measure(evidence.history.of(path), evidence.timeline, in_time_s(path, slow_s))
+    recovery = recovered_by_itself(measured) if evidence.beyond else \
+        recovered_within(measured, allowed_s(path, recover_within_s), blocked_until_s)
+    return recovery, row(measured, writes.acknowledged if writes else None,
+                         _lost(evidence, path, writes), recovery.truth)
+
+
+def _lost(evidence: Evidence, path: str, writes: Writes | None) -> int | None:
+    """How many acknowledged writes; None where some may be there that nobody has read."""
+    if writes is None or not writes.read or (path == AMQP and not _drained(evidence)):
+        return None
+    return len(writes.lost)
+
+
+def _drained(evidence: Evidence) -> bool:
+    """Whether the consumer was seen to get everything that was in the queue."""
+    return evidence.finished and evidence.history.drained.get(AMQP, False)
+
+
+def _if_kept(evidence: Evidence, verdict: Verdict) -> Verdict:
+    """Unknown where the run does not have what it rests on."""
+    return verdict if evidence.complete else replace(verdict, truth=None, because=NOT_KEPT, evidence=())
+
+
+def _owners(evidence: Evidence) -> list[Verdict]:
+    """Of the clients' address, of each other VIP and each volume that anybody was seen to hold."""
+    window = Window(evidence.timeline.began_s, evidence.timeline.ended_s)
+    faulty = Window(evidence.timeline.injected_s, evidence.timeline.ended_s)
+    excused = dict.fromkeys({*evidence.targets, *evidence.others}, faulty) if evidence.silences else {}
+    used = {what: samples for what, samples in evidence.elsewhere.items() if was_held(samples)}
+    found = [one_owner(what, samples, window, excused, evidence.off_s)
+             for what, samples in {evidence.address: evidence.samples, **used}.items()]
+    fenced = fenced_first({what: evidence.elsewhere[what] for what in evidence.volumes}, evidence.off_s)
+    return found if fenced is None else [*found, fenced]
+
+
+def _held_back(evidence: Evidence) -> Verdict:
+    """In maintenance nothing is recovered. Where nobody can know whether he is the only one, nobody serves; a
+    node that nothing was done to may answer what needs no majority, and takes no write."""
+    if any(fault.inject is Act.UNMANAGE for fault in evidence.faults):
+        return untouched(evidence.actions, evidence.controllers,
+                         Window(evidence.timeline.injected_s, evidence.timeline.healed_s))
+    window = Window(evidence.timeline.injected_s + SILENT_AFTER_S, evidence.timeline.healed_s)
+    only_writes = bool(set(evidence.samples) - {*evidence.targets, *evidence.others})
+    served = [item for item in evidence.history.operations if item.outcome is Outcome.OK
+              and (item.path in WRITING if only_writes else item.path not in CHECKED_ONLY)
+              and item.sent_s is not None and item.sent_s in window]
+    what = "no write" if only_writes else "nothing"
+    return Verdict(f"{what} is served before the fault is taken away", not served,
+                   f"{len(served)} requests were answered" if served else "no request was answered")
+
+
+def _stores(evidence: Evidence) -> dict[str, Writes]:
+    """The set checker's comparison for every path that writes. Both SQL paths write to one table: each is
+    compared with its own values."""
+    found = {}
+    history = evidence.history
+    for path in INSERTS:
+        if operations := history.of(path):
+            others = {item.value for item in history.operations if item.path != path}
+            mine = {node: None if values is None else [value for value in values if value not in others]
+                    for node, values in evidence.rows.items()}
+            found[path] = compare(operations, mine)
+    if operations := history.of(SQL_BANK):
+        found[SQL_BANK] = compare(operations, {node: None if books is None else books.ledger
+                                               for node, books in evidence.bank.items()})
+    if operations := history.of(AMQP):
+        found[AMQP] = compare(operations, {"the consumer": history.received.get(AMQP, ())})
+    return found
+
+
+def _keeping(evidence: Evidence, store_of: Mapping[str, Writes]) -> list[Verdict]:
+    found = []
+    for path, writes in store_of.items():
+        if path == AMQP:
+            found.append(kept(path, writes, repeats_allowed=True, complete=_drained(evidence)))
+        else:
+            found.append(_if_kept(evidence, kept(path, writes)))
+    return found
+
+
+def _checked(evidence: Evidence) -> list[Verdict]:
+    """What else must hold of the answers, on the paths that the clients took."""
+    history, found = evidence.history, []
+    inserts = [item for path in INSERTS for item in history.of(path)]
+    if inserts:
+        found.append(_seen_later(one_writer(inserts, MOST_CHANGES * len(evidence.faults)), inserts, evidence))
+    if evidence.views:   # a database that is one process has none
+        found.append(_of_majority(DATABASE, evidence.views, evidence.views_apart_s, evidence))
+        if not evidence.beyond:   # members that have lost their majority look for one in many steps
+            found.append(calm(evidence.faults, evidence.views))
+    if operations := history.of(SQL_REGISTER):
+        found.append(_seen_later(register(SQL_REGISTER, operations), operations, evidence))
+    if history.of(SQL_BANK):
+        found.append(_if_kept(evidence, balanced(evidence.bank)))
+    if operations := history.of(CACHE):
+        found.append(_seen_later(register(CACHE, operations, may_forget=True), operations, evidence))
+    if operations := history.of(IMAGES):
+        found.append(images_kept(IMAGES, operations, history.images, evidence.timeline.healed_s))
+    if operations := history.of(ARP):
+        found.append(_seen_later(one_answers(evidence.address, operations), operations, evidence))
+    return found
+
+
+def _seen_later(verdict: Verdict, operations: Sequence[Operation], evidence: Evidence) -> Verdict:
+    """What was only seen before the fault says nothing of it."""
+    later = any(item.outcome is Outcome.OK and item.intended_s >= evidence.timeline.injected_s
+                for item in operations)
+    if later or verdict.truth is not True:
+        return verdict
+    return replace(verdict, truth=None, because="nothing was acknowledged after the fault")
+
+
+def _of_majority(group: str, said: Mapping[str, Sequence[View]], apart_s: float,
+                 evidence: Evidence) -> Verdict:
+    verdict = one_majority(group, said, apart_s)
+    spoke = [node for node, views in said.items()
+             if any(item.lo_s >= evidence.timeline.injected_s for item in views)]
+    if verdict.truth is not True or len(spoke) >= min(2, len(said)):
+        return verdict
+    who = " and ".join(spoke) or "nobody"
+    return replace(verdict, truth=None, because=f"after the fault only {who} said in which component it was")

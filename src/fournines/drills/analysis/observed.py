@@ -1,0 +1,144 @@
+"""Observed: what a verdict rests on and nobody can ask for again, as ``observed.json`` in the run's folder.
+
+What clients and samplers told is in files of their own, as it came. This is the rest: what was seen of the
+fault, what every node had of the clients' writes at the end, and what was on the nodes before and after.
+Nodes that had the same are written down together, and what was on one afterwards where it is not as before.
+Of a configuration file only that shows: by its digest somebody could try passwords that are in it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import asdict, dataclass, field, replace
+from typing import TypeVar
+
+from fournines.drills.checkers.actions import Action, Actions
+from fournines.drills.checkers.bank import Books
+from fournines.drills.faults.effects import Sight
+from fournines.drills.model.json_fields import Data, items, number, object_, objects
+from fournines.drills.model.redundancy import Redundancy, redundancy_from_data
+from fournines.drills.model.verdict import truth_of, word
+from fournines.drills.observe.host_cpu import Reading
+from fournines.drills.observe.leftovers import Everywhere, Traces
+from fournines.drills.observe.pacemaker_log import TakeoverStep, step_from_data
+
+Value = TypeVar("Value")
+
+
+@dataclass(frozen=True, slots=True)
+class Observed:
+    """``targets`` are the nodes that were hit, and ``effect`` is what was seen of that. ``rows`` maps each
+    node to what it has in the run's table, ``bank`` to its accounts, None where it could not be asked;
+    ``before`` and ``after`` are what was on each node. ``whole_again``: whether the cluster converged, None
+    where it was never known not to have, and ``convergence`` how that was seen; ``redundancy`` when.
+    ``finished`` says whether the clients ended well, ``steps`` and ``actions`` what Pacemaker did,
+    ``processors`` how busy the computer of a lab was."""
+
+    targets: tuple[str, ...]
+    effect: Sight
+    whole_again: bool | None
+    convergence: str
+    finished: bool
+    redundancy: Redundancy | None
+    rows: Mapping[str, Sequence[str] | None] = field(default_factory=dict)
+    bank: Mapping[str, Books | None] = field(default_factory=dict)
+    before: Everywhere = field(default_factory=dict)
+    after: Everywhere = field(default_factory=dict)
+    steps: tuple[TakeoverStep, ...] = ()
+    processors: tuple[Reading, ...] = ()
+    actions: Actions = field(default_factory=dict)
+
+    def as_data(self) -> dict[str, object]:
+        """Plain data; digests of files are numbers in it, the same for the same."""
+        numbers: dict[str, str] = {}
+        before, after = (_numbered(traces, numbers) for traces in (self.before, self.after))
+        changed = {node: traces for node, traces in after.items() if traces != before[node]}
+        return {
+            "targets": self.targets, "effect": asdict(self.effect), "whole_again": word(self.whole_again),
+            "convergence": self.convergence, "finished": self.finished,
+            "redundancy": None if self.redundancy is None else self.redundancy.as_data(),
+            "rows": _together(self.rows, list), "bank": _together(self.bank, asdict),
+            "before": _together(before, asdict), "after": _together(changed, asdict),
+            "steps": [step.as_data() for step in self.steps],
+            "processors": [asdict(reading) for reading in self.processors],
+            "actions": {node: [asdict(action) for action in done] for node, done in self.actions.items()}}
+
+
+def observed_from_data(data: Data) -> Observed:
+    """What ``as_data`` made. Raises KeyError, TypeError or ValueError where it is something else."""
+    before, changed = (_apart(data, key, lambda item: _traces(object_(item, "has")))
+                       for key in ("before", "after"))
+    return Observed(
+        _targets(data), _sight(object_(data, "effect")), truth_of(data["whole_again"]),
+        str(data["convergence"]), data["finished"] is True, redundancy_from_data(object_(data, "redundancy")),
+        rows=_apart(data, "rows", lambda item: _texts(item, "has")),
+        bank=_apart(data, "bank", lambda item: _books(object_(item, "has"))),
+        before=before, after={**before, **changed},
+        steps=tuple(map(step_from_data, objects(data, "steps"))),
+        processors=tuple(map(_reading, objects(data, "processors"))) if "processors" in data else (),
+        actions=_actions(object_(data, "actions")) if "actions" in data else {})
+
+
+def _numbered(everywhere: Everywhere, numbers: dict[str, str]) -> Everywhere:
+    """With a number for each digest, of those in ``numbers`` and new ones that are added to them."""
+    return {node: None if traces is None else replace(traces, digests={
+        path: None if digest is None else numbers.setdefault(digest, str(len(numbers)))
+        for path, digest in traces.digests.items()}) for node, traces in everywhere.items()}
+
+
+def _together(of_nodes: Mapping[str, Value | None],
+              plain: Callable[[Value], object]) -> list[dict[str, object]]:
+    """``[{"nodes": [...], "has": ...}]``, null where they could not be asked."""
+    found: list[tuple[list[str], Value | None]] = []
+    for node, value in of_nodes.items():
+        alike = next((nodes for nodes, other in found if other == value), None)
+        if alike is None:
+            found.append(([node], value))
+        else:
+            alike.append(node)
+    return [{"nodes": nodes, "has": None if value is None else plain(value)} for nodes, value in found]
+
+
+def _apart(data: Data, key: str, read: Callable[[Data], Value]) -> dict[str, Value | None]:
+    """node -> what it has."""
+    return {str(node): None if item["has"] is None else read(item)
+            for item in objects(data, key) for node in items(item, "nodes")}
+
+
+def _targets(data: Data) -> tuple[str, ...]:
+    """Runs of before a drill could hit several nodes name one."""
+    return tuple(_texts(data, "targets")) if "targets" in data else (str(data["target"]),)
+
+
+def _sight(data: Data) -> Sight:
+    return Sight(data["shown"] is True, str(data["because"]))
+
+
+def _reading(data: Data) -> Reading:
+    return Reading(number(data, "at_s"),
+                   *(int(number(data, key)) for key in ("idle_ticks", "stolen_ticks", "all_ticks")))
+
+
+def _actions(data: Data) -> Actions:
+    return {node: tuple(Action(number(item, "at_s"), str(item["verb"]), str(item["resource"]),
+                               item["done"] is True) for item in objects(data, node)) for node in data}
+
+
+def _books(data: Data) -> Books:
+    return Books([_whole(each) for each in items(data, "balances")], _texts(data, "ledger"))
+
+
+def _whole(value: object) -> int:
+    if not isinstance(value, int):
+        raise TypeError(f"{value!r} is not a balance")
+    return value
+
+
+def _traces(data: Data) -> Traces:
+    digests = {path: None if digest is None else str(digest)
+               for path, digest in object_(data, "digests").items()}
+    return Traces(digests, *(tuple(_texts(data, name)) for name in ("left", "failed", "trouble", "full")))
+
+
+def _texts(data: Data, key: str) -> list[str]:
+    return list(map(str, items(data, key)))

@@ -1,0 +1,84 @@
+"""The paths that clients take, each with the workload on it.
+
+Their libraries take longer to load than everything else of a drill: only what is asked for is loaded, and
+only by the process of the clients.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from fournines.drills.clients.workloads.arp import ArpWorkload
+from fournines.drills.clients.workloads.memcached import MemcachedWorkload
+from fournines.drills.clients.workloads.tcp import TcpWorkload
+from fournines.drills.clients.workloads.workload import Emit, Workload
+from fournines.drills.model.settings import (
+    AMQP,
+    ARP,
+    CACHE,
+    GLANCE,
+    IMAGES,
+    KEYSTONE,
+    PERIOD_S,
+    SQL_BANK,
+    SQL_NEW,
+    SQL_REGISTER,
+    SQL_STANDING,
+    TCP,
+    AmqpSettings,
+    ClientSettings,
+    KeystoneSettings,
+    SqlSettings,
+)
+
+
+def workloads(settings: ClientSettings, emit: Emit) -> list[Workload]:
+    """One workload per path that the settings name."""
+    periods_s = {**PERIOD_S, **settings.periods_s}
+    found: list[Workload] = []
+    if settings.sql is not None:
+        found += _of_database(settings.sql, emit, periods_s)
+    if settings.amqp is not None:
+        found.append(_of_broker(settings.amqp, emit, periods_s))
+    if settings.keystone is not None:
+        found += _of_services(settings, settings.keystone, emit, periods_s)
+    if settings.tcp_port:
+        found.append(TcpWorkload(settings.host, settings.tcp_port, TCP, periods_s[TCP]))
+    if settings.cache_port:
+        found.append(MemcachedWorkload(settings.host, settings.cache_port, f"fournines-drill-{settings.run}",
+                                       CACHE, periods_s[CACHE]))
+    if settings.arp:
+        found.append(ArpWorkload(settings.host, ARP, periods_s[ARP]))
+    return found
+
+
+def _of_database(sql: SqlSettings, emit: Emit, periods_s: Mapping[str, float]) -> list[Workload]:
+    from fournines.drills.clients.workloads.sql import SqlWorkload
+    from fournines.drills.clients.workloads.transactions import Exchange, Insert, Transfer
+
+    return [SqlWorkload(sql, emit, standing, path, periods_s[path], transaction)
+            for standing, path, transaction in (
+                (True, SQL_STANDING, Insert()), (False, SQL_NEW, Insert()),
+                (True, SQL_REGISTER, Exchange()), (True, SQL_BANK, Transfer()))]
+
+
+def _of_broker(amqp: AmqpSettings, emit: Emit, periods_s: Mapping[str, float]) -> Workload:
+    from fournines.drills.clients.workloads.amqp import AmqpWorkload
+
+    return AmqpWorkload(amqp, emit, AMQP, periods_s[AMQP])
+
+
+def _of_services(settings: ClientSettings, keystone: KeystoneSettings, emit: Emit,
+                 periods_s: Mapping[str, float]) -> list[Workload]:
+    from fournines.drills.clients.workloads.images import ImageWorkload
+    from fournines.drills.clients.workloads.keystone import KeystoneWorkload
+    from fournines.drills.clients.workloads.listing import ListingWorkload
+
+    images = {GLANCE: f"{settings.glance_url}/v2/images?limit=1"} if settings.glance_url else {}
+    found: list[Workload] = [KeystoneWorkload(keystone, KEYSTONE, periods_s[KEYSTONE])]
+    found += [ListingWorkload(url, keystone, path, periods_s[path])
+              for path, url in {**images, **settings.listings}.items()]
+    if settings.glance_url:
+        found.append(ImageWorkload(settings.glance_url, keystone, settings.run, emit, IMAGES,
+                                   periods_s[IMAGES]))
+    return found

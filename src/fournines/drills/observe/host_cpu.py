@@ -1,0 +1,112 @@
+"""Processors: how much of the lab's computer was to spare during a drill.
+
+A lab's machines and its clients share one computer. Where that has no processor left, answers are late
+whatever the cluster does. Such a gap counts against the promise all the same (decision 5), but whoever reads
+the verdict has to be told. Source: proc(5) on ``/proc/stat``.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+from fournines.drills.model.schedule import Timeline, Window
+from fournines.findings import Finding, Severity
+
+STAT = Path("/proc/stat")
+READ_EVERY_S = 1.0
+LEAST_IDLE = 0.05   # with less, requests queue: decision 79
+OVERLOADED = "the lab's computer had no processor to spare"
+REMEDY = ("the verdict holds for this computer only, and machines of their own may be quicker; "
+          "repeat the drill with more processors, or with less beside it")
+
+
+@dataclass(frozen=True, slots=True)
+class Reading:
+    """Clock ticks of all processors since the computer's boot, at ``at_s`` on the timeline's clock: those in
+    which nothing was to be done, those that its hypervisor gave to others, and all."""
+
+    at_s: float
+    idle_ticks: int
+    stolen_ticks: int
+    all_ticks: int
+
+
+@dataclass(frozen=True, slots=True)
+class Shares:
+    """Of all processors' time between two readings, from 0 to 1."""
+
+    idle: float
+    stolen: float
+
+    def __str__(self) -> str:
+        stolen = f" ({self.stolen:.0%} taken by its hypervisor)" if round(self.stolen, 2) else ""
+        return f"{self.idle:.0%} idle{stolen}".replace("%", " %")
+
+
+def reading_of(stat: str, at_s: float) -> Reading:
+    """``stat`` is the text of ``/proc/stat``. The columns after steal, of guests, are part of user and nice.
+    """
+    ticks = [int(column) for column in stat.split()[1:9]]
+    _user, _nice, _system, idle, iowait, _irq, _softirq, steal = ticks
+    return Reading(at_s, idle + iowait, steal, sum(ticks))
+
+
+def _now() -> Reading:
+    return reading_of(STAT.read_text(encoding="ascii"), time.monotonic())
+
+
+@contextmanager
+def watching_processors(*, is_lab: bool) -> Iterator[Sequence[Reading]]:
+    """The readings so far, to which the running event loop adds. None are taken of a computer that hosts no
+    lab: it says nothing of the cluster."""
+    readings: list[Reading] = []
+
+    async def keep_reading() -> None:
+        while is_lab:
+            readings.append(_now())
+            await asyncio.sleep(READ_EVERY_S)
+
+    task = asyncio.create_task(keep_reading())
+    try:
+        yield readings
+    finally:
+        task.cancel()
+
+
+def shares(readings: Sequence[Reading], window: Window) -> Shares | None:
+    """Between the first and the last reading in the window; None where there are not two."""
+    inside = [reading for reading in readings if reading.at_s in window]
+    ticks = inside[-1].all_ticks - inside[0].all_ticks if inside else 0
+    if not ticks:
+        return None
+    return Shares((inside[-1].idle_ticks - inside[0].idle_ticks) / ticks,
+                  (inside[-1].stolen_ticks - inside[0].stolen_ticks) / ticks)
+
+
+def overloaded(readings: Sequence[Reading], too_long: Sequence[tuple[str, Window]],
+               timeline: Timeline) -> Finding | None:
+    """``too_long``: a path and when, for each gap that did not keep the promise. None unless next to nothing
+    was idle during one of them. Tells of the others too, which the computer does not explain. Pure."""
+    during = [(path, window, found) for path, window in too_long if (found := shares(readings, window))]
+    busy = [(path, window, found) for path, window, found in during if found.idle < LEAST_IDLE]
+    if not busy:
+        return None
+    paths, windows, seen = zip(*busy, strict=True)
+    span = Window(min(each.start_s for each in windows), max(each.end_s for each in windows))
+    most = Shares(max(each.idle for each in seen), max(each.stolen for each in seen))
+    told = [f"at most {most} in gaps of {' and '.join(dict.fromkeys(paths))} {_when(span, timeline)}"]
+    told += [f"but {found} in a gap of {path} {_when(window, timeline)}"
+             for path, window, found in during if found.idle >= LEAST_IDLE]
+    if before := shares(readings, Window(timeline.began_s, timeline.injected_s)):
+        told.append(f"{before} with nothing broken")
+    return Finding(Severity.WARNING, OVERLOADED, REMEDY, "; ".join(told))
+
+
+def _when(window: Window, timeline: Timeline) -> str:
+    start_s, end_s = (round(at_s - timeline.injected_s) for at_s in (window.start_s, window.end_s))
+    return f"from {start_s} to {end_s} s after the fault"

@@ -1,0 +1,28 @@
+"""Majorities: the groups of a cluster of which only one side may go on, and where a node is asked of each."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from fournines.blueprint.requests import HttpGet
+from fournines.cluster.topology import Cluster
+from fournines.drills.clients.endpoints import is_one
+from fournines.drills.model.groups import BROKERS, COROSYNC, DATABASE
+from fournines.engine.compile import Blueprint
+from fournines.layers.database.health import STATE
+from fournines.layers.messaging.artifacts import DISTRIBUTION_PORT
+
+Majorities = Mapping[str, Mapping[str, str]]
+"""group -> each of its nodes -> where the sampler asks there."""
+
+
+def majorities_of(cluster: Cluster, blueprint: Blueprint) -> Majorities:
+    """Two members of Corosync without an arbitrator have none: both keep their quorum until one is fenced."""
+    controllers = cluster.controllers
+    found = {DATABASE: {node: request.url for probe in blueprint.probes if probe.name == STATE
+                        for node, request in probe.requests.items() if isinstance(request, HttpGet)}}
+    if "messaging" in cluster.layers and not is_one(cluster, "messaging"):
+        found[BROKERS] = {node.name: f"{node.replication}:{DISTRIBUTION_PORT}" for node in controllers}
+    if "membership" in cluster.layers and (len(controllers) > 2 or cluster.arbitrated):
+        found[COROSYNC] = {node.name: "" for node in controllers}
+    return {group: nodes for group, nodes in found.items() if nodes}

@@ -1,0 +1,1 @@
+"""Runs a drill or a series of drills: preflight, injection, recovery and evaluation."""

@@ -1,0 +1,276 @@
+"""Run a drill: watch, break, watch, heal, wait, read back, judge. Whatever happens in between, it heals."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Sequence
+from dataclasses import asdict
+from functools import partial
+from pathlib import Path
+
+from fournines.drills.analysis.expectation import Expectation
+from fournines.drills.analysis.observed import Observed
+from fournines.drills.analysis.prediction import predicted
+from fournines.drills.analysis.result import Result
+from fournines.drills.checkers.bank import Books
+from fournines.drills.clients.endpoints import is_one
+from fournines.drills.clients.history import HistoryWriter
+from fournines.drills.clients.process import Crowd, crowd
+from fournines.drills.faults.effects import Running, Sight
+from fournines.drills.faults.injection import injection
+from fournines.drills.model.drill import Drill, Fault, Target
+from fournines.drills.model.extent import Extent
+from fournines.drills.model.groups import DATABASE
+from fournines.drills.model.schedule import Timeline
+from fournines.drills.observe.environment import Health, Place
+from fournines.drills.observe.host_cpu import Reading, watching_processors
+from fournines.drills.observe.journals import Told, told_by_pacemaker
+from fournines.drills.observe.leftovers import Traces, traces
+from fournines.drills.observe.liveness import Work
+from fournines.drills.observe.readback import books_everywhere, drop, rows_everywhere
+from fournines.drills.observe.roles import draw, role
+from fournines.drills.observe.sampling import START_TIMEOUT_S, Sampling, sampling
+from fournines.drills.run import actions
+from fournines.drills.run.convergence import confirm, converge
+from fournines.drills.run.injector import Blow, Striker
+from fournines.drills.run.postmortem import keep_console, keep_journals
+from fournines.drills.run.preflight import Progress, refuse_what_cannot_be, silently, wait_whole
+from fournines.drills.run.retarget import redirected, target_of
+from fournines.drills.run.signals import terminated_is_cancelled
+from fournines.drills.store.reevaluate import judged
+from fournines.drills.store.writer import OBSERVED, SPEC, TIMELINE, VERDICT, RunFolder
+from fournines.errors import DrillError, GateTimeout, Refused
+
+BEFORE = "before.json"      # in a run's folder
+AGAIN_LOOKS = 15
+FRESH_S = 1.0               # how old a sample may be to say who holds the address now
+PATIENCE_S = 60.0           # a busy member looks slow for a moment, and what a drill broke still heals
+TURN_TIMEOUT_S = 120.0      # until a cluster is whole again between two turns of a rolling drill
+SETTLE_S = 5.0              # clients go on after the undo, and after anything was missing: gaps have to end
+
+
+async def run(drill: Drill, place: Place, runs: Path, progress: Progress = silently, *, named: str = "",
+              seed: int = 0, whole: Health | None = None, expect: Sequence[Expectation] = ()) -> Result:
+    """The result, also in the run's folder below ``runs``. ``named`` is a node, or a role of ``redirect.py``,
+    to hit instead of the drill's target; ``seed`` decides where that is any of several. ``whole`` is the
+    cluster as it was seen a moment ago with nothing wrong; without it, that is waited for. ``expect``: what
+    the run is held against besides.
+
+    Raises ``Refused`` where the drill would be unsafe or cannot be done here (nothing was touched then), and
+    ``DrillError`` where it came to no result. Cancelling it (Ctrl-C) heals first; so does SIGTERM.
+    """
+    refuse_what_cannot_be(drill, place, named)
+    node = "" if target_of(drill, named) else named
+    drill = redirected(drill, named, place.cluster)
+    folder = RunFolder.create(runs, drill.name)
+    folder.write(SPEC, {
+        "drill": asdict(drill), "cluster": place.cluster, "timers": place.timers, "named": node,
+        "seed": seed, "machines": place.made_of, "expect": [item.text for item in expect],
+        "predicted": predicted(place.chains, drill.chain, lower_holds=drill.lower_holds and not node),
+        "views_apart_s": place.views_apart_s if DATABASE in place.majorities else None,
+        "majorities": list(place.majorities), "orders": [asdict(order) for order in place.orders]})
+    with terminated_is_cancelled():
+        return await _Run(drill, place, folder, progress, node, seed).run(whole)
+
+
+class _Run:
+    """One run: what its steps share."""
+
+    def __init__(self, drill: Drill, place: Place, folder: RunFolder, progress: Progress, named: str,
+                 seed: int) -> None:
+        self._drill, self._place, self._folder, self._tell = drill, place, folder, progress
+        self._fault, self._named, self._seed = drill.fault, named, seed
+        self._address = str(place.cluster.service_vip.address)
+        self._addresses = [str(vip.address) for vip in place.cluster.vips.values()]
+        self._role = role(drill.fault.target, self._address, drill.fault.unit, named=bool(named))
+        self._stamp = folder.name.split("-")[0].lower()
+        self._striker = Striker(place, drill, folder, progress, self._stamp)
+        self._settings = place.clients(f"run_{self._stamp}_{time.monotonic_ns():x}")
+
+    async def run(self, whole: Health | None) -> Result:
+        if whole is None:
+            await self._begin_whole()
+        else:
+            self._folder.write_health(BEFORE, whole)
+        began_s = await self._experiment()
+        result = judged(self._folder.path)
+        self._folder.write(VERDICT, result.as_data())
+        if result.verdict.truth is not True:
+            self._tell("keeping the journals of the nodes, for whoever asks why")
+            await keep_journals(self._place.nodes, self._folder, time.monotonic() - began_s)
+        return result
+
+    async def _begin_whole(self) -> None:
+        try:
+            await wait_whole(self._place, PATIENCE_S, self._tell, partial(self._folder.write_health, BEFORE))
+        except GateTimeout as timeout:
+            raise Refused(
+                f"the cluster is not whole: {timeout.last_seen}",
+                hint="repair it first ('fournines verify'); a drill would be a second failure") from None
+
+    async def _experiment(self) -> float:
+        """Everything that is seen of it goes into the folder. When it began."""
+        with (HistoryWriter(self._folder.history) as asked, HistoryWriter(self._folder.samples) as seen,
+              watching_processors(is_lab=bool(self._place.made_of)) as processors):
+            async with sampling(self._place.doors, self._addresses, seen,
+                                self._place.majorities, self._place.mounts) as samples:
+                silent = await samples.first_of_each(START_TIMEOUT_S)
+                if silent:
+                    raise DrillError(f"no samples from {', '.join(silent)}",
+                                     hint="a drill has to see every node before it breaks one")
+                async with crowd(self._place.client_prefix, self._settings, asked,
+                                 self._folder.clients_log) as clients:
+                    return await self._break_and_heal(samples, clients, processors)
+
+    async def _break_and_heal(self, samples: Sampling, clients: Crowd,
+                              processors: Sequence[Reading]) -> float:
+        self._tell("waiting until every client path is served")
+        await clients.ready()
+        at_first = await self._find(samples)
+        work = await self._place.work()
+        traces_before = await self._traces(0.0)
+        began_s = time.monotonic()
+        self._tell(f"watching for {self._drill.baseline_s:g} s with nothing broken")
+        await asyncio.sleep(self._drill.baseline_s)
+        targets = self._checked(await self._find(samples), at_first, self._fault)
+        blows = [await self._blow(name, self._fault, self._role.which) for name in targets]
+        beside = await self._beside(samples, targets[0])
+        extent = Extent(self._drill, len(targets), len(self._place.cluster.controllers))
+        injected_s = time.monotonic()
+        effect, healed_s = await self._striker.strike([*beside, *blows], blocks=extent.blocks)
+        if self._drill.then is not None:
+            second, healed_s = await self._strike_again(self._drill.then, samples)
+            effect = effect.then(second)
+        turns = [node.name for node in self._place.cluster.controllers
+                 if self._drill.rolling and node.name not in targets]
+        for name in turns:
+            second, healed_s = await self._strike_in_turn(name, work, healed_s)
+            effect = effect.then(second)
+        self._tell(f"waiting up to {self._drill.converge_s:g} s until the cluster is whole again")
+        converged = await converge(self._place, self._settings, work, healed_s, self._drill.converge_s)
+        await asyncio.sleep(max(healed_s, converged.missing_s or healed_s) + SETTLE_S - time.monotonic())
+        timeline = Timeline(began_s, injected_s, healed_s, time.monotonic())
+        self._tell("letting the last requests end, and reading back what was written")
+        finished = await clients.stop()
+        converged = await confirm(self._place, converged, self._folder, healed_s, self._drill.converge_s,
+                                  self._tell)
+        rows, bank = await self._read_back()
+        traces_after = await self._traces(time.monotonic() - began_s)
+        told = Told()
+        if self._place.has_pacemaker:
+            told = await told_by_pacemaker(self._place.nodes, samples, timeline)
+            if not_forgiven := await actions.forgive(self._place):
+                self._tell(not_forgiven)
+        for name in targets:
+            await keep_console(self._place.machines.get(name), self._folder, name)
+        self._folder.write(TIMELINE, {**asdict(timeline), "clocks": samples.clocks(),
+                                      "deeds": self._striker.deeds})
+        self._folder.write(OBSERVED, Observed(
+            targets, effect, converged.truth, converged.because, finished, converged.redundancy(timeline),
+            rows, bank, traces_before, traces_after, told.steps, tuple(processors),
+            told.actions).as_data(), indent=None)
+        return began_s
+
+    async def _traces(self, since_s: float) -> dict[str, Traces | None]:
+        return await traces(self._place.nodes, self._place.configuration, since_s)
+
+    async def _beside(self, samples: Sampling, target: str) -> tuple[Blow, ...]:
+        """The second fault, which is made just before the first on ``target``, on another node."""
+        fault = self._drill.beside
+        if fault is None:
+            return ()
+        found = await self._find(samples, fault, hit=target)
+        if len(found) != 1:
+            raise DrillError(f"nobody is {fault.target.value}, for the fault beside the first",
+                             hint="see 'fournines status'")
+        return (await self._blow(found[0], fault),)
+
+    async def _strike_again(self, fault: Fault, samples: Sampling) -> tuple[Sight, float]:
+        """The second fault of a cascade. Who is hit by it is only known now."""
+        found: tuple[str, ...] = ()
+        for _ in range(AGAIN_LOOKS):   # who has just moved is nobody's for a moment
+            if len(found := await self._find(samples, fault)) == 1:
+                break
+            await asyncio.sleep(FRESH_S)
+        (target,) = self._checked(found, found, fault)
+        return await self._striker.strike([await self._blow(target, fault, "while the first one heals")])
+
+    async def _strike_in_turn(self, name: str, work: Work, healed_s: float) -> tuple[Sight, float]:
+        """The same fault on the next controller, once nothing is missing of the one before."""
+        self._tell("waiting until the cluster is whole, before the next")
+        converged = await converge(self._place, self._settings, work, healed_s, TURN_TIMEOUT_S)
+        if not converged.truth:
+            return Sight(False, f"{name} had no turn: {converged.because}"), healed_s
+        return await self._striker.strike([await self._blow(name, self._fault, "in its turn")])
+
+    async def _blow(self, node: str, fault: Fault, which: str = "") -> Blow:
+        """The fault on the node. Raises ``DrillError`` where its unit does not serve there."""
+        deed = injection(fault, self._place.cluster, node)
+        return Blow(fault, deed, await self._serving_unit(fault, node), which)
+
+    async def _find(self, samples: Sampling, fault: Fault | None = None, *, hit: str = "") -> tuple[str, ...]:
+        """The nodes that are the target now; without ``fault``, of the drill's first one. ``hit`` is the node
+        that this one is hit beside: it is no target, and the others are all but it."""
+        holders = samples.holders(self._address, time.monotonic() - FRESH_S)
+        controllers = [node.name for node in self._place.cluster.controllers if node.name != hit]
+        others = tuple(name for name in controllers if hit or name not in holders)
+        match (fault or self._fault).target:
+            case _ if self._named and fault is None:
+                return (self._named,)
+            case Target.VIP_HOLDER:
+                return holders
+            case Target.API if is_one(self._place.cluster, "api"):
+                return await self._place.find(Target.API, self._settings)
+            case Target.ONE | Target.API:
+                return draw(controllers, self._seed)
+            case Target.ARBITRATOR:
+                return tuple(node.name for node in self._place.cluster.arbitrators)
+            case Target.OTHER:
+                return draw(others, self._seed)
+            case Target.MINORITY | Target.MAJORITY | Target.ALL as several:
+                return draw(controllers, self._seed, several.how_many(len(controllers)))
+            case target:
+                return await self._place.find(target, self._settings)
+
+    def _checked(self, found: tuple[str, ...], at_first: Sequence[str], fault: Fault) -> tuple[str, ...]:
+        """The targets, if there is one, or as many as are meant, and they were that all the time that nothing
+        was broken."""
+        if len(found) != 1 and not fault.target.is_several:
+            raise DrillError(f"{self._role.thing} is held by {' and '.join(found) or 'nobody'}",
+                             hint="exactly one node must hold it: see 'fournines status'")
+        if found != tuple(at_first):
+            raise DrillError(f"{self._role.thing} moved from {' and '.join(at_first) or 'nobody'} to "
+                             f"{found[0]} while nothing was broken", hint="see 'fournines status'")
+        if missing := [name for name in found
+                       if actions.is_outside(fault.inject) and name not in self._place.machines]:
+            raise Refused(f"{missing[0]}, {self._role.which}: nothing can be done to it from here")
+        return found
+
+    async def _serving_unit(self, fault: Fault, target: str) -> Running | None:
+        """The unit that will be hit, as it is now. What does not run cannot be shown to have failed."""
+        if not fault.unit:
+            return None
+        seen = await actions.unit_now(self._place, target, fault.unit, fault.program)
+        if isinstance(seen, str) or not seen.serves:
+            state = seen if isinstance(seen, str) else f"{seen.active}, {len(seen.stopped)} processes stopped"
+            raise DrillError(f"{target}: {fault.unit} does not serve ({state})",
+                             hint="see 'fournines verify'")
+        return seen
+
+    async def _keepers(self) -> tuple[str, ...]:
+        """The nodes whose databases can be asked; of a database that runs on one at a time, that one."""
+        if is_one(self._place.cluster, "database"):
+            return await self._place.find(Target.DATABASE_WRITER, self._settings)
+        return tuple(node.name for node in self._place.cluster.controllers)
+
+    async def _read_back(self) -> tuple[dict[str, list[str] | None], dict[str, Books | None]]:
+        if self._settings.sql is None:
+            return {}, {}
+        members = {name: self._place.nodes[name] for name in await self._keepers()}
+        if not members:
+            return {"": None}, {"": None}   # nobody to be asked: it is not known what was kept
+        rows = await rows_everywhere(members, self._settings.sql)
+        bank = await books_everywhere(members, self._settings.sql)
+        await drop(next(iter(members.values())), self._settings.sql)
+        return rows, bank

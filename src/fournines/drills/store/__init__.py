@@ -1,0 +1,1 @@
+"""Writes run folders and reads them back."""

@@ -1,0 +1,219 @@
+"""Recorded: a run folder read back into values, or an error that says which file is wrong and what to do.
+
+Runs of versions before ``timeline.json`` have neither times nor clocks. Both follow from what else they hold,
+because only labs could run drills then, and the machines of a lab have one kernel and so one clock.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+from pathlib import Path
+from typing import TypeAlias, TypeVar
+
+from fournines.drills.analysis.result import Result, result_from_data
+from fournines.drills.analysis.spec import Spec, spec_from_data
+from fournines.drills.checkers.owners import SILENCE_S, Sample
+from fournines.drills.clients import history
+from fournines.drills.model.json_fields import number, object_, objects
+from fournines.drills.model.operation import History
+from fournines.drills.model.schedule import Deed, Timeline
+from fournines.drills.observe.sampling import Offset, Sampling, Session
+from fournines.drills.store.writer import SPEC, TIMELINE, UNDO, VERDICT, RunFolder
+from fournines.errors import DrillError
+
+OLD_RUN = ("This run was recorded by a version that did not write down when it broke and healed the machine. "
+           "Both moments are taken from the samples of the machine itself, and may be wrong by a second.")
+ONLY_FIRST = ("The drill makes more than one fault, and this run was recorded by a version that wrote down "
+              "one: when the first was made, and when the last was taken away.")
+TORN = "{} ends in a torn line, which was left out: whoever wrote it was stopped."
+STILL_BROKEN = (f"{UNDO} is there: nobody has taken the fault away yet. The next `fournines drill run` on "
+                "this cluster does.")
+NO_VERDICT = "the run came to no verdict (refused, interrupted or killed), so there is nothing to report"
+ANOTHER_RUN = "name another run, or run the drill again"
+ONE_CLOCK = Offset(0.0, 0.0)
+
+
+Value = TypeVar("Value")
+SessionKey: TypeAlias = tuple[str, int]   # node, and the how-manieth of its sessions
+Clocks: TypeAlias = Mapping[SessionKey, Offset]
+
+
+@dataclass(frozen=True, slots=True)
+class Record:
+    """What a run wrote down while it went on; nothing in it is judged. ``deeds`` are the faults that were
+    made, in their order; ``notes`` say what is unusual about the folder."""
+
+    spec: Spec
+    timeline: Timeline
+    deeds: tuple[Deed, ...]
+    history: History
+    sampling: Sampling
+    notes: tuple[str, ...] = ()
+
+    @property
+    def elsewhere(self) -> dict[str, Mapping[str, tuple[Sample, ...]]]:
+        """Of each volume and each VIP but the clients' that anybody held, what each node said of it."""
+        return {what: self.sampling.samples(what) for what in self.sampling.ever_held()
+                if what != self.spec.address}
+
+
+@dataclass(frozen=True, slots=True)
+class Recorded:
+    """One run, as it was judged. ``deeds``, ``elsewhere`` and ``notes`` as in its record; ``samples`` are of
+    the clients' address."""
+
+    folder: Path
+    spec: Spec
+    result: Result
+    timeline: Timeline
+    deeds: tuple[Deed, ...]
+    history: History
+    samples: Mapping[str, tuple[Sample, ...]]
+    elsewhere: Mapping[str, Mapping[str, tuple[Sample, ...]]]
+    notes: tuple[str, ...] = ()
+
+    @property
+    def name(self) -> str:
+        """UTC time and drill."""
+        return self.folder.resolve().name
+
+
+def read_run(path: Path) -> Recorded:
+    """The run in a folder. Raises ``DrillError``."""
+    result = read_result(path)
+    record = read_record(path, result.target)
+    return Recorded(path, record.spec, result, record.timeline, record.deeds, record.history,
+                    record.sampling.samples(record.spec.address), record.elsewhere, record.notes)
+
+
+def read_result(path: Path) -> Result:
+    """What a run came to. Raises ``DrillError``."""
+    if not path.is_dir():
+        raise DrillError(f"{path} is not a run folder",
+                         hint="name one below runs/; drill run prints it at its end")
+    return read_values(path / VERDICT, lambda data: result_from_data(data, path), NO_VERDICT)
+
+
+def read_record(path: Path, target: str) -> Record:
+    """Of the run in a folder; ``target`` is the node that was hit. Raises ``DrillError``."""
+    folder = RunFolder(path)
+    spec = read_values(path / SPEC, spec_from_data)
+    asked = _history(folder.history)
+    recorded = (path / TIMELINE).exists()
+    timeline, clocks, deeds = read_values(path / TIMELINE, _times) if recorded else (None, None, ())
+    sampling = _sampling(folder.samples, clocks)
+    notes = [TORN.format(item.name) for item in (folder.history, folder.samples) if _is_torn(item)]
+    if (path / UNDO).exists():
+        notes.append(STILL_BROKEN)
+    if timeline is None:
+        timeline = _inferred(asked, sampling.samples(spec.address).get(target, ()), spec, folder.samples)
+        notes.append(OLD_RUN)
+    if not deeds:
+        deeds = (_the_first(spec, target, timeline),)
+        notes += [ONLY_FIRST] if spec.several else []
+    return Record(spec, timeline, deeds, asked, sampling, tuple(notes))
+
+
+def read_values(path: Path, parse: Callable[[Mapping[str, object]], Value], missing: str = "") -> Value:
+    """What ``parse`` makes of a JSON file; ``missing`` says what it means that there is none. Raises
+    ``DrillError``."""
+    try:
+        data = json.loads(_bytes(path, missing))
+        if not isinstance(data, dict):
+            raise TypeError("it is not an object")
+        return parse(data)
+    except KeyError as problem:
+        raise DrillError(f"{path} cannot be used: it lacks {problem.args[0]}", hint=ANOTHER_RUN) from None
+    except (ValueError, TypeError) as problem:
+        raise DrillError(f"{path} cannot be used: {problem}", hint=ANOTHER_RUN) from None
+
+
+def _bytes(path: Path, missing: str = "") -> bytes:
+    try:
+        return path.read_bytes()
+    except FileNotFoundError:
+        raise DrillError(f"{path} is missing{missing and ': '}{missing}", hint=ANOTHER_RUN) from None
+    except OSError as problem:
+        raise DrillError(f"{path} cannot be read: {problem.strerror}",
+                         hint="repair what keeps it from being read, then ask again") from None
+
+
+def _is_torn(path: Path) -> bool:
+    return not _bytes(path).endswith(b"\n")
+
+
+def _history(path: Path) -> History:
+    _bytes(path)
+    try:
+        found = history.read(path)
+    except KeyError as problem:
+        raise DrillError(f"{path} cannot be used: an event lacks {problem.args[0]}",
+                         hint=ANOTHER_RUN) from None
+    except ValueError as problem:
+        raise DrillError(f"{path} cannot be used: {problem}", hint=ANOTHER_RUN) from None
+    if not found.operations:
+        raise DrillError(f"{path} cannot be used: no request is in it", hint=ANOTHER_RUN)
+    return found
+
+
+def _sampling(path: Path, clocks: Clocks | None) -> Sampling:
+    """What each sampler said; without ``clocks``, as if there were one for all."""
+    sessions = {key: Session(offset) for key, offset in (clocks or {}).items()}
+    lines = _bytes(path).split(b"\n")
+    for count, line in enumerate(lines[:-1], 1):   # what follows the last line end is torn, or nothing
+        try:
+            said = json.loads(line)
+            key = (str(said["node"]), int(said.get("session", 0)))
+            sessions.setdefault(key, Session(ONE_CLOCK if clocks is None else Offset())).hear(said, now_s=0.0)
+        except (ValueError, TypeError, KeyError, AttributeError):
+            raise DrillError(f"{path} cannot be used: line {count} is not a sample",
+                             hint=ANOTHER_RUN) from None
+    found = Sampling()
+    for key in sorted(sessions):
+        found.sessions.setdefault(key[0], []).append(sessions[key])
+    return found
+
+
+def _times(data: Mapping[str, object]) -> tuple[Timeline, Clocks, tuple[Deed, ...]]:
+    """Versions that did not write down what they did have no deeds."""
+    timeline = Timeline(*(number(data, key) for key in ("began_s", "injected_s", "healed_s", "ended_s")))
+    clocks = {(node, index): _offset(item) for node in object_(data, "clocks")
+              for index, item in enumerate(objects(object_(data, "clocks"), node))}
+    deeds = [Deed(str(item["what"]), str(item["undo"]), str(item["target"]), number(item, "injected_s"),
+                  number(item, "undone_s"))
+             for item in (objects(data, "deeds") if "deeds" in data else ())]
+    return timeline, clocks, tuple(deeds)
+
+
+def _the_first(spec: Spec, target: str, timeline: Timeline) -> Deed:
+    """As far as the drill itself tells it."""
+    return Deed(_words(spec.act, spec.broken), _words(spec.undo, spec.broken), target, timeline.injected_s,
+                timeline.healed_s)
+
+
+def _words(act: str, broken: str) -> str:
+    """``power off``; ``hang mariadb.service``; ``cut management``."""
+    return " ".join(filter(None, (act.replace("_", " "), broken)))
+
+
+def _offset(data: Mapping[str, object]) -> Offset:
+    """One that could never be compared has null for its bounds."""
+    if data["lo_s"] is None or data["hi_s"] is None:
+        return Offset()
+    return Offset(number(data, "lo_s"), number(data, "hi_s"))
+
+
+def _inferred(asked: History, target: Sequence[Sample], spec: Spec, path: Path) -> Timeline:
+    """From before there was a timeline: the target's longest silence begins with the fault. The clients ask
+    from when the runner begins to when the cluster has converged."""
+    moments = sorted(item.lo_s for item in target)
+    silences = [(later_s - earlier_s, earlier_s) for earlier_s, later_s in pairwise(moments)]
+    length_s, injected_s = max(silences, default=(0.0, 0.0))
+    if length_s <= SILENCE_S:
+        raise DrillError(f"{path} does not show when the fault began, and {TIMELINE} is missing",
+                         hint="run the drill again: this version records it")
+    due = [item.intended_s for item in asked.operations]
+    return Timeline(min(due), injected_s, injected_s + spec.observe_s, max(due))

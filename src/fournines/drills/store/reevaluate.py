@@ -1,0 +1,172 @@
+"""Judged: from the folder of a run to its result.
+
+A drill comes to its verdict by this, and so does whoever judges it again: what is not in the folder does not
+count. A run of before all of it was kept is judged by what it has, and the rest is unknown.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from itertools import repeat, takewhile
+from pathlib import Path
+
+from fournines.cluster.timers.waits import give_up_s
+from fournines.drills.analysis.evaluate import NOT_KEPT, WHOLE_AGAIN, judge
+from fournines.drills.analysis.evidence import Evidence
+from fournines.drills.analysis.expectation import Seen, parse
+from fournines.drills.analysis.observed import Observed, observed_from_data
+from fournines.drills.analysis.prediction import derivation_of, predicted_for
+from fournines.drills.analysis.result import Result, Row
+from fournines.drills.analysis.spec import drill_from_data
+from fournines.drills.checkers.gaps import measure
+from fournines.drills.checkers.majorities import View
+from fournines.drills.faults.effects import Sight
+from fournines.drills.model.drill import SILENCING, Drill, Target
+from fournines.drills.model.extent import Extent
+from fournines.drills.model.groups import DATABASE
+from fournines.drills.model.json_fields import Data, objects
+from fournines.drills.model.redundancy import Redundancy
+from fournines.drills.model.schedule import Window
+from fournines.drills.model.settings import IMAGES, SQL_BANK, allowed_s, in_time_s
+from fournines.drills.model.verdict import Verdict, merge
+from fournines.drills.observe.host_cpu import overloaded
+from fournines.drills.observe.pacemaker_log import FENCING
+from fournines.drills.observe.roles import role
+from fournines.drills.store.reader import Record, read_record, read_result, read_values
+from fournines.drills.store.writer import DURING, OBSERVED, SPEC
+from fournines.engine.verify import UNKNOWN
+from fournines.findings import Severity, finding_from_data
+
+LEAST_DETECTION_S = 2.0     # and not less has Corosync to wait for a silent member: a token, and 1.2 of it
+NEVER_SEEN = Redundancy(0.0, math.inf, math.inf)
+
+
+def judged(path: Path) -> Result:
+    """The result of the run in that folder, by the checkers of this version. Nothing is written. Raises
+    ``DrillError`` where it cannot be judged."""
+    if (path / OBSERVED).exists():
+        return _judged(path, read_values(path / OBSERVED, observed_from_data), complete=True)
+    written = read_result(path)
+    found = _judged(path, _as_written(written), complete=False)
+    verdicts = _as_far_as_kept(found.verdicts, written.verdicts)
+    return replace(found, verdicts=verdicts, verdict=merge(found.drill, verdicts))
+
+
+def _judged(path: Path, observed: Observed, *, complete: bool) -> Result:
+    record = read_record(path, observed.targets[0])
+    drill = read_values(path / SPEC, drill_from_data)
+    said_meanwhile = read_values(path / DURING, _errors) if (path / DURING).exists() else ()
+    evidence = _evidence(record, drill, observed, said_meanwhile, complete=complete)
+    promise_s = record.spec.cluster.recovery.recover_within_s
+    verdicts, rows, findings = judge(evidence, recover_within_s=promise_s, slow_s=drill.slow_s,
+                                     foreseen=predicted_for(record.spec))
+    if busy := overloaded(observed.processors, _too_long(record, rows, drill.slow_s), record.timeline):
+        findings.append(busy)
+    seen = Seen(rows, observed.redundancy or NEVER_SEEN, evidence.samples, evidence.timeline,
+                evidence.targets if evidence.silences else (),
+                [item for item in verdicts if item.question.startswith((SQL_BANK, IMAGES))],
+                {name: record.sampling.samples(address) for name, address in _vips(record).items()})
+    verdicts += _expected(record.spec.expect, verdicts[0], seen)
+    return Result(drill.name, evidence.target, promise_s, merge(drill.name, verdicts), tuple(verdicts),
+                  tuple(rows), path, tuple(findings), observed.redundancy, observed.steps)
+
+
+def _too_long(record: Record, rows: Sequence[Row], slow_s: float) -> list[tuple[str, Window]]:
+    """Path and when, of the gaps that broke the promise, or may have."""
+    timeline, found = record.timeline, []
+    for path in (row.path for row in rows if row.truth is not True):
+        seen = measure(record.history.of(path), timeline, in_time_s(path, slow_s)).gaps
+        found += [(path, Window(gap.start_s, min(gap.served_again_s, timeline.ended_s))) for gap in seen
+                  if gap.upper_s > allowed_s(path, record.spec.cluster.recovery.recover_within_s)]
+    return found
+
+
+def _vips(record: Record) -> dict[str, str]:
+    """name -> address."""
+    return {name: str(vip.address) for name, vip in record.spec.cluster.vips.items()}
+
+
+def _errors(data: Data) -> tuple[str, ...]:
+    """Of what ``write_health`` wrote, what must not be; first what is known to be so."""
+    found = sorted(map(finding_from_data, objects(data, "findings")),
+                   key=lambda finding: finding.summary.startswith(UNKNOWN))
+    return tuple(str(finding) for finding in found if finding.severity is Severity.ERROR)
+
+
+def _expected(sentences: Sequence[str], effect: Verdict, seen: Seen) -> list[Verdict]:
+    """Of a fault that was not there nothing follows."""
+    if effect.truth is True:
+        return [parse(text).verdict(seen) for text in sentences]
+    return [Verdict(text, None, effect.because) for text in sentences]
+
+
+def _evidence(record: Record, drill: Drill, observed: Observed, said_meanwhile: Sequence[str], *,
+              complete: bool) -> Evidence:
+    spec, targets = record.spec, observed.targets
+    first = next(deed for deed in record.deeds if deed.target in targets)
+    beside = takewhile(lambda deed: deed is not first, record.deeds)
+    extent = Extent(drill, len(targets), len(spec.cluster.controllers))
+    hit = extent.controllers if drill.rolling else extent.targets
+    views, views_apart_s = _views(record, complete=complete)
+    address, elsewhere = spec.address, record.elsewhere
+    was = role(drill.fault.target, address, drill.fault.unit, named=spec.named).was
+    is_holder = drill.fault.target is Target.VIP_HOLDER and not spec.named   # of which its samples tell
+    who = "each" if len(targets) > 1 else "it"
+    return Evidence(
+        history=record.history, timeline=record.timeline, targets=targets, address=address,
+        samples=record.sampling.samples(address), views=views, views_apart_s=views_apart_s,
+        rows=observed.rows, bank=observed.bank, traces_before=observed.before, traces_after=observed.after,
+        faults=(*drill.faults, *repeat(drill.fault, hit - 1)), role=was,
+        served=None if is_holder else
+        Sight(True, f"{who} {was}, {drill.baseline_s:g} s before and just before"),
+        effect=observed.effect, silences=drill.fault.effect in SILENCING, whole_again=observed.whole_again,
+        convergence=observed.convergence, finished=observed.finished,
+        others=frozenset(deed.target for deed in beside),
+        silent_until_s=_silent_until_s(record, first.undone_s, blocks=extent.blocks), blocks=extent.blocks,
+        beyond=extent.is_beyond, said_meanwhile=said_meanwhile,
+        off_s={step.node: record.timeline.injected_s + step.ended_s for step in observed.steps
+               if step.what == FENCING},
+        elsewhere=elsewhere, volumes=[what for what in elsewhere if what not in _vips(record).values()],
+        majorities={group: record.sampling.views(group) for group in spec.majorities if group != DATABASE},
+        actions=observed.actions, orders=spec.orders,
+        controllers=[node.name for node in spec.cluster.controllers], complete=complete)
+
+
+def _silent_until_s(record: Record, healed_s: float, *, blocks: bool) -> float:
+    """When the first fault's machines may speak again: once that was taken away. Those that Pacemaker can
+    fence are turned on again, but not before they are found to be lost."""
+    if blocks or "membership" not in record.spec.cluster.layers:
+        return healed_s
+    return min(healed_s, record.timeline.injected_s + LEAST_DETECTION_S)
+
+
+def _views(record: Record, *, complete: bool) -> tuple[Mapping[str, Sequence[View]], float]:
+    """What the members of the database said, and how long two may differ; nothing where there are none."""
+    said, apart_s = record.sampling.views(DATABASE), record.spec.views_apart_s
+    if not complete and any(said.values()):
+        timers = derivation_of(record.spec).timers
+        apart_s = None if timers is None else give_up_s(timers)
+    return ({}, 0.0) if apart_s is None else (said, apart_s)
+
+
+def _as_written(result: Result) -> Observed:
+    """Of a run of before it was kept: as far as its verdict tells."""
+    effect = result.verdicts[0]
+    hit = effect.truth is True
+    whole = next((item for item in result.verdicts if item.question == WHOLE_AGAIN),
+                 Verdict(WHOLE_AGAIN, None, NOT_KEPT))
+    return Observed(
+        (result.target,), Sight(hit, "its verdict of then confirms the fault" if hit else effect.because),
+        whole.truth, whole.because, finished=True, redundancy=result.redundancy, steps=result.steps)
+
+
+def _as_far_as_kept(anew: Sequence[Verdict], written: Sequence[Verdict]) -> tuple[Verdict, ...]:
+    """With every question that was asked then. What cannot be judged again is unknown, but a no stays one."""
+    asked = {verdict.question for verdict in anew}
+    noes = {verdict.question: replace(verdict, because=f"as it was judged then: {verdict.because}")
+            for verdict in written if verdict.truth is False}
+    gone = (Verdict(item.question, None, NOT_KEPT) for item in written if item.question not in asked)
+    return tuple(noes.get(verdict.question, verdict) if verdict.because == NOT_KEPT else verdict
+                 for verdict in (*anew, *gone))

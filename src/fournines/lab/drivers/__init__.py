@@ -1,0 +1,1 @@
+"""Lab machines: systemd-nspawn containers and User-Mode Linux guests."""

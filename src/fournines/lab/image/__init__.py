@@ -1,0 +1,1 @@
+"""Builds the node image, and the root file system of each node from it."""

@@ -1,0 +1,1 @@
+"""The lab's network namespace, its bridges, and connections into it."""

@@ -1,0 +1,63 @@
+"""A lab goes, by its name and what is on the disk: its cluster file may have changed since, or be gone."""
+
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import os
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+from fournines.durable import PRIVATE_DIRECTORY
+from fournines.errors import Refused
+from fournines.lab.bmc import control as bmc
+from fournines.lab.drivers.nspawn import NspawnMachine
+from fournines.lab.events import Event, Progress, silently
+from fournines.lab.network.bridges import Cables
+from fournines.lab.paths import Places
+
+
+def take_down(name: str, everywhere: Places, progress: Progress = silently) -> None:
+    """Power off and remove all but the image: processes, mounts, network, control groups, disks."""
+    if not everywhere.lab(name).directory.exists():
+        Cables(name, (), ()).remove()
+        return
+    with alone(name, everywhere):
+        remove(name, everywhere, progress)
+
+
+def remove(name: str, everywhere: Places, progress: Progress) -> None:
+    """The same for whoever holds the lab already."""
+    places, cables = everywhere.lab(name), Cables(name, (), ())
+    bmc.stop(places.bmc)   # first: it must not power on what is powered off here
+    if places.nodes.is_dir():
+        for entry in sorted(places.nodes.iterdir()):
+            progress(Event(entry.name, "power off"))
+            # To this, machines of all kinds are alike.
+            NspawnMachine(name, entry.name, {}, places.node(entry.name), cables, Path()).power_off()
+    cables.remove()
+    shutil.rmtree(places.directory)
+
+
+@contextlib.contextmanager
+def alone(name: str, everywhere: Places) -> Iterator[None]:
+    """Hold the lab's directory (made if need be) against other commands that change the lab."""
+    directory = everywhere.lab(name).directory
+    everywhere.labs.mkdir(parents=True, exist_ok=True)
+    with contextlib.suppress(FileExistsError):
+        directory.mkdir(PRIVATE_DIRECTORY)
+    busy = Refused(f"another command is changing lab {name}", hint="wait until it has finished")
+    try:
+        descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
+    except FileNotFoundError:
+        raise busy from None
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        if not os.fstat(descriptor).st_nlink:   # it was taken down between our open and our lock
+            raise busy
+        yield
+    except BlockingIOError:
+        raise busy from None
+    finally:
+        os.close(descriptor)

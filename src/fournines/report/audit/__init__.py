@@ -1,0 +1,1 @@
+"""Audit results for the terminal, and as JUnit XML, SARIF and SVG."""

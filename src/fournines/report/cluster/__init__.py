@@ -1,0 +1,1 @@
+"""Plans, apply progress, status and lab machines for the terminal."""

@@ -1,0 +1,1 @@
+"""Drill results for the terminal, and as HTML and JUnit XML."""

@@ -1,0 +1,66 @@
+"""Who held what only one may hold at a time: each VIP, each volume, and the writer's role. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+from fournines.drills.analysis.evaluate import INSERTS
+from fournines.drills.checkers.owners import Sample, holdings, silences
+from fournines.drills.model.operation import Outcome
+from fournines.drills.model.schedule import Window
+from fournines.drills.store.reader import Recorded
+
+WRITER = "the writer's role"
+
+
+@dataclass(frozen=True, slots=True)
+class Span:
+    """Of a node, between two moments that are counted from the fault."""
+
+    node: str
+    start_s: float
+    end_s: float
+
+
+@dataclass(frozen=True, slots=True)
+class Seat:
+    """``name`` is an address, a volume, or ``WRITER``. ``held`` is when a node certainly held it, in order;
+    ``unseen`` when one did not say whether it does."""
+
+    name: str
+    held: tuple[Span, ...]
+    unseen: tuple[Span, ...] = ()
+
+
+def seats(run: Recorded) -> tuple[Seat, ...]:
+    """The clients' address, each other VIP and volume that anybody was seen to hold, and the writer where
+    inserts say who took them."""
+    found = [_sampled(run, what, samples)
+             for what, samples in {run.spec.address: run.samples, **run.elsewhere}.items()]
+    writer = _writer(run)
+    return (*found, writer) if writer.held else tuple(found)
+
+
+def _sampled(run: Recorded, what: str, samples: Mapping[str, Sequence[Sample]]) -> Seat:
+    zero_s, watched = run.timeline.injected_s, Window(run.timeline.began_s, run.timeline.ended_s)
+    held = (Span(node, item.start_s - zero_s, item.end_s - zero_s) for node, of_node in samples.items()
+            for item in holdings(node, of_node) if item.start_s <= item.end_s)
+    unseen = (Span(node.name, item.start_s - zero_s, item.end_s - zero_s) for node in run.spec.cluster.nodes
+              for item in silences(samples.get(node.name, ()), watched))
+    return Seat(what, tuple(sorted(held, key=lambda span: span.start_s)), tuple(unseen))
+
+
+def _writer(run: Recorded) -> Seat:
+    """By the inserts that each database acknowledged, as long as no client would call the pause between two a
+    gap. Each node by itself: two that wrote at once are shown so."""
+    taken = sorted((item.result, item.done_s - run.timeline.injected_s)
+                   for path in INSERTS for item in run.history.of(path)
+                   if item.outcome is Outcome.OK and item.result and item.done_s is not None)
+    held: list[Span] = []
+    for node, at_s in taken:
+        if held and held[-1].node == node and at_s - held[-1].end_s <= run.spec.slow_s:
+            held[-1] = Span(node, held[-1].start_s, at_s)
+        else:
+            held.append(Span(node, at_s, at_s))
+    return Seat(WRITER, tuple(sorted(held, key=lambda span: span.start_s)))

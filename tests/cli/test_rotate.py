@@ -1,0 +1,55 @@
+"""Fernet keys: no second rotation before the first is on the lab's nodes and on the real ones."""
+
+from __future__ import annotations
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+from fournines.api.connection import Via
+from fournines.api.context import Opened, open_cluster
+from fournines.api.rotation import note_keys, rotate_fernet
+from fournines.errors import Refused
+from fournines.lab.paths import Places
+
+EXAMPLE = Path(__file__).parents[2] / "examples" / "three-controllers.yaml"
+
+
+@pytest.fixture
+def opened(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Opened:
+    """The example, whose secrets and labs are in a folder of its own."""
+    monkeypatch.setattr("fournines.api.context.Places", lambda: Places(labs=tmp_path / "labs"))
+    monkeypatch.setenv("HOME", str(tmp_path / "home"))
+    monkeypatch.delenv("FOURNINES_IDENTITY", raising=False)
+    return open_cluster(Path(shutil.copy(EXAMPLE, tmp_path)))
+
+
+def applied(opened: Opened, via: Via) -> None:
+    note_keys(opened, opened.store(), via)
+
+
+def test_a_second_rotation_waits_for_an_apply(opened: Opened) -> None:
+    applied(opened, Via.SSH)
+    rotate_fernet(opened)
+    with pytest.raises(Refused, match="not been applied to every node") as refused:
+        rotate_fernet(opened)
+    assert "--via ssh" in refused.value.hint
+    applied(opened, Via.SSH)
+    rotate_fernet(opened)
+
+
+def test_an_apply_to_the_lab_is_none_to_the_real_machines(opened: Opened, tmp_path: Path) -> None:
+    applied(opened, Via.SSH)
+    lab = tmp_path / "labs" / opened.cluster.name
+    lab.mkdir(parents=True)
+    (lab / "lab.json").touch()
+    applied(opened, Via.AUTO)
+    rotate_fernet(opened)
+    applied(opened, Via.AUTO)
+    with pytest.raises(Refused) as refused:
+        rotate_fernet(opened)
+    assert "--via ssh" in refused.value.hint
+    applied(opened, Via.SSH)
+    shutil.rmtree(lab)
+    rotate_fernet(opened)   # a lab made after this has all keys from the beginning

@@ -1,0 +1,75 @@
+"""What a verdict rests on beside the histories, written down and read back."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import math
+
+import pytest
+
+from fournines.drills.analysis.observed import Observed, observed_from_data
+from fournines.drills.checkers.bank import Books
+from fournines.drills.faults.effects import Sight
+from fournines.drills.model.redundancy import Redundancy
+from fournines.drills.observe.host_cpu import Reading
+from fournines.drills.observe.leftovers import Traces, left_as_found
+from fournines.drills.observe.pacemaker_log import TakeoverStep
+
+NODES = ("ctl1", "ctl2", "ctl3")
+CLEAN = Traces({"/etc/hosts": "0", "/etc/gone": None}, trouble=("x dumped core",))
+OBSERVED = Observed(
+    ("ctl1", "ctl2"), Sight(True, "it is off"), None, "not within 9 s", False,
+    Redundancy(1.0, math.inf, math.inf, "x"),
+    rows={"ctl1": ["0-1", "0-2"], "ctl2": ["0-1", "0-2"], "ctl3": None},
+    bank={"ctl1": Books([100, 90], ["3-1"]), "ctl2": Books([100, 91], ["3-1"]), "ctl3": None},
+    before={"ctl1": CLEAN, "ctl2": None, "ctl3": CLEAN},
+    after={"ctl1": Traces({}, ("a rule",), ("x.service",), (), ("/var is 99%",)), "ctl2": CLEAN,
+           "ctl3": CLEAN},
+    steps=(TakeoverStep("fencing", "ctl1", 1.0, 2.0),), processors=(Reading(1.5, 30, 2, 200),))
+
+
+def test_all_of_it_is_read_back() -> None:
+    written = json.dumps(OBSERVED.as_data(), allow_nan=False)
+    assert observed_from_data(json.loads(written)) == OBSERVED
+
+
+def test_a_run_of_before_several_could_be_hit_names_one() -> None:
+    data = json.loads(json.dumps(OBSERVED.as_data()))
+    del data["targets"]
+    assert observed_from_data({**data, "target": "ctl2"}).targets == ("ctl2",)
+
+
+def test_a_run_of_before_processors_were_read_has_no_readings() -> None:
+    data = json.loads(json.dumps(OBSERVED.as_data()))
+    del data["processors"]
+    assert observed_from_data(data).processors == ()
+
+
+def test_of_a_file_that_may_hold_a_password_only_shows_whether_it_changed() -> None:
+    def seen(password: str) -> Traces:
+        return Traces({"/etc/secret": hashlib.sha256(password.encode()).hexdigest(), "/etc/hosts": "f" * 64})
+
+    before, changed = seen("1234"), seen("12345")
+    everywhere = dict.fromkeys(NODES, before)
+    observed = Observed(("ctl1",), Sight(True, ""), True, "", True, Redundancy(0.0, 1.0, 1.0),
+                        before=everywhere, after={**everywhere, "ctl2": changed})
+    written = json.dumps(observed.as_data())
+    assert not [digest for traces in (before, changed) for digest in traces.digests.values()
+                if str(digest) in written]
+    read = observed_from_data(json.loads(written))
+    assert left_as_found(read.before, read.after).evidence == ("ctl2: /etc/secret has changed",)
+    assert read.before["ctl1"] == read.after["ctl1"]
+
+
+def test_who_could_not_be_asked_afterwards_is_not_as_before() -> None:
+    silent = Observed(("ctl1",), Sight(True, ""), True, "", True, Redundancy(0.0, 1.0, 1.0),
+                      before=dict.fromkeys(NODES, CLEAN), after={**dict.fromkeys(NODES, CLEAN), "ctl2": None})
+    assert observed_from_data(json.loads(json.dumps(silent.as_data()))).after["ctl2"] is None
+
+
+def test_what_is_no_balance_is_refused() -> None:
+    data = json.loads(json.dumps(OBSERVED.as_data()))
+    data["bank"] = [{"nodes": ["ctl1"], "has": {"balances": ["much"], "ledger": []}}]
+    with pytest.raises(TypeError, match="'much' is not a balance"):
+        observed_from_data(data)

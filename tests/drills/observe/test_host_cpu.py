@@ -1,0 +1,86 @@
+"""How busy a lab's computer was, and when a run says so."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from fournines.drills.analysis.result import Result
+from fournines.drills.model.schedule import Window
+from fournines.drills.observe import host_cpu
+from fournines.drills.observe.host_cpu import (
+    OVERLOADED,
+    Reading,
+    Shares,
+    reading_of,
+    shares,
+    watching_processors,
+)
+from fournines.drills.store.reader import read_run
+from fournines.drills.store.reevaluate import judged
+from fournines.drills.store.writer import OBSERVED, SPEC, RunFolder
+from report.recorded_runs import KEPT, recorded_today
+
+STAT = "cpu  309568 7 94141 102929 3040 0 11677 5635 900 3\ncpu0 154000 0 47000 51000 1500 0 5800 2800 0 0\n"
+
+
+def test_waiting_for_a_disk_is_idle_and_guests_are_not_counted_twice() -> None:
+    assert reading_of(STAT, 4.0) == Reading(4.0, 105969, 5635, 526997)
+
+
+def test_shares_are_those_of_the_window() -> None:
+    readings = [Reading(0.0, 0, 0, 0), Reading(1.0, 200, 0, 200), Reading(2.0, 210, 50, 400),
+                Reading(3.0, 410, 50, 600)]
+    assert shares(readings, Window(0.5, 2.5)) == Shares(0.05, 0.25)
+    assert shares(readings, Window(0.5, 1.5)) is None
+    assert shares(readings, Window(7.0, 9.0)) is None
+    assert [str(Shares(0.05, 0.25)), str(Shares(0.5, 0.001))] == [
+        "5 % idle (25 % taken by its hypervisor)", "50 % idle"]
+
+
+async def test_only_a_computer_with_a_lab_is_read(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(host_cpu, "READ_EVERY_S", 0.0)
+    with watching_processors(is_lab=True) as of_lab, watching_processors(is_lab=False) as of_hosts:
+        await asyncio.sleep(0.05)
+    taken = list(of_lab)
+    await asyncio.sleep(0.01)
+    assert 0 < taken[0].idle_ticks < taken[0].all_ticks
+    assert (list(of_lab), list(of_hosts)) == (taken, [])
+
+
+def judged_on(folder: Path, promise_s: float, *, busy: Window) -> Result:
+    """The recorded run, whose gaps are 3.4 s at most, on a computer that is half idle but for ``busy``, which
+    is in seconds from the fault."""
+    copy, observed = recorded_today(folder)
+    spec = json.loads((copy / SPEC).read_text())
+    spec["cluster"]["recovery"]["recover_within_s"] = promise_s
+    (copy / SPEC).write_text(json.dumps(spec))
+    zero_s, readings = read_run(KEPT).timeline.injected_s, [Reading(0.0, 0, 0, 0)]
+    for second in range(-10, 60):
+        last = readings[-1]
+        readings.append(Reading(zero_s + second, last.idle_ticks + (2 if second in busy else 100), 0,
+                                last.all_ticks + 200))
+    RunFolder(copy).write(OBSERVED, replace(observed, processors=tuple(readings)).as_data())
+    return judged(copy)
+
+
+def test_a_gap_too_long_on_a_computer_without_a_processor_is_told_and_counts(tmp_path: Path) -> None:
+    result = judged_on(tmp_path, 1.5, busy=Window(0.0, 10.0))
+    assert result.verdict.truth is False
+    (finding,) = [item for item in result.findings if item.summary == OVERLOADED]
+    assert finding.detail.split("; ") == [
+        "at most 1 % idle in gaps of SQL, standing connection and SQL, new connection "
+        "from 0 to 3 s after the fault",
+        "but 50 % idle in a gap of SQL, standing connection from 25 to 28 s after the fault",
+        "but 50 % idle in a gap of SQL, new connection from 25 to 28 s after the fault",
+        "50 % idle with nothing broken"]
+
+
+@pytest.mark.parametrize(("promise_s", "busy"), [(5.0, Window(0.0, 10.0)), (1.5, Window(10.0, 18.0))],
+                         ids=["no gap was too long", "it was busy at another time"])
+def test_the_computer_is_no_excuse_otherwise(promise_s: float, busy: Window, tmp_path: Path) -> None:
+    assert OVERLOADED not in [item.summary for item in judged_on(tmp_path, promise_s, busy=busy).findings]

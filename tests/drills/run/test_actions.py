@@ -1,0 +1,109 @@
+"""Faults taken away again."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import dataclass, field, replace
+
+import pytest
+
+from drills.made_up import MadeUpMachine
+from fournines.blueprint.requests import Failed, Run, UnitFacts, UnitProcesses
+from fournines.drills.faults import node_requests
+from fournines.drills.faults.effects import Running
+from fournines.drills.faults.injection import Intervention
+from fournines.drills.model.drill import Act, Effect
+from fournines.drills.observe.environment import Place
+from fournines.drills.run import actions
+from fournines.errors import LabError
+from fournines.nodes.fake import FakeNode
+
+ON = Intervention(Act.POWER_ON, "ctl1")
+
+
+@dataclass
+class FencedWhileItBoots(MadeUpMachine):
+    """Another powers it off while it boots, and on again two looks later."""
+
+    looks: list[str] = field(default_factory=lambda: ["off", "off", "on"])
+    boots: int = 0
+
+    @property
+    def power(self) -> str:
+        return self.looks.pop(0)
+
+    def wait_up(self, timeout_s: float = 120.0) -> None:
+        self.boots += 1
+        if self.boots == 1:
+            raise LabError("ctl1 went off while it booted")
+
+
+@pytest.fixture
+def fenced(machine: MadeUpMachine) -> FencedWhileItBoots:
+    return FencedWhileItBoots(machine.node, machine.heir, machine.service)
+
+
+async def test_a_machine_that_is_fenced_while_it_boots_is_waited_for(place: Place,
+                                                                     fenced: FencedWhileItBoots) -> None:
+    layers = {**place.cluster.layers, "membership": object()}
+    fencing = replace(place, machines={"ctl1": fenced}, cluster=replace(place.cluster, layers=layers))
+    await actions.heal(fencing, ON)
+    assert (fenced.boots, fenced.looks) == (2, [])
+
+
+async def test_a_node_that_its_fault_got_fenced_is_waited_for_and_healed_then(place: Place) -> None:
+    node = FakeNode("ctl1", unreachable="it is powered off")
+    node.script(Run, {"rc": 0, "stdout": "", "stderr": ""})
+    layers = {**place.cluster.layers, "membership": object()}
+    fencing = replace(place, nodes={"ctl1": node}, cluster=replace(place.cluster, layers=layers))
+    undo = Intervention(Act.START, "ctl1", "corosync.service")
+    asyncio.get_running_loop().call_later(0.05, setattr, node, "unreachable", "")
+    await actions.heal(fencing, undo)
+    assert node.changing() == list(node_requests.requests(undo))
+
+
+async def test_where_nobody_fences_a_machine_that_went_off_is_an_error(place: Place,
+                                                                       fenced: FencedWhileItBoots) -> None:
+    with pytest.raises(LabError, match="went off"):
+        await actions.heal(replace(place, machines={"ctl1": fenced}), ON)
+
+
+async def test_what_failed_is_forgotten_by_whoever_answers(place: Place) -> None:
+    asked: list[str] = []
+    for name, node in place.nodes.items():
+        assert isinstance(node, FakeNode)
+        node.script(node_requests.FORGIVE, lambda _, name=name: asked.append(name) or  # type: ignore[misc]
+                    {"rc": 0, "stdout": "", "stderr": ""})
+    first, second = list(place.nodes)[:2]
+    lost = place.nodes[first]
+    assert isinstance(lost, FakeNode)
+    lost.unreachable = "it is off"
+    assert await actions.forgive(place) == ""
+    assert asked == [second]
+
+
+async def test_what_is_not_forgotten_is_said_and_costs_no_result(place: Place) -> None:
+    """As while something is still being started, for which Pacemaker waits."""
+    for node in place.nodes.values():
+        assert isinstance(node, FakeNode)
+        node.script(node_requests.FORGIVE, Failed("crm_resource was killed: not done within 60 s"))
+    assert "not done within 60 s" in await actions.forgive(place)
+    for node in place.nodes.values():
+        assert isinstance(node, FakeNode)
+        node.unreachable = "it is off"
+    assert "no controller can be asked" in await actions.forgive(place)
+
+
+@pytest.mark.parametrize(("pid", "shown"), [("11", True), ("10", False)])
+async def test_a_process_that_was_not_started_anew_is_not_misconfigured(place: Place, pid: str,
+                                                                        shown: bool) -> None:
+    """systemd has read the drop-in; what counts is whether the process that runs has been started with it."""
+    deed = Intervention(Act.MISCONFIGURE, "ctl1", "x.service", setting="ReadOnlyPaths=/var/lib/x")
+    node = place.nodes["ctl1"]
+    assert isinstance(node, FakeNode)
+    node.script(node_requests.look(Effect.IS_MISCONFIGURED, deed)[0],
+                {"rc": 0, "stdout": node_requests.drop_in("x.service"), "stderr": ""})
+    node.script(UnitFacts, {"x.service": {"active": "active"}})
+    node.script(UnitProcesses, {pid: {"state": "S", "started": 100}})
+    before = Running("x.service", "active", {("10", 100): "S"})
+    assert (await actions.look(place, Effect.IS_MISCONFIGURED, deed, before)).shown is shown

@@ -1,0 +1,157 @@
+from __future__ import annotations
+
+import json
+import math
+import time
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from fournines.blueprint.snapshot import Snapshot
+from fournines.drills.model.redundancy import Redundancy, redundancy_from_data
+from fournines.drills.model.schedule import Timeline
+from fournines.drills.model.settings import ClientSettings
+from fournines.drills.observe.environment import Health, Place
+from fournines.drills.observe.liveness import Work
+from fournines.drills.run import convergence
+from fournines.drills.run.convergence import Convergence, confirm, converge
+from fournines.drills.run.preflight import Progress, silently
+from fournines.drills.store.writer import RunFolder
+from fournines.findings import Finding, Severity
+from lab_cluster import small_cluster
+
+TIMELINE = Timeline(0.0, 10.0, 30.0, 60.0)
+ILL = Health((Finding(Severity.ERROR, "no quorum", "start the others", detail="1 of 3"),), Snapshot({}, {}))
+WELL = Health((), Snapshot({}, {}))
+
+
+def place(healths: Iterator[Health], works: Iterator[Work]) -> Place:
+    async def health(*, gently: bool = True) -> Health:
+        return next(healths)
+
+    async def work() -> Work:
+        return next(works)
+
+    return Place(small_cluster(), {}, {}, health, lambda run: ClientSettings("192.0.2.1"), work=work)
+
+
+async def converged(healths: list[Health], works: list[Work], within_s: float = 60.0) -> Convergence:
+    return await converge(place(iter(healths), iter(works)), ClientSettings("192.0.2.1"), Work({"q": 1}, {}),
+                          0.0 if not within_s else 1e9, within_s)
+
+
+@pytest.fixture(autouse=True)
+def at_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(convergence, "LOOK_AGAIN_S", 0.0)
+
+
+async def test_whole_at_first_sight_says_that_nothing_was_seen_missing() -> None:
+    found = await converged([WELL], [Work({"q": 1}, {})])
+    assert (found.truth, found.missing_s) == (True, None)
+    assert found.redundancy(TIMELINE).lower_s == 0.0
+
+
+async def test_what_came_back_by_itself_is_told_without_a_remedy() -> None:
+    found = await converged([ILL, WELL], [Work({"q": 1}, {})])
+    assert found.last == "no quorum (1 of 3)"
+
+
+async def test_a_deaf_service_is_not_recovered() -> None:
+    """Every invariant holds at the second look; the queue has its consumer again at the third."""
+    found = await converged([ILL, WELL, WELL], [Work({"q": 0}, {}), Work({"q": 1}, {})])
+    assert found.truth is True
+    assert "last to come back: the queue q has 0 of its 1 consumers" in found.because
+    assert found.missing_s is not None
+    assert found.whole_s is not None
+    assert found.missing_s <= found.whole_s
+
+
+async def test_what_stays_deaf_is_named() -> None:
+    found = await converged([WELL], [Work({"q": 0}, {})], within_s=0.0)
+    assert found.truth is False
+    assert found.because == "not within 0 s: the queue q has 0 of its 1 consumers"
+
+
+async def test_an_agent_that_has_not_reported_since_is_waited_for_and_not_called_missing() -> None:
+    """Its last report is of before the undo, though its API calls it alive."""
+    before, healed_s = Work({}, {}, {"an agent": 4}), time.monotonic() - 20.0
+    works = iter([Work({}, {}, {"an agent": 24}), Work({}, {}, {"an agent": 1})])
+    here = place(iter([WELL, WELL]), works)
+    found = await converge(here, ClientSettings("192.0.2.1"), before, healed_s, 60.0)
+    assert (found.truth, found.missing_s) == (True, None)
+    assert found.last == "an agent has not reported since the fault was taken away"
+    assert next(works, None) is None
+
+
+@pytest.mark.parametrize(("reports", "truth"), [({"an agent": 70}, None), ({}, False)])
+async def test_an_agent_that_stays_silent_is_missing_once_its_api_says_so(
+        reports: dict[str, int], truth: bool | None) -> None:
+    here, before = place(iter([WELL]), iter([Work({}, {}, reports)])), Work({}, {}, {"an agent": 4})
+    found = await converge(here, ClientSettings("192.0.2.1"), before, time.monotonic() - 60.0, 0.0)
+    assert found.truth is truth
+    assert "an agent" in found.because
+
+
+@pytest.mark.parametrize(("health", "work", "truth"), [
+    (replace(ILL, certain=True), Work({"q": 1}, {}), False), (ILL, Work({"q": 1}, {}), None),
+    (WELL, Work(None, {}), None)])
+async def test_what_is_only_not_known_to_be_there_is_not_known_to_be_missing(
+        health: Health, work: Work, truth: bool | None) -> None:
+    found = await converged([health], [work], within_s=0.0)
+    assert found.truth is truth
+
+
+def test_redundancy_counts_from_the_fault() -> None:
+    found = Convergence("whole again", missing_s=35.0, whole_s=38.0, last="x").redundancy(TIMELINE)
+    assert found == Redundancy(25.0, 28.0, 8.0, "x")
+    never = Convergence("not within 30 s", missing_s=60.0, whole_s=None, last="x").redundancy(TIMELINE)
+    assert (never.lower_s, never.upper_s) == (50.0, math.inf)
+    for each in (found, never):
+        assert redundancy_from_data(json.loads(json.dumps(each.as_data(), allow_nan=False))) == each
+    with pytest.raises(TypeError):
+        redundancy_from_data({**found.as_data(), "upper_s": "soon"})
+    assert replace(found, lower_s=0.0) != found
+
+
+SEEN_WHOLE = Convergence("whole again 4.0 s after the undo", None, 34.0)
+
+
+async def confirmed(found: Convergence, healths: list[Health], tmp_path: Path,
+                    within_s: float = 60.0, progress: Progress = silently) -> Convergence:
+    return await confirm(place(iter(healths), iter(())), found, RunFolder(tmp_path), time.monotonic() - 1,
+                         within_s, progress)
+
+
+@pytest.mark.parametrize(("found", "health"), [
+    (SEEN_WHOLE, WELL), (Convergence("not within 60 s: no quorum", 90.0, None, "no quorum", True), WELL),
+    (Convergence("not within 60 s: a queue has no consumer", 90.0, None), ILL)])
+async def test_a_look_at_everything_is_kept_and_makes_nothing_better(found: Convergence, health: Health,
+                                                                     tmp_path: Path) -> None:
+    assert await confirmed(found, [health], tmp_path) == found
+    assert (tmp_path / "after.json").is_file()
+
+
+async def test_what_only_a_costly_question_finds_puts_full_redundancy_off(tmp_path: Path) -> None:
+    began_s = time.monotonic()
+    told: list[str] = []
+    found = await confirmed(SEEN_WHOLE, [replace(ILL, certain=True), ILL, WELL], tmp_path,
+                            progress=told.append)
+    assert ["no quorum" in line for line in told] == [True]
+    assert found.missing_s is not None
+    assert found.whole_s is not None
+    assert began_s <= found.missing_s <= found.whole_s
+    assert found.because.endswith("last to come back: no quorum (1 of 3)")
+
+
+async def test_every_look_that_is_certain_counts_and_not_only_the_first(tmp_path: Path) -> None:
+    found = await confirmed(SEEN_WHOLE, [ILL, replace(ILL, certain=True), WELL], tmp_path)
+    assert found.missing_s is not None
+
+
+@pytest.mark.parametrize(("certain", "truth"), [(True, False), (False, None)])
+async def test_and_where_it_stays_the_cluster_is_not_whole(certain: bool, truth: bool | None,
+                                                           tmp_path: Path) -> None:
+    found = await confirmed(SEEN_WHOLE, [replace(ILL, certain=certain)] * 2, tmp_path, within_s=0.0)
+    assert (found.truth, found.because) == (truth, "not within 0 s: no quorum (1 of 3)")

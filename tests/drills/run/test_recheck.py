@@ -1,0 +1,90 @@
+"""What a drill asks of a cluster that is still healing."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from dataclasses import replace
+
+import pytest
+
+from fournines.blueprint.contribution import Invariant
+from fournines.drills.model.settings import ClientSettings
+from fournines.drills.observe.environment import Health, Place, health_of, recheck_of
+from fournines.drills.observe.liveness import Work
+from fournines.drills.run import convergence
+from fournines.drills.run.convergence import converge
+from fournines.engine.apply import apply
+from store_cluster import ACCOUNT, STATE, World, make_blueprint, make_cluster, mask
+
+BLUEPRINT = make_blueprint()
+READY, HAS_ACCOUNT = "every store member is ready", "one node has the account"
+
+
+@pytest.fixture
+async def place(world: World, monkeypatch: pytest.MonkeyPatch) -> Place:
+    """Built, and then one member has fallen asleep."""
+    monkeypatch.setattr(convergence, "LOOK_AGAIN_S", 0.0)
+    await apply(await world.plan(BLUEPRINT), BLUEPRINT, world.nodes, lambda event: None, mask)
+    world.asleep.add("ctl2")
+    return Place(make_cluster(), {}, world.nodes, health_of(BLUEPRINT, world.nodes),
+                 lambda run: ClientSettings("192.0.2.1"), recheck=recheck_of(BLUEPRINT, world.nodes))
+
+
+async def test_only_the_first_that_is_wanting_is_asked_for_until_it_holds(place: Place, world: World) -> None:
+    world.accounts.clear()
+    wanting = (await place.health()).wanting
+    assert [each.name for each in wanting] == [READY, HAS_ACCOUNT]
+    world.changes()
+    still = await place.recheck(wanting)
+    assert still is not None
+    assert (still.wanting, still.certain) == (wanting, True)
+    assert [node.asked for node in world.nodes.values()] == [[STATE]] * 3
+
+    world.asleep.clear()
+    still = await place.recheck(wanting)
+    assert still is not None
+    assert [each.name for each in still.wanting] == [HAS_ACCOUNT]
+    world.accounts.add("ctl1")
+    assert await place.recheck(wanting) is None
+
+
+async def test_every_invariant_is_seen_to_hold_by_what_it_alone_asks(place: Place, world: World) -> None:
+    world.asleep.clear()
+    assert await place.recheck(BLUEPRINT.invariants) is None
+
+
+async def test_what_broke_while_something_else_was_waited_for_is_found(place: Place, world: World) -> None:
+    wanted: list[list[str]] = []
+
+    async def recheck(wanting: Sequence[Invariant]) -> Health | None:
+        wanted.append([each.name for each in wanting])
+        if len(wanted) == 3:
+            world.asleep.clear()
+            world.accounts.clear()
+        if len(wanted) == 5:
+            world.accounts.add("ctl1")
+        return await place.recheck(wanting)
+
+    found = await converge(replace(place, recheck=recheck), ClientSettings("192.0.2.1"), Work({}, {}),
+                           time.monotonic(), 60.0)
+    assert wanted == [[], [READY], [READY], [HAS_ACCOUNT], [HAS_ACCOUNT]]
+    assert (found.truth, HAS_ACCOUNT in found.last) == (True, True)
+
+
+async def test_who_gives_up_has_looked_at_everything_last(place: Place, world: World) -> None:
+    world.changes()
+    found = await converge(place, ClientSettings("192.0.2.1"), Work({}, {}), time.monotonic(), 0.5)
+    assert (found.truth, READY in found.because) == (False, True)
+    assert world.nodes["ctl1"].asked[-1] == ACCOUNT
+
+
+async def test_nothing_costly_is_asked_or_judged_while_clients_are_measured(place: Place,
+                                                                            world: World) -> None:
+    probes = tuple(replace(probe, costly=probe.name == "store.account") for probe in BLUEPRINT.probes)
+    look = health_of(replace(BLUEPRINT, probes=probes), world.nodes)
+    world.accounts.clear()
+    world.changes()
+    assert [each.name for each in (await look(gently=True)).wanting] == [READY]
+    assert all(ACCOUNT not in node.asked for node in world.nodes.values())
+    assert [each.name for each in (await look(gently=False)).wanting] == [READY, HAS_ACCOUNT]

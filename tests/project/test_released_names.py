@@ -1,0 +1,79 @@
+"""Every module and public name of the last release still imports, and old paths warn."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from importlib import import_module
+from importlib.util import find_spec
+from pathlib import Path
+
+import pytest
+
+from fournines._aliases import MODULES, NAMES
+
+LINES = Path(__file__).with_name("released_names.txt").read_text(encoding="utf-8").splitlines()
+RELEASED = {line.split(":")[0]: line.split()[1:] for line in LINES if not line.startswith("#")}
+ONLY_ON_NODES = ("fournines.layers.api.node.keystone_wsgi", "fournines.ocf.launcher")
+
+quiet = pytest.mark.filterwarnings("ignore:fournines.* is deprecated:DeprecationWarning")
+
+
+def python(*argv: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([sys.executable, *argv], capture_output=True, text=True, check=False)
+
+
+@quiet
+def test_every_released_module_and_name_imports():
+    missing = []
+    for module, names in RELEASED.items():
+        try:
+            imported = import_module(module)
+        except ImportError:
+            missing.append(module)
+        else:
+            missing += [f"{module}.{name}" for name in names if not hasattr(imported, name)]
+    missing += [module for module in ONLY_ON_NODES if find_spec(module) is None]
+    assert not missing, "add these to src/fournines/_aliases.py"
+
+
+@quiet
+def test_every_alias_is_the_same_object_as_its_target():
+    def attribute(path):
+        module, _, name = f"fournines.{path}".rpartition(".")
+        return getattr(import_module(module), name)
+
+    for old, new in MODULES.items():
+        assert import_module(f"fournines.{old}") is import_module(f"fournines.{new}"), old
+    for old, new in NAMES.items():
+        assert attribute(old) is attribute(new), old
+
+
+@pytest.mark.parametrize(("statement", "new"), [
+    ("import fournines.drills.plain", "fournines.drills.model.json_fields"),
+    ("from fournines.drills import plain", "fournines.drills.model.json_fields"),
+    ("import importlib; importlib.import_module('fournines.lab.wires')", "fournines.lab.network.bridges"),
+    ("from fournines.drills.faults import kill", "fournines.drills.faults.kinds.kill"),
+    ("from fournines.lab.redfish import Answer", "fournines.lab.bmc.redfish.Response"),
+])
+def test_an_old_path_warns_at_the_line_that_uses_it(statement, new):
+    done = python("-c", statement)
+    assert done.returncode == 0, done.stderr
+    assert any(line.startswith("<string>:1: DeprecationWarning: ") and line.endswith(f"use {new}")
+               for line in done.stderr.splitlines()), done.stderr
+
+
+def test_a_moved_program_runs_under_its_old_name():
+    old, new = (python("-m", f"fournines.lab.{name}") for name in ("bmc_server", "bmc.server"))
+    assert (old.returncode, old.stderr.splitlines()[-1]) == (new.returncode, new.stderr.splitlines()[-1])
+
+
+def test_an_unknown_name_is_still_an_error():
+    with pytest.raises(AttributeError, match="has no attribute 'nothing'"):
+        _ = import_module("fournines.drills.faults").nothing
+
+
+def test_the_aliases_load_no_other_module_at_start_up():
+    done = python("-c", "import sys, __future__; before = set(sys.modules); import fournines; "
+                        "print(*sorted(set(sys.modules) - before))")
+    assert done.stdout.split() == ["fournines", "fournines._alias_finder", "fournines._aliases"]
