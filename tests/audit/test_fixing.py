@@ -146,7 +146,7 @@ def test_the_command_prints_and_writes_nothing(
     assert capsys.readouterr().out.splitlines() == [
         f"# RMQ010 {path}:1: heartbeats are off", f"--- {path}", f"+++ {path}", "@@ -1 +1 @@",
         "-heartbeat = 0", "+heartbeat = 60",
-        "# 1 finding ended by changes of 1 file, 0 by hand; nothing was written"]
+        "# 1 finding fixed by changes to 1 file, 0 to fix by hand; nothing was written"]
     assert path.read_text().startswith("heartbeat = 0\n")
     assert cli.run(["audit", "ctl1", "--fix", "--json"]) == 0
     said = json.loads(capsys.readouterr().out)
@@ -157,4 +157,4 @@ def test_the_command_prints_and_writes_nothing(
 def test_a_cluster_file_is_corrected_in_the_cluster_file(capsys: pytest.CaptureFixture[str]) -> None:
     example = Path(__file__).parents[2] / "examples" / "three-controllers.yaml"
     assert cli.run(["audit", str(example), "--fix"]) == 1
-    assert "is corrected in the cluster file" in capsys.readouterr().err
+    assert "change the cluster file" in capsys.readouterr().err

@@ -32,7 +32,8 @@ def slow(tmp_path: Path) -> Path:
 def test_the_guide_fails_an_audit(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(ROOT / "tests" / "guide") == 1
     out = capsys.readouterr().out
-    assert out.startswith("error: data lost, or two masters\n")
+    assert out.startswith("fix first\n  1. error ")
+    assert "\nerror: data loss or split-brain\n" in out
     assert "haproxy.cfg:56: server controller2 of keystone_admin_cluster has 10.0.0.2.42, which is" in out
 
 
@@ -41,6 +42,8 @@ def test_a_cluster_file_is_rendered_and_passes(capsys: pytest.CaptureFixture[str
     out = capsys.readouterr().out
     assert "ctl1/etc/haproxy/haproxy.cfg:" in out
     assert " files of 3 nodes" in out
+    assert out.startswith("notes\n")
+    assert "data los" not in out
 
 
 def test_a_cluster_file_accepts_rules_with_a_reason(slow: Path,
@@ -116,3 +119,82 @@ def test_nothing_is_written_where_it_reads(slow: Path) -> None:
     before = {path: path.stat().st_mtime_ns for path in slow.rglob("*")}
     run(slow)
     assert {path: path.stat().st_mtime_ns for path in slow.rglob("*")} == before
+
+
+UNCHECKED = "listen web\n bind :80\n server a 10.0.0.1:80\n server b 10.0.0.2:80\n"
+
+
+def test_every_run_ends_with_an_account_of_the_files(slow, capsys):
+    (slow / "ctl1/etc/passwd").write_text("root\n")
+    (slow / "ctl1/etc/sysctl.conf").write_text("nonsense\n")
+    account = ("read: 2 files (haproxy 1, sysctl 1)\nskipped: 1 file, 1 of them in no audited format\n"
+               f"  {slow}/ctl1/etc/passwd: not an audited format\n"
+               "not understood: 1 line in 1 file (AUD002)\n")
+    run(slow)
+    assert account in capsys.readouterr().out
+    for option in ("--json", "--fix", "--timing"):
+        run(slow, option)
+        assert account in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("name", "text", "said"), [
+    ("haproxy.cfg", "", "the file is empty"), ("haproxy.cfg", "# later\n", "only comments"),
+    ("notes.txt", "buy milk\n", "--format-of")])
+def test_an_audit_that_evaluated_nothing_fails(tmp_path, capsys, name, text, said):
+    (tmp_path / name).write_text(text)
+    assert run(tmp_path / name) == 1
+    assert said in capsys.readouterr().out
+    assert run(tmp_path / name, "--timing") == 1
+
+
+def test_format_of_names_the_kind(tmp_path, capsys):
+    path = tmp_path / "a=b.yaml"
+    path.write_text("-l 0.0.0.0\n")
+    for paths in ((), (path,), (tmp_path,)):
+        assert run(*paths, "--format-of", f"{path}=memcached") == 1
+        assert "MEM002" in capsys.readouterr().out
+    for wrong, said in ((f"{path}=apache", "the formats are: "), ("haproxy", "PATH=KIND"),
+                        (f"{tmp_path}/gone=haproxy", "no such file")):
+        assert run("--format-of", wrong) == 1
+        assert said in capsys.readouterr().err
+
+
+def test_repeats_are_one_finding_with_a_count(tmp_path, capsys):
+    more = "".join(f" server s{n} 10.0.1.{n}:80\n" for n in range(8))
+    (tmp_path / "haproxy.cfg").write_text(UNCHECKED + more)
+    run(tmp_path)
+    out = capsys.readouterr().out
+    assert (out.count("HAP001"), out.count(" also ")) == (1, 3)
+    assert "(10 places)" in out
+    assert "\n1 error at 10 places" in out
+    run(tmp_path, "--verbose")
+    assert capsys.readouterr().out.count(" also ") == 9
+    run(tmp_path, "--json")
+    assert [(item["group"], item["count"]) for item in json.loads(capsys.readouterr().out)] == [(1, 10)] * 10
+
+
+def test_with_a_baseline_only_new_findings_fail(tmp_path, capsys):
+    def report(day, text):
+        path = tmp_path / f"sosreport-lb1-2026-01-0{day}-abc" / "etc/haproxy/haproxy.cfg"
+        path.parent.mkdir(parents=True)
+        path.write_text(text)
+        return path.parents[2]
+
+    baseline = tmp_path / "baseline.json"
+    assert run(report(1, UNCHECKED), "--json") == 1
+    baseline.write_text(capsys.readouterr().out)
+    assert run(report(2, "# the lines have moved\n" + UNCHECKED), "--baseline", baseline) == 0
+    assert "nothing found, 2 in the baseline" in capsys.readouterr().out
+    assert run(report(3, UNCHECKED + " server c 10.0.0.3:80\n"), "--baseline", baseline) == 1
+    out = capsys.readouterr().out
+    assert "server c of web" in out
+    assert "server a of web" not in out
+    assert run(report(4, ""), "--baseline", baseline) == 1
+
+
+@pytest.mark.parametrize("text", [None, "", "{}", "[1]", '[{"rule": "HAP001"}]'])
+def test_a_bad_baseline_is_refused(slow, capsys, text):
+    if text is not None:
+        (slow / "b.json").write_text(text)
+    assert run(slow, "--baseline", slow / "b.json") == 1
+    assert "--json > baseline.json" in capsys.readouterr().err

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import gc
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import UTC, datetime
@@ -24,36 +25,70 @@ CLUSTER_FILES = (".yaml", ".yml")
 
 
 def audit(*paths: str | Path, hosts: Sequence[str] = (), live: bool = False, sudo: bool = True,
-          recover_within: str = "", via: Via = Via.AUTO, ssh_config: Path | None = None) -> Audit:
+          recover_within: str = "", via: Via = Via.AUTO, ssh_config: Path | None = None,
+          formats: Mapping[Path, str] | None = None, baseline: str | Path | None = None) -> Audit:
     """Check configuration against the audit rules. Changes nothing.
 
     Each path is a node's ``/etc``, a directory with one folder per node, an archive, a single file or a
     cluster file. A cluster file stands for its rendered files or, with ``live``, for the files on its nodes.
     ``hosts`` are ``[USER@]HOST[:PORT]`` to read over SSH; ``sudo`` reads them as root. ``recover_within``
-    is the recovery target, such as ``60s``.
+    is the recovery target, such as ``60s``. ``formats`` maps files to their kinds, as ``--format-of`` does.
+    The findings in ``baseline``, the JSON output of an earlier audit, are accepted.
 
-    The result has the findings in ``verdicts``; ``fails(severity)`` tells whether any is that severe.
+    The result has the findings in ``verdicts``; ``fails(severity)`` tells whether any is that severe, or
+    nothing could be audited. ``coverage`` accounts for every file.
     """
+    from fournines.audit.baseline import with_baseline
     from fournines.audit.judge import judge
 
+    known = read_baseline(baseline)
     with without_gc():
-        return judge(collect_cloud([Path(path) for path in paths], hosts=hosts, live=live, sudo=sudo,
-                                   recover_within=recover_within, via=via, ssh_config=ssh_config))
+        cloud = collect_cloud([Path(path) for path in paths], hosts=hosts, live=live, sudo=sudo,
+                              recover_within=recover_within, via=via, ssh_config=ssh_config, formats=formats)
+        return with_baseline(judge(cloud), known)
+
+
+def read_baseline(path: str | Path | None) -> Counter[str]:
+    """Count the fingerprints in a baseline file. Without a file there are none."""
+    from fournines.audit.baseline import WRITE_ONE, parse_baseline
+    from fournines.audit.formats import decoded
+
+    if path is None:
+        return Counter()
+    try:
+        return parse_baseline(decoded(Path(path).read_bytes()), str(path))
+    except OSError as problem:
+        raise FourninesError(f"{path}: {problem.strerror}", hint=WRITE_ONE) from None
 
 
 def collect_cloud(paths: Sequence[Path], *, hosts: Sequence[str] = (), live: bool = False, sudo: bool = True,
                   recover_within: str = "", via: Via = Via.AUTO, ssh_config: Path | None = None,
-                  on_notice: Callable[[str], None] = lambda text: None) -> Cloud:
+                  on_notice: Callable[[str], None] = lambda text: None,
+                  formats: Mapping[Path, str] | None = None) -> Cloud:
     """Read what ``audit`` checks. ``on_notice`` is told what will be run on live nodes before it is run."""
-    if not paths and not hosts:
+    formats = _checked(formats or {})
+    paths = [path for path in paths if path not in formats]
+    if not paths and not hosts and not formats:
         raise FourninesError("nothing was named that could be audited", hint="fournines audit /etc")
     found = asyncio.run(_live(paths, hosts, live, Via(via), ssh_config, sudo, on_notice))
-    return _collected(paths, found, live, recover_within)
+    return _collected(paths, formats, found, live, recover_within)
+
+
+def _checked(formats: Mapping[Path, str]) -> dict[Path, str]:
+    from fournines.audit.formats import KINDS
+
+    for path, kind in formats.items():
+        if kind not in KINDS:
+            raise FourninesError(f"{path}: there is no format {kind}",
+                                 hint=f"the formats are: {', '.join(KINDS)}")
+        if not Path(path).is_file():
+            raise FourninesError(f"{path}: there is no such file", hint="state the format of a single file")
+    return {Path(path): kind for path, kind in formats.items()}
 
 
 @contextmanager
 def without_gc() -> Iterator[None]:
-    """What is read has no cycles and is kept to the end: to look for garbage would take half of the time."""
+    """Pause garbage collection. The parsed files have no cycles, and it would take half of the time."""
     enabled = gc.isenabled()
     gc.disable()
     try:
@@ -63,7 +98,8 @@ def without_gc() -> Iterator[None]:
             gc.enable()
 
 
-def _collected(paths: Sequence[Path], found: Cloud, live: bool, recover_within: str) -> Cloud:
+def _collected(paths: Sequence[Path], formats: Mapping[Path, str], found: Cloud, live: bool,
+               recover_within: str) -> Cloud:
     from fournines.audit.cloud import Cloud
     from fournines.audit.collect import collect
     from fournines.audit.sleeping import awake
@@ -73,15 +109,14 @@ def _collected(paths: Sequence[Path], found: Cloud, live: bool, recover_within: 
         raise FourninesError(f"{missing}: there is no such file or directory",
                              hint="name what is to be audited")
     declared = {path: open_cluster(path) for path in cluster_files(paths)}
-    cloud = collect(path for path in paths if path not in declared)
+    cloud = collect([path for path in paths if path not in declared], formats)
     rendered = () if live else tuple(file for opened in declared.values() for file in _rendered(opened))
-    cloud = awake(Cloud((*cloud.files, *rendered, *found.files), (*cloud.unread, *found.unread),
-                        _goal(declared, recover_within), datetime.now(UTC), found.asleep,
-                        tuple(_accepted(declared))))
-    if not cloud.files and not cloud.unread:
-        raise FourninesError(f"{', '.join(map(str, paths))}: no file of a kind that is audited",
-                             hint="name a node's etc, or a folder that holds it; "
-                                  "docs/how-to/audit-a-cluster.md lists the kinds")
+    cloud = awake(cloud + Cloud(rendered, goal=_goal(declared, recover_within), read_at=datetime.now(UTC),
+                                accepted=tuple(_accepted(declared))) + found)
+    if not (cloud.files or cloud.unread or cloud.skipped):
+        raise FourninesError(f"{', '.join(map(str, paths))}: no file of a kind that is audited "
+                             f"({len(cloud.other_files)} others were skipped)",
+                             hint="name a node's /etc, a directory that holds it, or the files themselves")
     return cloud
 
 
@@ -111,7 +146,8 @@ def _goal(declared: Mapping[Path, Opened], given: str) -> Goal | None:
 
 def cluster_files(paths: Sequence[Path]) -> list[Path]:
     """The paths that are cluster files."""
-    return [path for path in paths if path.suffix in CLUSTER_FILES and path.is_file()]
+    return [path for path in paths if path.suffix in CLUSTER_FILES and path.is_file()
+            and path.name != "proxysql.yaml"]
 
 
 async def _live(paths: Sequence[Path], hosts: Sequence[str], live: bool, via: Via, ssh_config: Path | None,

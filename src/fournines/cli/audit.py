@@ -1,4 +1,4 @@
-"""The command that judges configuration as it lies in files: audit."""
+"""The ``audit`` command."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from fournines.api.auditing import cluster_files, collect_cloud, without_gc
+from fournines.api.auditing import cluster_files, collect_cloud, read_baseline, without_gc
 from fournines.api.connection import Via
 from fournines.api.context import open_cluster
 from fournines.cli.options import Json, SshConfig, ViaOption
@@ -29,70 +29,82 @@ def add_to(app: typer.Typer) -> None:
 
 def audit(
     paths: Annotated[list[Path] | None, typer.Argument(
-        metavar="PATH...", help="A node's /etc, a directory with one folder for each node, single files, or "
-                                "a cluster file, whose rendered files are then audited.")] = None,
+        metavar="PATH...", help="A node's /etc, a directory with one folder per node, a sosreport or crm "
+                                "report, single files, or a cluster file.")] = None,
     as_json: Json = False,
-    live: Annotated[bool, typer.Option("--live", help="Of a cluster file: what its nodes have, not what they "
-                                                      "should have.")] = False,
+    live: Annotated[bool, typer.Option(
+        "--live", help="With a cluster file: audit its running nodes, not the rendered files.")] = False,
     host: Annotated[list[str] | None, typer.Option(
-        "--host", metavar="[USER@]HOST[:PORT]", help="A running node, over SSH; may be given again. It is "
-                                                     "asked once, and nothing on it is changed.")] = None,
-    sudo: Annotated[bool,
-                    typer.Option("--sudo/--no-sudo", help="Whether other users than root read as root.")]
-    = True,
+        "--host", metavar="[USER@]HOST[:PORT]", help="Audit a running node over SSH. Repeatable.")] = None,
+    sudo: Annotated[bool, typer.Option(
+        "--sudo/--no-sudo", help="With --host: use sudo if the SSH user is not root.")] = True,
     via: ViaOption = Via.AUTO, ssh_config: SshConfig = None,
-    spof: Annotated[bool, typer.Option("--spof", help="Of a cluster file: which one or two losses take which "
-                                                      "service down, and the cheapest remedy.")] = False,
-    picture: Annotated[Path | None, typer.Option("--picture", metavar="FILE", dir_okay=False,
-                                                 help="With --spof: also draw it, as SVG.")] = None,
-    timing: Annotated[bool, typer.Option("--timing", help="How long each failure lasts for clients by the "
-                                                          "timers found, with the arithmetic, against the "
-                                                          "goal.")]
-    = False,
+    spof: Annotated[bool, typer.Option(
+        "--spof", help="With a cluster file: list the single and double failures that take a service down, "
+                       "with the cheapest remedy.")] = False,
+    picture: Annotated[Path | None, typer.Option(
+        "--picture", metavar="FILE", dir_okay=False, help="With --spof: also write an SVG diagram.")] = None,
+    timing: Annotated[bool, typer.Option(
+        "--timing", help="Calculate from the configured timers how long each failure lasts.")] = False,
     recover_within: Annotated[str, typer.Option(
-        "--recover-within", metavar="DURATION", help="The goal, such as 60s; else that of the cluster "
-                                                     "file, else 30s.")] = "",
-    fix: Annotated[bool, typer.Option("--fix", help="Print the certain corrections as a diff for patch "
-                                                    "-p0, and what is to be done by hand. Nothing is "
-                                                    "written.")] = False,
-    sarif: Annotated[Path | None, typer.Option("--sarif", metavar="FILE", dir_okay=False,
-                                               help="Also write the findings as SARIF 2.1.0.")] = None,
-    junit: Annotated[Path | None, typer.Option("--junit", metavar="FILE", dir_okay=False,
-                                               help="Also write a JUnit XML: a case for each rule.")] = None,
-    fail_on: Annotated[Severity, typer.Option("--fail-on", help="The least severity that makes the exit code "
-                                                                "1.")]
-    = Severity.ERROR,
-    explain: Annotated[str,
-                       typer.Option("--explain", metavar="ID", help="Say all about a rule, such as HAP005.")]
-    = "",
+        "--recover-within", metavar="DURATION",
+        help="The recovery target, such as 60s. Default: the cluster file's, or 30s.")] = "",
+    fix: Annotated[bool, typer.Option(
+        "--fix", help="Print safe corrections as a diff for patch -p0. Nothing is written.")] = False,
+    sarif: Annotated[Path | None, typer.Option(
+        "--sarif", metavar="FILE", dir_okay=False, help="Also write the findings as SARIF 2.1.0.")] = None,
+    junit: Annotated[Path | None, typer.Option(
+        "--junit", metavar="FILE", dir_okay=False, help="Also write JUnit XML, one case per rule.")] = None,
+    fail_on: Annotated[Severity, typer.Option(
+        "--fail-on", help="The lowest severity that gives exit code 1.")] = Severity.ERROR,
+    explain: Annotated[str, typer.Option(
+        "--explain", metavar="ID", help="Describe a rule, such as HAP005.")] = "",
+    format_of: Annotated[list[str] | None, typer.Option(
+        "--format-of", metavar="PATH=KIND",
+        help="Read this file as KIND, such as haproxy, keepalived, my-cnf or oslo. Repeatable.")] = None,
+    baseline: Annotated[Path | None, typer.Option(
+        "--baseline", metavar="FILE", dir_okay=False,
+        help="The --json output of an earlier audit. Only new findings are shown and fail.")] = None,
+    verbose: Annotated[bool, typer.Option(
+        "--verbose", "-v", help="List every place of a finding, and every file read or skipped.")] = False,
 ) -> int:
-    """Find what would break a cluster in the configuration files of its nodes, and change nothing.
+    """Find configuration that would break a cluster in a failure. Changes nothing.
 
-    Works without root on any operating system, on a live /etc or a copy. What cannot be read or understood is
-    a finding too. A comment accepts a finding: `# fournines: ignore HAP003 because REASON`; a cluster
-    file all of a rule: `audit: {accept: {HAP003: REASON}}`.
-    Exit code 0 where nothing is as bad as `--fail-on`, else 1.
+    Audit all nodes together, because many faults are between files. Every run ends with what was read,
+    skipped and not understood. To accept a finding, add a comment: `# fournines: ignore HAP003 because
+    REASON`. The exit code is 1 if a finding is as severe as `--fail-on`, or nothing could be audited.
 
-    Examples: `fournines audit /etc` · `fournines audit my-cluster.yaml --fail-on warning` ·
-    `fournines audit my-cluster.yaml --live` · `fournines audit --host ctl1 --host ctl2` ·
-    `fournines audit sosreport-ctl1.tar.xz --json` · `fournines audit my-cluster.yaml --spof` ·
-    `fournines audit /etc --timing --recover-within 60s` · `fournines audit /etc --fix` ·
-    `fournines audit --explain HAP005`
+    Examples: `fournines audit /etc` · `fournines audit sosreport-ctl*.tar.xz` ·
+    `fournines audit --host ctl1 --host ctl2` · `fournines audit my-cluster.yaml --live` ·
+    `fournines audit --format-of lb.txt=haproxy` · `fournines audit configs/ --baseline baseline.json` ·
+    `fournines audit my-cluster.yaml --spof` · `fournines audit /etc --timing --recover-within 60s` ·
+    `fournines audit /etc --fix` · `fournines audit --explain HAP005`
     """
+    from fournines.audit.baseline import with_baseline
     from fournines.audit.judge import judge
+    from fournines.report.audit.findings_view import show_audit, summary
+    from fournines.report.console import plain_screen
 
+    if baseline is not None and (explain or spof or picture or timing):
+        raise FourninesError("--baseline applies only to findings",
+                             hint="leave it out with --explain, --spof and --timing")
+    if format_of and (explain or spof or picture):
+        raise FourninesError("--format-of applies only to audited files",
+                             hint="leave it out with --explain and --spof")
     if explain:
         _explain(explain)
         return 0
     if spof or picture:
         return _weak_points(paths or (), as_json, picture)
+    known = read_baseline(baseline)
     with without_gc():
         cloud = collect_cloud(paths or (), hosts=host or (), live=live, sudo=sudo,
                               recover_within=recover_within, via=via, ssh_config=ssh_config,
-                              on_notice=lambda text: print(text, file=sys.stderr))
+                              on_notice=lambda text: print(text, file=sys.stderr),
+                              formats=_formats(format_of or ()))
         if timing:
-            return _recovery_times(cloud, as_json)
-        found = judge(cloud)
+            return _recovery_times(cloud, as_json, verbose)
+        found = with_baseline(judge(cloud), known)
     if sarif is not None:
         from fournines.report.audit.sarif import sarif_of
 
@@ -104,19 +116,33 @@ def audit(
     if fix:
         _corrections(cloud, found, paths or (), live, as_json)
     elif as_json:
-        print(json.dumps([verdict.as_data() for verdict in found.verdicts], indent=1))
+        print(json.dumps(found.as_data(), indent=1))
     else:
-        from fournines.report.audit.findings_view import show_audit
-        from fournines.report.console import plain_screen
-
-        show_audit(plain_screen(), found)
+        show_audit(plain_screen(), found, verbose=verbose)
+    if fix or as_json:   # standard output is for programs
+        print(summary(found, verbose=verbose), file=sys.stderr)
     return 1 if found.fails(fail_on) else 0
 
 
-def _recovery_times(cloud: Cloud, as_json: bool) -> int:
-    """Exit code 1 where a chain is over the goal."""
+def _formats(given: Sequence[str]) -> dict[Path, str]:
+    formats: dict[Path, str] = {}
+    for text in given:
+        path, _, kind = text.rpartition("=")
+        if not path:
+            raise FourninesError(f"--format-of {text}: expected PATH=KIND",
+                                 hint="for example: --format-of lb.txt=haproxy")
+        if formats.setdefault(Path(path), kind) != kind:
+            raise FourninesError(f"--format-of {text}: {path} is already {formats[Path(path)]}",
+                                 hint="give one format per file")
+    return formats
+
+
+def _recovery_times(cloud: Cloud, as_json: bool, verbose: bool) -> int:
+    """Exit code 1 if a recovery takes longer than the target, or nothing could be audited."""
+    from fournines.audit.coverage import coverage_of
     from fournines.audit.timing.analysis import recovery_times
     from fournines.audit.timing.chain import Standing
+    from fournines.report.audit.findings_view import coverage_lines
     from fournines.report.audit.timing_view import show_recovery_times
     from fournines.report.console import plain_screen
 
@@ -125,7 +151,9 @@ def _recovery_times(cloud: Cloud, as_json: bool) -> int:
         print(json.dumps(found.as_data(), indent=1))
     else:
         show_recovery_times(plain_screen(), found)
-    return 1 if found.of(Standing.OVER) else 0
+    coverage = coverage_of(cloud)
+    print(*coverage_lines(coverage, verbose=verbose), sep="\n", file=sys.stderr)
+    return 1 if found.of(Standing.OVER) or not coverage.evaluated else 0
 
 
 def _corrections(cloud: Cloud, found: Audit, paths: Sequence[Path], live: bool, as_json: bool) -> None:
@@ -133,21 +161,21 @@ def _corrections(cloud: Cloud, found: Audit, paths: Sequence[Path], live: bool, 
     from fournines.report.audit.fix_view import fixes_text
 
     if cluster_files(paths) and not live:
-        raise FourninesError("what a cluster file becomes is corrected in the cluster file",
-                             hint="fournines audit my-cluster.yaml says what; --fix is for files of nodes")
+        raise FourninesError("--fix cannot correct files that are rendered from a cluster file",
+                             hint="change the cluster file; run the audit without --fix to see the findings")
     corrected = fixes(cloud, found)
     print(json.dumps(corrected.as_data(), indent=1) + "\n" if as_json else fixes_text(corrected), end="")
 
 
 def _weak_points(paths: Sequence[Path], as_json: bool, drawn: Path | None) -> int:
-    """Exit code 1 where one loss is enough."""
+    """Exit code 1 if there is a single point of failure."""
     from fournines.audit.spof.analysis import weak_points
     from fournines.report.audit.spof_picture import picture
     from fournines.report.audit.spof_view import show_weak_points
     from fournines.report.console import plain_screen
 
     if len(paths) != 1 or not cluster_files(paths):
-        raise FourninesError("single points of failure are found of one cluster file",
+        raise FourninesError("--spof needs exactly one cluster file",
                              hint="fournines audit my-cluster.yaml --spof")
     cluster = open_cluster(paths[0]).cluster
     found = weak_points(cluster)

@@ -42,31 +42,37 @@ def shown(audit: Audit) -> str:
 
 def test_an_audit_is_told_worst_first_and_once_for_all_nodes(audit: Audit) -> None:
     assert shown(audit).splitlines() == [
-        "error: an outage",
-        f"  HAP001 {CTL1}:8: server b of web has no health check: {RULES['HAP001'].fix}",
+        "error: outage",
+        f"  HAP001 {CTL1}:8: server b of web has no health check (2 places)",
         f"         also {CTL2}:8",
-        "warning: not judged",
-        f"  AUD001 /etc/ssl: could not be read: Permission denied: {RULES['AUD001'].fix}",
-        "info: an outage",
-        f"  HAP011 {CTL1}:2: maxconn 10 for the whole process, and 20 for a single proxy: "
-        + RULES["HAP011"].fix,
-        f"         also {CTL2}:2",
-        "accepted by a comment in the file",
+        f"         fix: {RULES['HAP001'].fix}",
+        "warning: not audited",
+        "  AUD001 /etc/ssl: could not be read: Permission denied",
+        f"         fix: {RULES['AUD001'].fix}",
+        "notes",
+        f"  HAP011 {CTL1}:2: maxconn 10 for the whole process, and 20 for a single proxy (2 places)",
+        f"         fix: {RULES['HAP011'].fix}",
+        "accepted",
         f"  HAP001 {CTL1}:9: server c of web has no health check: because it is being replaced",
         f"  HAP001 {CTL2}:9: server c of web has no health check: because it is being replaced",
-        f"2 errors, 1 warning, 2 infos, 2 accepted: 2 files of 2 nodes, {len(RULES)} rules",
+        "",
+        "read: 2 files (haproxy 2)",
+        "skipped: 0 files",
+        "could not be read: 1 path (AUD001)",
+        "not understood: 0 lines",
+        f"1 error, 1 warning, 1 note at 5 places, 2 accepted: 2 files of 2 nodes, {len(RULES)} rules",
     ]
 
 
 def test_nothing_found_is_said() -> None:
-    assert shown(judge(Cloud((file("a"),)), [])).startswith("nothing found: 1 file of 1 node")
+    assert "\nnothing found: 1 file of 1 node" in shown(judge(Cloud((file("a"),)), []))
 
 
 def test_a_rule_is_explained() -> None:
     screen = io.StringIO()
     show_rule(Console(file=screen, markup=False, highlight=False, width=200), RULES["RMQ003"])
     text = screen.getvalue()
-    assert all(part in text for part in ("RMQ003 error", "data lost", "rabbit_quorum_queue = true", "E166",
+    assert all(part in text for part in ("RMQ003 error", "data loss", "rabbit_quorum_queue = true", "E166",
                                          "removed in RabbitMQ 4.0"))
 
 

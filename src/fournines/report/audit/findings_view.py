@@ -1,70 +1,139 @@
-"""An audit on the screen: by severity and effect, worst first; what several files share is said once."""
+"""Show an audit: what to fix first, the findings grouped by cause, and an account of all files."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
 
 from rich.console import Console
 
+from fournines.audit.baseline import IN_BASELINE
+from fournines.audit.coverage import Coverage
 from fournines.audit.judge import Audit, Verdict
 from fournines.audit.rule import RULES, Effect, Rule
 from fournines.findings import Severity
 from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line
 
 _STYLES = {Severity.ERROR: BAD, Severity.WARNING: DOUBTFUL, Severity.INFO: QUIET}
-_PLACES = 3
+_NOUNS = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.INFO: "note"}
+_FIRST = 5    # rules in the list of what to fix first
+_LISTED = 3   # further findings of a group, and skipped files, that are listed without --verbose
 
 
-def show_audit(console: Console, audit: Audit) -> None:
-    """Each finding as ``file:line: what: what to do``, the accepted ones at the end with their reasons."""
-    heading: tuple[Severity, Effect] | None = None
-    for verdicts in _alike(audit.open):
-        first = verdicts[0]
-        if heading != (heading := (first.severity, first.rule.effect)):
-            console.print(line((f"{first.severity}: ", _STYLES[first.severity]), (first.rule.effect, STRONG)))
-        console.print(line((f"  {first.rule.id} ", QUIET), f"{first.place}: {first.what}: ",
-                           (first.fix, GOOD)))
-        _show_places(console, verdicts[1:])
-    accepted = [verdict for verdict in audit.verdicts if verdict.accepted]
+def show_audit(console: Console, audit: Audit, *, verbose: bool = False) -> None:
+    """Print the findings, worst first. ``verbose`` lists every place and every file."""
+    groups = audit.groups
+    _show_first(console, [group for group in groups if group[0].severity is not Severity.INFO])
+    heading = None
+    for group in groups:
+        first = group[0]
+        # A note is a doubt or a hint, so it does not get the heading of what its rule costs at worst.
+        label = "" if first.severity is Severity.INFO else first.rule.effect.label
+        if heading != (heading := (first.severity, label)):
+            console.print(line((f"{first.severity}: " if label else "notes", _STYLES[first.severity]),
+                               (label, STRONG)))
+        _show_group(console, group, verbose)
+    accepted = [verdict for verdict in audit.verdicts
+                if verdict.accepted and (verbose or verdict.accepted != IN_BASELINE)]
     if accepted:
-        console.print(line(("accepted", STRONG), " by a comment in the file"))
-        for verdict in accepted:
-            console.print(line((f"  {verdict.rule.id} {verdict.place}: {verdict.what}: because "
-                                f"{verdict.accepted}", QUIET)))
-    console.print(_summary(audit, len(accepted)))
+        console.print(line(("accepted", STRONG)))
+    for verdict in accepted:
+        console.print(line((f"  {verdict.rule.id} {verdict.place}: {_safe(verdict.what)}: because "
+                            f"{_safe(verdict.accepted)}", QUIET)))
+    if audit.verdicts:
+        console.print()
+    console.print(summary(audit, verbose=verbose))
+
+
+def summary(audit: Audit, *, verbose: bool = False) -> str:
+    """The lines that end every audit: what was read, skipped and not understood, and the totals."""
+    groups = Counter(group[0].severity for group in audit.groups)
+    totals = [count(groups[severity], _NOUNS[severity]) for severity in Severity if groups[severity]]
+    result = ", ".join(totals) or ("nothing was audited" if audit.evaluated_nothing else "nothing found")
+    if len(audit.open) > groups.total():
+        result += f" at {len(audit.open)} places"
+    accepted = Counter("in the baseline" if verdict.accepted == IN_BASELINE else "accepted"
+                       for verdict in audit.verdicts if verdict.accepted)
+    result += "".join(f", {number} {what}" for what, number in sorted(accepted.items()))
+    account = coverage_lines(audit.coverage, verbose=verbose) if audit.coverage else ()
+    return "\n".join((*account, f"{result}: {count(audit.files, 'file')} of {count(audit.nodes, 'node')}, "
+                                f"{count(len(RULES), 'rule')}"))
+
+
+def coverage_lines(coverage: Coverage, *, verbose: bool = False) -> Iterator[str]:
+    """Say what was read, skipped, unreadable and not understood."""
+    def listed(items: Sequence[str]) -> Iterator[str]:
+        shown = items if verbose else items[:_LISTED]
+        yield from (f"  {_safe(item)}" for item in shown)
+        if len(shown) < len(items):
+            yield f"  and {len(items) - len(shown)} more (--verbose lists them)"
+
+    kinds = f" ({_counted(Counter(coverage.read.values()).most_common())})" if coverage.read else ""
+    yield f"read: {count(len(coverage.read), 'file')}{kinds}"
+    if verbose:
+        yield from listed([f"{shown}: {kind}" for shown, kind in coverage.read.items()])
+    others = f", {len(coverage.other_files)} of them in no audited format" if coverage.other_files else ""
+    yield f"skipped: {count(len(coverage.skipped) + len(coverage.other_files), 'file')}{others}"
+    named = coverage.other_files if verbose or len(coverage.other_files) <= _LISTED else ()
+    yield from listed([*(f"{each.shown}: {each.why}" for each in coverage.skipped),
+                       *(f"{shown}: not an audited format" for shown in named)])
+    if coverage.unread:
+        yield f"could not be read: {count(len(coverage.unread), 'path')} (AUD001)"
+    lines = sum(coverage.not_understood.values())
+    where = f" in {count(len(coverage.not_understood), 'file')} (AUD002)" if lines else ""
+    yield f"not understood: {count(lines, 'line')}{where}"
+    if coverage.not_evaluated:
+        yield f"Pacemaker elements that are not evaluated: {_counted(coverage.not_evaluated.items())}"
 
 
 def show_rule(console: Console, rule: Rule) -> None:
-    """All that is known about a rule."""
+    """Print everything about one rule."""
     console.print(line((rule.id, STRONG), " ", (rule.severity, _STYLES[rule.severity]), f" {rule.title}"))
-    rows = [("means", f"{rule.effect}. {rule.consequence}"), ("do", rule.fix), ("source", rule.source),
-            ("versions", rule.versions), ("errata", ", ".join(rule.errata))]
+    rows = [("risk", rule.effect.label), ("why", rule.consequence), ("fix", rule.fix),
+            ("source", rule.source), ("versions", rule.versions), ("errata", ", ".join(rule.errata))]
     for name, text in rows:
         if text:
             console.print(line((f"{name:>9}  ", QUIET), text))
 
 
-def _alike(verdicts: Iterable[Verdict]) -> list[list[Verdict]]:
-    """Those of one rule that say the same of several places, together where the first one stands."""
-    groups: dict[tuple[str, Severity, str, str], list[Verdict]] = {}
-    for verdict in verdicts:
-        groups.setdefault((verdict.rule.id, verdict.severity, verdict.what, verdict.fix), []).append(verdict)
-    return list(groups.values())
+def _show_first(console: Console, groups: Sequence[Sequence[Verdict]]) -> None:
+    """List the worst rules, if the findings are too many for one screen."""
+    if len(groups) <= _FIRST:
+        return
+    by_rule: dict[str, list[Verdict]] = {}
+    for group in groups:
+        by_rule.setdefault(group[0].rule.id, []).extend(group)
+    console.print(line(("fix first", STRONG)))
+    for number, verdicts in enumerate(list(by_rule.values())[:_FIRST], 1):
+        first = verdicts[0]
+        console.print(line(f"  {number}. ", (f"{first.severity:<7} ", _STYLES[first.severity]),
+                           (f"{first.rule.id} ", QUIET), first.rule.title,
+                           (f" ({count(len(verdicts), 'place')})", QUIET)))
+    console.print()
 
 
-def _show_places(console: Console, verdicts: list[Verdict]) -> None:
-    """The first few; but all that could not be judged, for nobody else tells of them."""
-    most = len(verdicts) if verdicts and verdicts[0].rule.effect is Effect.UNKNOWN else _PLACES
-    for verdict in verdicts[:most]:
-        console.print(line((f"         also {verdict.place}", QUIET)))
-    if len(verdicts) > most:
-        console.print(line((f"         and at {count(len(verdicts) - most, 'more place')}", QUIET)))
+def _show_group(console: Console, group: Sequence[Verdict], verbose: bool) -> None:
+    first = group[0]
+    places = f" ({len(group)} places)" if len(group) > 1 else ""
+    console.print(line((f"  {first.rule.id} ", QUIET), f"{_safe(str(first.place))}: {_safe(first.what)}",
+                       (places, STRONG)))
+    # Every file that was not audited is named. Of the other repeats, those that say something new are.
+    if verbose or first.rule.effect is Effect.UNKNOWN:
+        more = list(group[1:])
+    else:
+        distinct = {verdict.what: verdict for verdict in reversed(group)}
+        more = [verdict for verdict in group[1:] if distinct[verdict.what] is verdict]
+        more = (more or list(group[1:]))[:0 if first.severity is Severity.INFO else _LISTED]
+    for verdict in more:
+        what = f": {_safe(verdict.what)}" if verdict.what != first.what else ""
+        console.print(line((f"         also {_safe(str(verdict.place))}{what}", QUIET)))
+    console.print(line(("         fix: ", QUIET), (_safe(first.fix), GOOD)))
 
 
-def _summary(audit: Audit, accepted: int) -> str:
-    counts = [(sum(verdict.severity is severity for verdict in audit.open), severity)
-              for severity in Severity]
-    found = ", ".join(count(number, severity) for number, severity in counts if number) or "nothing found"
-    more = f", {accepted} accepted" if accepted else ""
-    return (f"{found}{more}: {count(audit.files, 'file')} of {count(audit.nodes, 'node')}, "
-            f"{count(len(RULES), 'rule')}")
+def _counted(items: Iterable[tuple[str, int]]) -> str:
+    return ", ".join(f"{name} {number}" for name, number in items)
+
+
+def _safe(text: str) -> str:
+    """Audited files and their names may contain control characters."""
+    return "".join(character if character.isprintable() else "?" for character in text)

@@ -15,6 +15,6 @@ def fixes_text(found: Fixes) -> str:
     lines += [f"# by hand: {verdict.rule.id} {verdict.place}: {verdict.what}: {verdict.fix}"
               for verdict in found.by_hand]
     ended = sum(len(fixed.ends) for fixed in found.files)
-    lines.append(f"# {count(ended, 'finding')} ended by changes of {count(len(found.files), 'file')}, "
-                 f"{len(found.by_hand)} by hand; nothing was written")
+    lines.append(f"# {count(ended, 'finding')} fixed by changes to {count(len(found.files), 'file')}, "
+                 f"{len(found.by_hand)} to fix by hand; nothing was written")
     return "\n".join(lines) + "\n"
