@@ -74,7 +74,8 @@ class Exchange:
     ``resources`` is what Pacemaker is to run, once the steps named in ``before_resources`` have gone (a file
     system made, a service's own start at boot taken away). ``service_resources`` is what it may start only
     when those run and the steps in ``before_service_resources`` have gone: an API whose tables are made in a
-    database that is a resource itself.
+    database that is a resource itself. ``before_pacemaker`` names steps that must succeed before Pacemaker is
+    started, because on a new node it would at once use the disks of resources that it already has.
     """
 
     listeners: tuple[Listener, ...] = ()
@@ -86,6 +87,7 @@ class Exchange:
     service_resources: Resources = field(default_factory=Resources)
     before_service_resources: tuple[str, ...] = ()
     hardware: tuple[Hardware, ...] = ()
+    before_pacemaker: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

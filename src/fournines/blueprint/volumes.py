@@ -56,7 +56,7 @@ class Volume(Protocol):
 
     @property
     def ready(self) -> str:
-        """The step after which its device has a file system on it."""
+        """The step after which its device has the volume's file system on it."""
 
     @property
     def mounted_id(self) -> str:
@@ -79,6 +79,8 @@ class MirroredVolume:
 
     ``name`` is DRBD's resource; ``minor`` the number of its device; ``port`` the TCP port between the nodes;
     ``disk`` the device below, of the same path and size on both; ``mount`` where its file system belongs.
+    ``existing_data`` names the node whose disk already has the file system to keep: it is copied over the
+    other node's disk, which must be blank.
     """
 
     name: str
@@ -87,6 +89,7 @@ class MirroredVolume:
     disk: str
     mount: str
     filesystem: Literal["xfs"] = "xfs"
+    existing_data: str = ""
 
     @property
     def device(self) -> str:
@@ -138,12 +141,14 @@ class SharedVolume:
 
     ``disk`` is its device, of the same path on every node: a name that follows the disk, such as
     /dev/disk/by-id/wwn-0x5000c500a0b1c2d3 or /dev/mapper/NAME; ``mount`` where its file system belongs.
+    ``uuid`` is the UUID of an existing file system to adopt. Without it the disk must be blank at first.
     """
 
     name: str
     disk: str
     mount: str
     filesystem: Literal["xfs"] = "xfs"
+    uuid: str = ""
 
     @property
     def device(self) -> str:
@@ -155,7 +160,7 @@ class SharedVolume:
 
     @property
     def ready(self) -> str:
-        return f"san: make the file system of {self.name}"
+        return f"san: record the UUID of {self.name}"
 
     @property
     def mounted_id(self) -> str:

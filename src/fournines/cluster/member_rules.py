@@ -8,9 +8,9 @@ from typing import Any
 
 from fournines.cluster.document import Problem
 from fournines.cluster.draft import Draft, called
+from fournines.cluster.fencing_speed import WATCHDOG
 from fournines.cluster.wording import proposal
 
-_WATCHDOG = "fence_watchdog"   # sbd: the node's own, and no power switch
 _BMC = re.compile(r"fence_(redfish|ipmilan|ipmilanplus|idrac|imm|ilo[2-5]?)")   # has one machine
 _PLACE, _OUTLET = ("ip", "ipaddr", "ipport"), ("plug", "port", "systems_uri")
 _ALWAYS = ("storage", "san")
@@ -84,7 +84,7 @@ def _fencing(draft: Draft) -> Iterator[Problem]:
                               f"a fencing device is for {name}, and there is no such node",
                               proposal(name, names), at_key=True)
     yield from _targets(devices, names)
-    switches = [device for device in devices if device.agent != _WATCHDOG]
+    switches = [device for device in devices if device.agent != WATCHDOG]
     yield from _watchdog(draft, devices, names)
     for name in names:
         if not any(name in device.nodes or not device.nodes for device in switches):
@@ -113,14 +113,14 @@ def _watchdog(draft: Draft, devices: Any, names: list[str]) -> Iterator[Problem]
     """A member resets itself when it has lost quorum: there has to be a true one, and it takes its time."""
     for index, watchdog in enumerate(devices):
         path = ("layers", "membership", "fencing", index)
-        if watchdog.agent != _WATCHDOG:
+        if watchdog.agent != WATCHDOG:
             continue
         arbitrated = getattr(draft.layers["membership"], "arbitrator", "") or len(names) < len(draft.nodes)
         if len(names) == 2 and not arbitrated:
             yield Problem(path, "of two nodes that lose each other both keep quorum, and the watchdog of "
                           "neither resets it", "add an arbitrator: a third node with arbitrator: true")
         for name in names:
-            switches = [device.level for device in devices if device.agent != _WATCHDOG
+            switches = [device.level for device in devices if device.agent != WATCHDOG
                         and (name in device.nodes or not device.nodes)]
             if switches and watchdog.level <= max(switches):
                 yield Problem(path, f"the watchdog is of level {watchdog.level}, and {name} has a power "

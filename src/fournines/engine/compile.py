@@ -87,7 +87,8 @@ def exchange(cluster: Cluster, timers: Timers, layers: Sequence[Layer]) -> Excha
         service_resources=sum((answer.service_resources for answer in answers), Resources()),
         before_service_resources=tuple(name for answer in answers
                                        for name in answer.before_service_resources),
-        hardware=tuple(item for answer in answers for item in answer.hardware))
+        hardware=tuple(item for answer in answers for item in answer.hardware),
+        before_pacemaker=tuple(name for answer in answers for name in answer.before_pacemaker))
 
 
 def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],

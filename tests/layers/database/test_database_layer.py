@@ -19,7 +19,7 @@ from fournines.blueprint.snapshot import Absent, Gone, Snapshot, Unreadable
 from fournines.blueprint.steps import Step
 from fournines.cluster.timers.derive import derive
 from fournines.engine.steps.service_steps import service_steps
-from fournines.layers.database import LAYER, artifacts, health, procedures
+from fournines.layers.database import LAYER, artifacts, foreign_data, health, procedures
 from fournines.layers.database.node.galera_health import Settings as HealthSettings
 from fournines.layers.database.node.galera_start import NOBODY
 from fournines.layers.database.node.galera_start import Settings as StartSettings
@@ -175,7 +175,8 @@ def test_the_first_bootstrap_destroys_no_databases_of_another_member(site: Site)
 def test_a_member_that_would_lose_databases_is_not_started(
         site: Site, members: tuple[Mapping[str, object] | None, ...], allowed: bool | None) -> None:
     (start, restart), snapshot = mariadb_steps(site), Snapshot(
-        {name: {**seen, health.STATE: SERVES} for name, seen in zip(MEMBERS, members, strict=True) if seen},
+        {name: {**seen, health.STATE: SERVES, foreign_data.MEMBER: seen is USED}
+         for name, seen in zip(MEMBERS, members, strict=True) if seen},
         {name: Gone("off") for name, seen in zip(MEMBERS, members, strict=True) if not seen})
     assert start.only_if is not None
     assert start.only_if.judge(snapshot, "ctl1").truth is allowed
@@ -184,6 +185,16 @@ def test_a_member_that_would_lose_databases_is_not_started(
         assert restart.only_if.judge(snapshot, "ctl1").truth is allowed
     assert "would lose them" in start.refusal
     assert "would lose them" in restart.refusal
+
+
+@pytest.mark.parametrize(("uuid", "member", "allowed"), [
+    ("ours", False, True), ("other", True, True), ("other", False, False)])
+def test_the_databases_of_another_galera_cluster_are_not_replaced(site, uuid, member, allowed):
+    ours = {**USED, health.HISTORY: health.History(False, True, "ours")}
+    joiner = {**USED, health.HISTORY: health.History(False, True, uuid), foreign_data.MEMBER: member}
+    start, _ = mariadb_steps(site)
+    snapshot = Snapshot({"ctl1": joiner, "ctl2": ours, "ctl3": ours}, {})
+    assert start.only_if.judge(snapshot, "ctl1").truth is allowed
 
 
 def test_the_guard_is_judged_by_its_own_unit(site: Site) -> None:
@@ -212,7 +223,7 @@ def test_what_galera_and_the_directory_say_of_a_member() -> None:
     assert health.parse_history(None) == health.History(blank=True, recorded=False)
     assert health.parse_history(reply(record)) == health.History(blank=True, recorded=True)
     uuid = "868707a4-e6b8-11f1-a9f7-ceb53105c6da"
-    assert health.parse_history(reply(record.replace(NOBODY, uuid))) == health.History(False, True)
+    assert health.parse_history(reply(record.replace(NOBODY, uuid))) == health.History(False, True, uuid)
     assert health.parse_own({"rc": 0, "stdout": '["glance"]\n'}) == health.Own(("glance",))
     for garbage in ("{}", "no such file", ""):
         with pytest.raises(Unreadable):

@@ -301,4 +301,15 @@ def test_a_server_with_databases_of_its_own_waits_until_they_are_out_of_the_way(
     monkeypatch.setattr(galera_start, "publish", publish)
     assert wait_for_decision(joinable).act is Act.JOIN
     assert len(told) == 1
-    assert told[0].startswith(f"glance in {joinable.datadir}: of no cluster")
+    assert told[0].startswith(f"glance in {joinable.datadir}: not of this cluster")
+
+
+def test_only_a_member_may_have_its_galera_data_replaced(tmp_path, monkeypatch):
+    marker = tmp_path / "member"
+    monkeypatch.setattr(galera_start, "MEMBER_MARKER", str(marker))
+    (tmp_path / "nova").mkdir()
+    (tmp_path / "grastate.dat").write_text(f"uuid: {UUID}\nseqno: 7\n")
+    assert galera_start.own_databases(str(tmp_path), UUID) == []
+    assert galera_start.own_databases(str(tmp_path), "another") == ["nova"]
+    marker.touch()
+    assert galera_start.own_databases(str(tmp_path), "another") == []

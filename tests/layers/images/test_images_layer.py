@@ -73,8 +73,18 @@ def test_a_volume_that_another_member_knows_is_not_made_again(site: Site) -> Non
     assert create.only_if.judge(_seen({"ctl1": none, "ctl2": none, "ctl3": WELL}), "ctl1").truth is False
 
 
-def _seen(volumes: dict[str, health.Volume]) -> Snapshot:
-    return Snapshot({node: {health.VOLUME: volume} for node, volume in volumes.items()}, {})
+def test_files_in_a_brick_or_below_the_mount_are_refused(site: Site) -> None:
+    create = next(step for step in procedures.steps(site, ImagesSpec()) if step.name == procedures.CREATE)
+    mount = next(each for each in procedures.services(site) if each.unit == artifacts.MOUNT_UNIT)
+    none = dict.fromkeys(NODES, health.Volume(False, False, peers=0, mounted=False, copies=0, pending=0))
+    for guard in (create.only_if, mount.may_start):
+        assert guard.judge(_seen(none), "ctl1").truth is True
+        assert guard.judge(_seen(none, "/old/image"), "ctl1").truth is False
+
+
+def _seen(volumes: dict[str, health.Volume], entry: str = "nothing") -> Snapshot:
+    return Snapshot({node: {health.VOLUME: volume, health.BRICK_FILES: entry, health.LOCAL_FILES: entry}
+                     for node, volume in volumes.items()}, {})
 
 
 @pytest.mark.parametrize(("copies", "mounted", "usable"), [(3, True, True), (2, True, True), (1, True, False),

@@ -138,7 +138,7 @@ def test_two_nodes_need_each_other_to_begin_and_nobody_to_go_on(fenced: Site) ->
     assert health.members(pair).needs == 1
     primitives = fencing.resources(two, pair.timers).primitives
     delays = [each.parameters.get("pcmk_delay_base") for each in primitives]
-    assert delays == ["ctl1:2s", "ctl1:2s", None, None]   # both devices against the first node
+    assert delays == ["ctl1:15s", "ctl1:15s", None, None]   # both devices against the first node
 
 
 def test_devices_come_in_levels_and_never_run_where_they_are_needed(fenced: Site) -> None:

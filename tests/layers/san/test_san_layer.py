@@ -47,7 +47,7 @@ def seen(*of_each: Seen | None) -> Snapshot:
 
 def verdict(snapshot: Snapshot, node: str = "node1") -> tuple[bool | None, bool | None]:
     """Nothing to do, and may be done."""
-    (step,) = procedures.steps((MYSQL,), NODES)
+    step, _ = procedures.steps((MYSQL,), NODES)
     assert step.unless is not None
     assert step.only_if is not None
     return step.unless.judge(snapshot, node).truth, step.only_if.judge(snapshot, node).truth
@@ -74,10 +74,12 @@ def test_a_file_system_is_made_only_where_every_node_sees_a_blank_disk() -> None
     assert verdict(seen(BLANK, replace(BLANK, holds="unknown: no such file"), BLANK)) == (False, False)
 
 
-def test_it_is_made_when_every_node_sees_the_same() -> None:
-    assert verdict(seen(MADE, MADE, MADE))[0] is True
-    assert verdict(seen(MADE, MADE, BLANK)) == (False, False)   # another disk there
-    assert verdict(seen(MADE, MADE, replace(MADE, uuid="b"))) == (False, False)
+def test_a_node_that_sees_another_disk_does_not_record_it() -> None:
+    make, record = procedures.steps((MYSQL,), NODES)
+    for other in (BLANK, replace(MADE, uuid="b")):
+        snapshot = seen(replace(MADE, made_here=True), MADE, other)
+        assert make.unless.judge(snapshot, "node1").truth is True
+        assert [record.only_if.judge(snapshot, node).truth for node in NODES] == [True, True, False]
 
 
 def test_one_in_use_was_made_whoever_is_away() -> None:
@@ -96,12 +98,14 @@ def test_nobody_mounts_it_beside_pacemaker_while_another_has_it() -> None:
 
 
 def test_what_must_be_true() -> None:
-    one, most = (each.holds for each in health.invariants((MYSQL,), NODES))
+    one, recorded, most = (each.holds for each in health.invariants((MYSQL,), NODES))
     used = replace(MADE, mounted=True)
     assert [each.judge(seen(used, MADE, MADE), "node1").truth for each in (one, most)] == [True, True]
     assert [each.judge(seen(used, used, MADE), "node1").truth for each in (one, most)] == [True, False]
     assert one.judge(seen(used, MADE, BLANK), "node1").truth is False
     assert most.judge(seen(used, MADE, None), "node1").truth is None
+    assert recorded.judge(seen(*[replace(MADE, recorded="a")] * 3), "node1").truth is True
+    assert recorded.judge(seen(MADE, MADE, replace(MADE, recorded="b")), "node1").truth is False
 
 
 def test_what_no_disk_can_be_is_refused() -> None:

@@ -108,10 +108,10 @@ def test_a_device_has_one_writer_and_is_mounted_where_it_is(site: Site) -> None:
 def test_metadata_are_written_on_a_blank_disk_only() -> None:
     write = "storage: write the metadata of mysql"
     assert verdicts(write, seen(BLANK, BLANK)) == [(False, True), (False, True)]
-    foreign = replace(BLANK, holds="data: ext4")
-    assert verdicts(write, seen(foreign, BLANK)) == [(False, False), (False, True)]
-    assert verdicts(write, seen(USED, replace(BLANK, holds="unknown: no such file"))) == [
-        (True, False), (False, False)]
+    foreign = replace(BLANK, holds="data: ext4", data="ext4")
+    assert verdicts(write, seen(foreign, BLANK)) == [(False, False), (False, False)]
+    missing = replace(BLANK, holds="unknown: no such file", data="unknown contents")
+    assert verdicts(write, seen(USED, missing)) == [(True, False), (False, False)]
 
 
 def test_a_side_that_is_new_beside_one_in_use_never_fills_it() -> None:

@@ -11,19 +11,22 @@ from dataclasses import dataclass
 from math import floor
 from typing import Protocol
 
+from fournines.cluster.fencing_speed import LAB_BMC_S
 from fournines.cluster.timers.timer import RECOVER_WITHIN, Unit, shown
 
 
 @dataclass(frozen=True, slots=True)
 class Given:
     """What a definition may look at: the promise in seconds, how many controllers, the values so far, whether
-    Corosync has an arbitrator, and whether members can tell who is cut off from clients."""
+    Corosync has an arbitrator, whether members can tell who is cut off from clients, and how long a fencing
+    device needs."""
 
     target_s: float
     controllers: int
     values: Mapping[str, float]
     arbitrated: bool = False
     knows_who_is_cut_off: bool = False
+    power_action_s: float = LAB_BMC_S
 
     def of(self, name: str) -> float:
         """The value of an earlier timer, or of the promise."""

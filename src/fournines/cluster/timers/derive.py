@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+from fournines.cluster.fencing_speed import LAB_BMC_S, ORDINARY_BMC_S, power_action_s
 from fournines.cluster.timers import (
     clients,
     corosync,
@@ -42,26 +43,32 @@ def derive(cluster: Cluster) -> Timers:
     """
     overrides, findings = read_overrides(cluster.overrides, BY_NAME)
     target_s, controllers = cluster.recovery.recover_within_s, len(cluster.controllers)
-    timers = _timers(cluster, target_s, overrides)
+    device_s = power_action_s(cluster)
+    timers = _timers(cluster, target_s, overrides, device_s)
     broken = broken_relations(timers, controllers)
     findings = (*findings, *(each for each in broken if each.severity is Severity.ERROR))
     after = _chains(cluster, timers)
-    plain = _chains(cluster, _timers(cluster, target_s, {})) if overrides else after
+    # A slow fencing device is a warning, never an error: the target is judged as if the device were fast.
+    fast = timers if device_s == LAB_BMC_S else _timers(cluster, target_s, overrides)
+    after_fast = after if fast is timers else _chains(cluster, fast)
+    plain = _chains(cluster, _timers(cluster, target_s, {})) if overrides else after_fast
     impossible = [chain for chain in plain if chain.upper_s > target_s]
-    if impossible and any(chain.upper_s > target_s for chain in after):
+    if impossible and any(chain.upper_s > target_s for chain in after_fast):
         findings = (*findings, _out_of_reach(cluster, max(impossible, key=lambda chain: chain.upper_s)))
     if findings:
         raise ClusterFileError(findings)
-    warnings = (*broken, *_broken_promises(cluster, timers, after))
+    warnings = (*broken, *_broken_promises(cluster, fast, after_fast),
+                *_slow_fencing(cluster, timers, after, after_fast))
     return Timers(target_s, timers.values(), after, warnings)
 
 
-def _timers(cluster: Cluster, target_s: float, overrides: Mapping[str, float]) -> Timers:
+def _timers(cluster: Cluster, target_s: float, overrides: Mapping[str, float],
+            device_s: float = LAB_BMC_S) -> Timers:
     values: dict[str, float] = {}
     timers = []
     for definition in DEFINITIONS:
         value, formula = definition.value(Given(target_s, len(cluster.controllers), values,
-                                                cluster.arbitrated, cluster.knows_who_is_cut_off))
+                                                cluster.arbitrated, cluster.knows_who_is_cut_off, device_s))
         overridden = definition.name in overrides
         if overridden:
             formula = f"set by the operator; would be {formula}"
@@ -99,6 +106,30 @@ def smallest_promise_s(cluster: Cluster) -> float:
         timers = _timers(cluster, tenths / 10, {})
         if all(chain.upper_s <= tenths / 10 for chain in _chains(cluster, timers)):
             return tenths / 10
+
+
+def _slow_fencing(cluster: Cluster, timers: Timers, after: Sequence[Chain],
+                  after_fast: Sequence[Chain]) -> Iterator[Finding]:
+    """Warn where the fencing device alone misses the recovery target, or outlasts an overridden delay."""
+    target_s, device_s = cluster.recovery.recover_within_s, power_action_s(cluster)
+    late = [chain for chain, fast in zip(after, after_fast, strict=True)
+            if chain.upper_s > target_s >= fast.upper_s]
+    if late:
+        worst = max(late, key=lambda chain: chain.upper_s)
+        yield Finding(
+            Severity.WARNING,
+            f"with a fencing device that needs {shown(device_s)}, recovery after {worst.name} may take "
+            f"{shown(worst.upper_s)}, but recover_within is {shown(target_s)}",
+            f"raise recover_within, or set acts_within on each device to its measured time "
+            f"({shown(ORDINARY_BMC_S)} is assumed without it)", where="layers.membership.fencing")
+    delay = timers["pacemaker.fence_delay"]
+    races = len(cluster.controllers) == 2 and not cluster.arbitrated and "membership" in cluster.layers
+    if races and delay.overridden and delay.value <= device_s:
+        yield Finding(
+            Severity.WARNING,
+            f"pacemaker.fence_delay is {delay.shown}, but a fencing device needs {shown(device_s)}: the two "
+            "nodes can power each other off", "leave the override out",
+            where="overrides.pacemaker.fence_delay")
 
 
 def _broken_promises(cluster: Cluster, timers: Timers, after: Iterable[Chain]) -> Iterator[Finding]:

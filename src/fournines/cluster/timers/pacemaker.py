@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from math import ceil
+
 from fournines.cluster.timers.definition import Calculated, Definition, Fixed, Given, Share
 from fournines.cluster.timers.timer import Unit
 
@@ -13,10 +15,23 @@ _EXPLAINED = "Pacemaker Explained 2.1"
 
 
 def _fence_delay(given: Given) -> tuple[float, str]:
-    rule = f"2 s where there are two controllers, else none: {given.controllers} controllers"
-    if given.arbitrated:
-        return 0.0, f"{rule}, and an arbitrator"
-    return 2.0 if given.controllers == 2 else 0.0, rule
+    if given.controllers != 2 or given.arbitrated:
+        return 0.0, "none where a majority or an arbitrator decides"
+    device_s = given.power_action_s
+    return ceil(1.5 * device_s), f"1.5 x acts_within = 1.5 x {device_s:g} s, rounded up"
+
+
+def _covering_device(share: Share, actions: int) -> Calculated:
+    """``share``, raised to the time that the fencing device needs for ``actions`` power actions."""
+    def calculate(given: Given) -> tuple[float, str]:
+        value, formula = share.value(given)
+        needed = ceil(actions * given.power_action_s)
+        if needed <= value:
+            return value, formula
+        return needed, f"{actions} x acts_within = {actions} x {given.power_action_s:g} s"
+
+    return Calculated(share.name, calculate, share.source, share.because, share.unit, share.grain,
+                      share.least)
 
 
 _REACH = Share(
@@ -58,22 +73,24 @@ DEFINITIONS: tuple[Definition, ...] = (
     Fixed("pacemaker.operation_timeout", 60, source=f"{_EXPLAINED}, op_defaults: timeout (default 20 s)",
           because="A start or monitor that takes longer counts as failed, and a stop that does ends in "
                   "fencing: after a failover a machine is busy, and 20 s were too few for a database."),
-    Share("pacemaker.fence_within", 0.3, at_least=4, at_most=30,
-          source="the promise itself: no component is told it",
-          because="Nothing of a lost node is started elsewhere before it is known to be off, and on again if "
-                  "it is to come back by itself: a device that needs longer than this breaks the promise."),
-    Share("pacemaker.fence_timeout", 2, at_least=20, at_most=60, grain=1,
-          source=f"{_EXPLAINED}, fencing: pcmk_reboot_timeout, pcmk_off_timeout (default 60 s)",
-          because="Then the device is given up and the next level tried. One that is cut short may have "
-                  "powered the node off already, and begins again: rather too long than too short."),
+    _covering_device(Share(
+        "pacemaker.fence_within", 0.3, at_least=4, at_most=30,
+        source="the recovery target; no component is configured with it",
+        because="A lost node's resources start elsewhere only after it was powered off and on again. A "
+                "device that needs longer than this misses the recovery target."), actions=2),
+    _covering_device(Share(
+        "pacemaker.fence_timeout", 2, at_least=20, at_most=60, grain=1,
+        source=f"{_EXPLAINED}, fencing: pcmk_reboot_timeout, pcmk_off_timeout (default 60 s)",
+        because="After this the device has failed and the next level is tried. An action that is cut short "
+                "may already have powered the node off, so too long is safer than too short."), actions=6),
     Calculated("pacemaker.fence_delay", _fence_delay, unit=Unit.SECONDS, least=0,
                source=f"{_EXPLAINED}, fencing: pcmk_delay_base",
-               because="Two nodes that lose each other would both be fast enough to power the other off: the "
-                       "first node of the file is given a start, and survives. A majority needs none, "
-                       "and neither do two of whom an arbitrator lets one go on."),
-    Share("pacemaker.stonith_timeout", 2, of="pacemaker.fence_timeout", at_least=40, at_most=120, grain=1,
+               because="Two nodes that lose each other both request fencing. The request against the first "
+                       "node of the file is delayed until the other node is off; with a shorter delay the "
+                       "BMCs would accept both requests."),
+    Share("pacemaker.stonith_timeout", 2, of="pacemaker.fence_timeout", at_least=40, at_most=720, grain=1,
           source=f"{_EXPLAINED}, cluster options: stonith-timeout (default 60 s)",
-          because="What a device that says nothing of its own may take: turning off and turning on."),
+          because="The limit for a device without a timeout of its own: powering off and on."),
     Share("pacemaker.stonith_watchdog_timeout", 2, of="sbd.watchdog_timeout", at_least=10, at_most=600,
           grain=1,
           source=f"{_EXPLAINED}, cluster options: stonith-watchdog-timeout (0: none); sbd(8)",

@@ -13,7 +13,7 @@ from fournines.blueprint.contribution import (
 )
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
-from fournines.layers.database import artifacts, health, procedures
+from fournines.layers.database import artifacts, foreign_data, health, procedures
 from fournines.layers.database.spec import DatabaseSpec
 from fournines.layers.layer import Layer, Site
 
@@ -56,7 +56,7 @@ def contribute(site: Site) -> Contribution:
         files={node.name: artifacts.files(site, spec, node) for node in site.cluster.controllers},
         services=procedures.services(members),
         steps=procedures.steps(site),
-        probes=health.probes(site.cluster),
+        probes=(*health.probes(site.cluster), foreign_data.probe(site.controllers)),
         invariants=health.invariants(members),
         members=(health.membership(members),))
 

@@ -54,6 +54,7 @@ class History:
 
     blank: bool
     recorded: bool
+    uuid: str = NOBODY
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,7 +110,8 @@ def parse_history(reply: JsonValue) -> History:
     content = _object(reply).get("content")
     if not isinstance(content, str):
         raise Unreadable("no content")
-    return History(position_in(base64.b64decode(content).decode(errors="replace")).blank, recorded=True)
+    position = position_in(base64.b64decode(content).decode(errors="replace"))
+    return History(position.blank, recorded=True, uuid=position.uuid)
 
 
 def parse_own(reply: JsonValue) -> Own:

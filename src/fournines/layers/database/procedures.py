@@ -7,7 +7,7 @@ import json
 from fournines.blueprint.predicate import All, Answers, Either, Fact, OnAny, OnEvery, OnOthers, Test
 from fournines.blueprint.requests import NODE_PYTHON, Run, WriteFile
 from fournines.blueprint.steps import Gate, On, Service, Step
-from fournines.layers.database import artifacts, health
+from fournines.layers.database import artifacts, foreign_data, health
 from fournines.layers.database.node.sql_accounts import Account
 from fournines.layers.layer import Site
 
@@ -35,8 +35,9 @@ def services(members: tuple[str, ...]) -> tuple[Service, ...]:
                 ready=Gate(health.SERVING, JOIN_WITHIN_S), others_ok=OnOthers(members, health.SERVING),
                 needs=(START_GUARD, ALLOW_BOOTSTRAP),
                 # Without a cluster to copy from it is the first one that has databases, or nobody.
-                may_start=Either((health.LOSES_NOTHING, OnEvery(members, health.NO_DATA))),
-                refusal=f"a member that has databases in {artifacts.DATADIR} and never was in a cluster "
+                may_start=All((Either((health.LOSES_NOTHING, OnEvery(members, health.NO_DATA))),
+                               foreign_data.may_join(members))),
+                refusal=f"a member that has databases in {artifacts.DATADIR} and never was in this cluster "
                         f"would lose them to the copy of the cluster's data: {_OUT_OF_THE_WAY}"),
         Service(artifacts.GUARD_UNIT, members, (scripts[1], f"/etc/systemd/system/{artifacts.GUARD_UNIT}"),
                 ready=Gate(Fact(health.GUARD), 30.0), needs=(START_HEALTH,)),
@@ -60,6 +61,7 @@ def steps(site: Site) -> tuple[Step, ...]:
                      "make every node reachable, or take it out of the cluster file. All others get a copy "
                      f"of what {members[0]} has, in place of databases of their own: write the node that has "
                      f"some as the first of the cluster file, or {_OUT_OF_THE_WAY}", needs=(START_HEALTH,)),
+        foreign_data.mark_step(members, (START_MARIADB,)),
         accounts_step(site),
     )
 

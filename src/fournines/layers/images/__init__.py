@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from fournines.blueprint.contribution import Contribution, Exchange
+from fournines.blueprint.preconditions import first_entry
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers.images import artifacts, health, procedures
@@ -27,7 +28,8 @@ def contribute(site: Site) -> Contribution:
         files={node.name: artifacts.files(site, spec, node) for node in site.cluster.controllers},
         services=procedures.services(site),
         steps=procedures.steps(site, spec),
-        probes=health.probes(site.controllers, members),
+        probes=(*health.probes(site.controllers, members),
+                first_entry(health.BRICK_FILES, members, artifacts.brick(spec), matching=("-type", "f"))),
         invariants=health.invariants(site.controllers, members),
         members=(health.membership(members, len(members)),))
 

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from fournines.blueprint.contribution import Invariant, Members
+from fournines.blueprint.preconditions import first_entry
 from fournines.blueprint.predicate import All, Fact, OnEvery, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, UnixAsk
 from fournines.blueprint.snapshot import Probe, Unreadable
@@ -15,6 +16,7 @@ from fournines.layers.images import glusterd_rpc
 from fournines.layers.images.artifacts import GUARD_UNIT, MOUNT, SCRIPT
 
 VOLUME, DAEMON, GUARD = "images.volume", "images.daemon", "images.guard"
+LOCAL_FILES, BRICK_FILES = "images.local files", "images.brick files"
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,6 +83,7 @@ def probes(nodes: tuple[str, ...], keepers: tuple[str, ...]) -> tuple[Probe, ...
               parse_volume),
         Probe(DAEMON, dict.fromkeys(nodes, glusterd_rpc.asked()), parse_daemon),
         active(GUARD, GUARD_UNIT, keepers),
+        first_entry(LOCAL_FILES, nodes, MOUNT, unless_mounted="fuse.glusterfs", matching=("-type", "f")),
     )
 
 

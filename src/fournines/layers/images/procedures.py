@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from fournines.blueprint.predicate import Answers, Fact, OnEvery, OnOthers, Predicate, Test
+from fournines.blueprint.preconditions import no_entry
+from fournines.blueprint.predicate import All, Answers, Fact, OnEvery, OnOthers, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, Request, Run
 from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.layers.images import artifacts, health
@@ -32,7 +33,10 @@ def services(site: Site) -> tuple[Service, ...]:
         Service(artifacts.MOUNT_UNIT, site.controllers,
                 (f"/etc/systemd/system/{artifacts.MOUNT_UNIT}", artifacts.SETTINGS_FILE, artifacts.SCRIPT),
                 ready=Gate(health.usable(len(members)), 90.0),
-                others_ok=OnOthers(site.controllers, health.usable(len(members))), needs=(START,)),
+                others_ok=OnOthers(site.controllers, health.usable(len(members))), needs=(START,),
+                may_start=no_entry(health.LOCAL_FILES),
+                refusal=f"the mount would hide the images in {artifacts.MOUNT}: stop Glance, move them to "
+                        "another directory, apply again, and copy them back onto the mounted volume"),
         Service(artifacts.GUARD_UNIT, members, artifacts.GUARD_FILES,
                 ready=Gate(Fact(health.GUARD), timeout_s=10.0), needs=(START,)),
     )
@@ -65,9 +69,11 @@ def steps(site: Site, spec: ImagesSpec) -> tuple[Step, ...]:
     request = gluster("volume", "create", artifacts.VOLUME, *copies, *bricks, "force")
     create = Step(CREATE, On.FIRST, {first: (request,)},
                   "a full copy of the images on each member", unless=created,
-                  only_if=OnEvery(names, Fact(health.VOLUME, "created", Test.EQ, False)),
-                  refusal="another member already knows the volume: bring this node back into its pool "
-                          "(gluster peer status), then apply again",
+                  only_if=OnEvery(names, All((Fact(health.VOLUME, "created", Test.EQ, False),
+                                              no_entry(health.BRICK_FILES)))),
+                  refusal="if another member already has the volume, bring this node back into its pool "
+                          f"(gluster peer status). If {artifacts.brick(spec)} holds files, self-heal could "
+                          "delete them: move that directory away. Then apply again",
                   until=Gate(OnEvery(names, created), 60.0), needs=(REACH,))
     words = [word for option in options.items() for word in option]
     return (introduce, reach, create,

@@ -25,6 +25,7 @@ from fournines.layers.membership.spec import LAB, WATCHDOG, FencingDevice, Membe
 SECRETS = "/etc/fournines/fencing"
 KEY_SECRET = "membership.authkey"  # noqa: S105 - Corosync's key: its name in the secret store
 LAB_USER = "fournines"
+_TEST_VERSION = 2   # raised when the fencing test gets stricter, so that deployed clusters repeat it
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +78,8 @@ def digests(site: Site) -> dict[str, str]:
     Keyed with the key of Corosync, so that who reads it, without that key, cannot try passwords on it."""
     key = site.secret(KEY_SECRET).encode()
     return {each.name: hmac.digest(key, json.dumps([
-        each.agent, each.node, sorted(each.parameters.items()), [site.secret(name) for name in each.secrets],
+        _TEST_VERSION, each.agent, each.node, sorted(each.parameters.items()),
+        [site.secret(name) for name in each.secrets],
     ]).encode(), hashlib.sha256).hex() for each in devices(site.cluster)}
 
 

@@ -47,7 +47,8 @@ def services(site: Site) -> tuple[Service, ...]:
                                          *arbitrator.needed_by_corosync(site))),
         Service(artifacts.PACEMAKER_UNIT, names, artifacts.PACEMAKER_FILES,
                 Gate(All((health.QUORATE, health.Online())), _READY_S), others_ok=others,
-                needs=(TEST_FENCING, SEED, f"membership: restart {artifacts.COROSYNC_UNIT}")),
+                needs=(TEST_FENCING, SEED, f"membership: restart {artifacts.COROSYNC_UNIT}",
+                       *site.exchange.before_pacemaker)),
     )
 
 

@@ -7,11 +7,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Literal, TypeAlias
 
-from fournines.cluster.notation import HOST_PATTERN, Wrong
+from fournines.cluster.fencing_speed import WATCHDOG as WATCHDOG
+from fournines.cluster.notation import HOST_PATTERN, Wrong, parse_duration
 
 Scalar: TypeAlias = str | int | bool
 LAB: Literal["lab"] = "lab"
-WATCHDOG = "fence_watchdog"
 SCRIPTED = ("password", "snmp_priv_passwd")   # what agents can be given as a command that prints it
 _SECRET_WORDS = re.compile(r"passwd|password|community|secret|token", re.IGNORECASE)
 _OURS = re.compile(r"pcmk_(host_|reboot_|off_|delay_).*|action|.*_script")
@@ -27,7 +27,8 @@ class FencingDevice:
     device can power off: all, where it is left out. ``secrets`` names what is kept in the secret store:
     ``{password: bmc}`` is taken once from the environment variable FOURNINES_SECRET_FENCING_BMC.
     Devices of one ``level`` belong together (both feeds of a power supply); the next level is tried where
-    one fails.
+    one fails. ``acts_within`` is how long the device needs to power a node off, login included, such as
+    ``5s``; without it 10 s are assumed. The fencing delay and timeouts derive from it.
 
     ``fence_watchdog`` is no switch: every member resets itself by its own watchdog (sbd) once it has lost
     quorum, and the others wait for that. It is a last level; ``parameters: {device: /dev/watchdog}``.
@@ -38,6 +39,7 @@ class FencingDevice:
     parameters: Mapping[str, Scalar] = field(default_factory=dict)
     nodes: Mapping[str, Mapping[str, Scalar]] = field(default_factory=dict)
     secrets: Mapping[str, str] = field(default_factory=dict)
+    acts_within: str = ""
 
     def __post_init__(self) -> None:
         if not re.fullmatch(r"fence_[a-z0-9_]+", self.agent):
@@ -50,6 +52,8 @@ class FencingDevice:
                             f"write secrets: {{{name}: bmc}} instead, a name in the secret store")
             if _OURS.fullmatch(name):
                 raise Wrong(f"has {name}, which Fournines writes itself", "leave it out")
+        if self.acts_within:
+            self._check_duration()
         if self.agent == WATCHDOG:
             self._check_watchdog()
         for name, secret in self.secrets.items():
@@ -58,9 +62,16 @@ class FencingDevice:
             if not _NAME.fullmatch(secret):
                 raise Wrong(f"has secret {secret}", "write a name of small letters, digits and dashes")
 
+    def _check_duration(self) -> None:
+        try:
+            seconds = parse_duration(self.acts_within)
+        except Wrong as wrong:
+            raise Wrong(f"has acts_within, which {wrong.what}", wrong.instead) from None
+        if not 1 <= seconds <= 60:
+            raise Wrong(f"has acts_within {self.acts_within}", "write 1s to 60s")
 
     def _check_watchdog(self) -> None:
-        if self.nodes or self.secrets or set(self.parameters) - {"device"}:
+        if self.nodes or self.secrets or self.acts_within or set(self.parameters) - {"device"}:
             raise Wrong("has more than a device for fence_watchdog, which every member has of its own",
                         "write {agent: fence_watchdog, level: 2}, with parameters: {device: /dev/watchdog} "
                         "where it is another")

@@ -14,7 +14,7 @@ import subprocess
 import time
 from collections.abc import Iterator
 
-TOOL_TIMEOUT_S = 60.0
+TOOL_TIMEOUT_S, MKFS_TIMEOUT_S = 60.0, 900.0
 BLOCK = 4096
 PIECE = 1 << 20         # what a whole disk is read by
 EDGE = 1 << 20          # read whole at both ends, where file systems, LVM, RAID and DRBD have their labels
@@ -25,10 +25,13 @@ class Refused(Exception):
     """What was asked for would not be safe, or has no sense here."""
 
 
-def tool(*argv: str, check: bool = True) -> str:
-    """The output of a tool; Refused with its words where it fails."""
-    done = subprocess.run(argv, capture_output=True, text=True, stdin=subprocess.DEVNULL,
-                          timeout=TOOL_TIMEOUT_S, check=False)
+def tool(*argv: str, check: bool = True, timeout_s: float = TOOL_TIMEOUT_S) -> str:
+    """The output of a command. Raises Refused with its error message if it fails or times out."""
+    try:
+        done = subprocess.run(argv, capture_output=True, text=True, stdin=subprocess.DEVNULL,
+                              timeout=timeout_s, check=False)
+    except subprocess.TimeoutExpired:
+        raise Refused(f"{' '.join(argv)}: timed out after {timeout_s:g} s") from None
     if check and done.returncode:
         raise Refused(f"{' '.join(argv)}: {(done.stderr or done.stdout).strip()}")
     return done.stdout if not done.returncode else ""
@@ -66,11 +69,11 @@ class Disk:
         count = os.preadv(self._descriptor, [memoryview(self._buffer)[:size]], offset)
         return self._buffer[:count]
 
-    def first_data(self) -> int | None:
-        """Where something other than zeros is; None where nothing was found."""
+    def first_data(self, size: int | None = None) -> int | None:
+        """The offset of a sampled block that is not all zeros, within the first ``size`` bytes; or None."""
         blank = bytes(BLOCK)
-        return next((offset for offset in offsets(self.size) if self.block(offset) != blank), None)
-
+        sampled = offsets(self.size if size is None else size)
+        return next((offset for offset in sampled if self.block(offset) != blank), None)
 
     def is_zero(self, within_s: float) -> bool:
         """Whether every byte of it is zero; False also where it could not be read in that time."""
@@ -111,6 +114,13 @@ def file_system(path: str) -> str:
     return "unknown" if any(block) else ""
 
 
+def xfs_bytes(path: str) -> int:
+    """The size of the XFS file system on a device: sb_blocksize times sb_dblocks (xfs_format.h)."""
+    with Disk(path) as disk:
+        block = disk.block(0)
+    return int.from_bytes(block[4:8], "big") * int.from_bytes(block[8:16], "big")
+
+
 def in_use(path: str) -> str:
     """Who has it; empty for nobody: opened exclusively it is refused while mounted or part of another."""
     try:
@@ -126,4 +136,5 @@ def make_file_system(path: str, kind: str, *options: str) -> None:
     if found != "blank":
         raise Refused(f"{path} holds {found}: no file system was made")
     print(f"{path} is blank: making {kind}")
-    tool(f"mkfs.{kind}", "-q", *options, path)   # it refuses by itself what it knows
+    # -K: discarding a large LUN first takes longer than formatting it, and the disk is blank anyway.
+    tool(f"mkfs.{kind}", "-q", "-K", *options, path, timeout_s=MKFS_TIMEOUT_S)

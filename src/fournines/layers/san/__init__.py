@@ -19,8 +19,9 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
     """Its file systems, for Pacemaker."""
     volumes = _spec(cluster).volumes
     disks = tuple(Disk(each.disk, LAB_DISK_MIB, shared=True) for each in volumes)
+    ready = tuple(each.ready for each in volumes)
     return Exchange(resources=Resources(primitives=tuple(file_system(each, timers) for each in volumes)),
-                    before_resources=tuple(each.ready for each in volumes),
+                    before_resources=ready, before_pacemaker=ready,
                     hardware=tuple(Hardware(node.name, disks=disks) for node in cluster.controllers))
 
 

@@ -13,6 +13,7 @@ SCRIPT, SETTINGS = "/usr/lib/fournines/shared_disk.py", "/etc/fournines/san.json
 
 def files(volumes: tuple[SharedVolume, ...]) -> tuple[NodeFile, ...]:
     """Everything that the layer writes on a node, the same on all."""
-    told = {each.name: {"disk": each.disk, "filesystem": each.filesystem} for each in volumes}
+    told = {each.name: {"disk": each.disk, "filesystem": each.filesystem, "uuid": each.uuid.lower()}
+            for each in volumes}
     return (NodeFile(SETTINGS, (json.dumps(told, indent=1) + "\n").encode()),
             script("san", SCRIPT), *library("disk_content"))

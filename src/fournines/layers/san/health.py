@@ -18,24 +18,39 @@ BLANK = "blank"
 
 @dataclass(frozen=True, slots=True)
 class Seen:
-    """A disk as one node sees it. ``holds`` is ``blank``, ``data: ...`` or ``unknown: ...``; ``filesystem``
-    is empty where it has none, and ``uuid`` then too; ``mounted``: this node has it mounted."""
+    """A disk as one node sees it."""
 
-    holds: str
-    filesystem: str
-    uuid: str
-    mounted: bool
+    holds: str                      # blank, "data: ..." or "unknown: ..."
+    filesystem: str                 # empty where it has none
+    uuid: str                       # of that file system
+    mounted: bool                   # on this node
+    recorded: str = ""              # the UUID that this node has accepted for the volume
+    expected: str = ""              # the UUID in the cluster file, else the recorded one
+    made_here: bool = False         # this node made the file system
+    same_as: tuple[str, ...] = ()   # other volumes with the same device or UUID
+
+    @property
+    def readable(self) -> bool:
+        """The node has a working path to the disk."""
+        return not self.holds.startswith("unknown")
+
+    @property
+    def is_recorded(self) -> bool:
+        """The disk has the file system that this node has accepted."""
+        return bool(self.uuid) and self.uuid == self.recorded
 
 
 def parse_disks(reply: JsonValue) -> dict[str, Seen]:
-    """From ``shared_disk.py facts``."""
+    """From ``shared_disk.py facts``. An earlier version of the script reports only the first four fields."""
     printed = reply.get("stdout") if isinstance(reply, dict) else None
     try:
         return {str(name): Seen(str(said["holds"]), str(said["filesystem"]), str(said["uuid"]),
-                                bool(said["mounted"]))
+                                bool(said["mounted"]), str(said.get("recorded", "")),
+                                str(said.get("expected", "")), bool(said.get("made_here")),
+                                tuple(map(str, said.get("same_as", ()))))
                 for name, said in json.loads(str(printed)).items()}
     except (ValueError, KeyError, TypeError, AttributeError) as error:
-        raise Unreadable(f"not what shared_disk.py tells: {error}") from None
+        raise Unreadable(f"unexpected output of shared_disk.py: {error}") from None
 
 
 def probes(nodes: tuple[str, ...]) -> tuple[Probe, ...]:
@@ -45,8 +60,8 @@ def probes(nodes: tuple[str, ...]) -> tuple[Probe, ...]:
 
 
 def fact(volume: SharedVolume, field: str, test: Test = Test.EQ, wanted: object = True) -> Fact:
-    """About what a node sees of the volume."""
-    return Fact(DISKS, f"{volume.name}.{field}", test, wanted)
+    """A field of what a node sees of the volume; all of it where ``field`` is empty."""
+    return Fact(DISKS, f"{volume.name}.{field}".rstrip("."), test, wanted)
 
 
 def one_file_system(volume: SharedVolume, nodes: tuple[str, ...]) -> Predicate:
@@ -58,10 +73,14 @@ def invariants(volumes: tuple[SharedVolume, ...], nodes: tuple[str, ...]) -> tup
     """What ``verify`` judges."""
     found = []
     for each in volumes:
-        mounted = fact(each, "mounted")
+        mounted, unrecorded = fact(each, "mounted"), fact(each, "recorded", Test.EQ, "")
         found += [
             Invariant(f"every node sees the same file system of {each.name}", one_file_system(each, nodes),
                       f"bring the way to {each.disk} back, or the disk that belongs there: see lsblk"),
+            Invariant(f"{each.name} has its recorded UUID on every node",
+                      OnEvery(nodes, Either((fact(each, "is_recorded"), unrecorded))),
+                      f"{each.disk} is unreadable or another disk there: put that node in standby "
+                      "(crm node standby NODE) and correct the array's mapping"),
             Invariant(f"at most one node has {each.name} mounted",
                       Either((OnExactly(1, nodes, mounted), OnExactly(0, nodes, mounted))),
                       "two writers destroy it: power one of them off at once, then check the file system")]

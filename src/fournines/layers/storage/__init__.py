@@ -32,15 +32,19 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
             Severity.ERROR, f"the layer storage is for {SIDES} nodes, and {len(cluster.controllers)} run "
             "services", "leave the others out: DRBD 8.4, which Debian's kernel has, knows two sides",
             where="layers.storage"))
+    volumes, names = _spec(cluster).resources, [node.name for node in cluster.controllers]
+    wrong += [Finding(Severity.ERROR, f"resource {each.name} has existing_data {each.existing_data}, which "
+                      "is not a controller", f"write one of: {', '.join(names)}", where="layers.storage")
+              for each in volumes if each.existing_data not in ("", *names)]
     if wrong:
         raise ClusterFileError(wrong)
     from fournines.layers.storage import procedures
     from fournines.layers.storage.resources import resources
 
-    volumes = _spec(cluster).resources
     disks = tuple(Disk(each.disk, LAB_DISK_MIB) for each in volumes)
     return Exchange(resources=resources(volumes, timers),
                     before_resources=procedures.before_resources(volumes),
+                    before_pacemaker=procedures.before_pacemaker(volumes),
                     hardware=tuple(Hardware(node.name, MODULES, disks) for node in cluster.controllers))
 
 

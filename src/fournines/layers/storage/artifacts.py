@@ -102,5 +102,6 @@ def resource(site: Site, volume: MirroredVolume) -> drbd.Document:
 def settings(spec: StorageSpec) -> dict[str, object]:
     """What the scripts are told."""
     return {"devices": [{"name": each.name, "minor": each.minor, "disk": each.disk,
-                         "filesystem": each.filesystem, "clone": each.promoted_id}
+                         "filesystem": each.filesystem, "clone": each.promoted_id,
+                         "existing_data": each.existing_data}
                         for each in spec.resources]}

@@ -30,7 +30,9 @@ class Device:
     that, roles and disk states are DRBD's own words. ``current`` and ``base`` are its generation identifiers:
     of its data, and of what the other side is known to have; ``history`` are older ones.
     ``out_of_sync_kib``: what the other side is known not to have. ``settings`` are those in force, by DRBD's
-    keywords and in its words; none where it is not up."""
+    keywords and in its words; none where it is not up. Of a disk that DRBD never used, ``data`` says what it
+    holds beside metadata (empty: blank), ``capacity_bytes`` how much fits beside them, and
+    ``filesystem_bytes`` how large its file system is."""
 
     holds: str
     used: bool
@@ -46,6 +48,9 @@ class Device:
     out_of_sync_kib: int = 0
     zeroed: str = ""
     settings: Mapping[str, str] = field(default_factory=dict)
+    data: str = ""
+    capacity_bytes: int = 0
+    filesystem_bytes: int = 0
 
 
 def parse_devices(reply: JsonValue) -> dict[str, Device]:
@@ -67,6 +72,9 @@ def _device(said: dict[str, JsonValue]) -> Device:
     return Device(used=bool(said["used"]), current=current, base=base,
                   out_of_sync_kib=int(str(said["out_of_sync"])), zeroed=str(said.get("zeroed", "no")),
                   settings={keyword: str(value) for keyword, value in settings.items()},
+                  data=str(said.get("data", "" if said["used"] else "unknown contents")),
+                  capacity_bytes=int(str(said.get("capacity_bytes", 0))),
+                  filesystem_bytes=int(str(said.get("filesystem_bytes", 0))),
                   history=tuple(each for each in history if each), **texts)
 
 

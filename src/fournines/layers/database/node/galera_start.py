@@ -10,7 +10,7 @@
 3. Else every member has to be here, waiting, with its position known; the most advanced one bootstraps and
    the others join it. A member that is missing could be more advanced: then wait, say so, and never guess.
 
-A server that has databases and never was in a cluster does not join: the copy of all data would replace them.
+A server with databases that never was in this cluster does not join: the state transfer would replace them.
 
 Members learn of one another through the health endpoint (galera_health.py). Positions do not change while
 their members wait, and all judge the same positions by the same rule: exactly one finds itself chosen.
@@ -30,7 +30,7 @@ import urllib.error
 import urllib.request
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from pathlib import Path
 
@@ -44,6 +44,7 @@ YIELD_FOR_S = 30.0   # a member that could join by now but does not may be unabl
 TOKENS = ("/run/fournines/galera-bootstrap", "/run/mariadb-wsrep-new-cluster")
 # What mariabackup receives, in the data directory: made before that is emptied, removed once all is in place.
 HALF_A_COPY = ".sst"
+MEMBER_MARKER = "/var/lib/fournines/galera-member"   # written by apply once the node has served here
 NOBODY = "00000000-0000-0000-0000-000000000000"
 POSITION = re.compile(r"([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}):(-?\d+)")
 
@@ -82,12 +83,14 @@ class Phase(StrEnum):
 
 @dataclass(frozen=True)
 class Member:
-    """One member at one moment; ``position`` only while it waits."""
+    """One member at one moment; ``position`` only while it waits, ``cluster`` (its state UUID) only in a
+    primary component."""
 
     name: str
     phase: Phase
     position: Position | None = None
     detail: str = ""
+    cluster: str = field(default="", compare=False)
 
     def __str__(self) -> str:
         what = f"{self.phase.value} with {self.position}" if self.position else self.phase.value
@@ -160,7 +163,8 @@ def member_from(name: str, state: Mapping[str, object]) -> Member:
     if isinstance(status, Mapping) and status:
         if status.get("wsrep_cluster_status") == "Primary":
             in_step = status.get("wsrep_local_state") in {"2", "4"}  # Donor, Synced
-            return Member(name, Phase.PRIMARY if in_step else Phase.JOINING)
+            return Member(name, Phase.PRIMARY if in_step else Phase.JOINING,
+                          cluster=str(status.get("wsrep_cluster_state_uuid", "")))
         apart = status.get("wsrep_connected") == "OFF"
         return Member(name, Phase.DISCONNECTED if apart else Phase.WITHOUT_QUORUM)
     if isinstance(waiting, Mapping):
@@ -233,13 +237,21 @@ def recover(datadir: str) -> Position:
     return Position(found[1], int(found[2]), recorded.last, recorded=found[1] == recorded.uuid)
 
 
-def own_databases(datadir: str) -> list[str]:
-    """Those of a server that may never have been in a cluster: none where Galera has written that it has."""
-    if Path(datadir, "grastate.dat").exists():
-        return []
+def own_databases(datadir: str, cluster: str = "") -> list[str]:
+    """The databases of a server that may never have been in this cluster, whose state UUID is ``cluster``."""
+    state = Path(datadir, "grastate.dat")
+    if state.exists():
+        recorded = position_in(state.read_text(encoding="utf-8", errors="replace"))
+        if not is_foreign(recorded, cluster):
+            return []
     look = [sys.executable, str(Path(__file__).with_name("mysql_data.py")), "own", datadir]
     done = subprocess.run(look, stdout=subprocess.PIPE, text=True, check=True, timeout=60)
     return [str(name) for name in json.loads(done.stdout)]
+
+
+def is_foreign(position: Position, cluster: str) -> bool:
+    """Whether the data are of another Galera cluster. A member's are not, even after a new bootstrap."""
+    return bool(cluster) and position.uuid not in (NOBODY, cluster) and not Path(MEMBER_MARKER).exists()
 
 
 def write(path: str, content: str) -> None:
@@ -289,9 +301,10 @@ def wait_for_decision(settings: Settings) -> Decision:
         position = position or (None if joinable else recover(settings.datadir))
         seen[settings.node] = Member(settings.node, Phase.WAITING, position)
         decision = decide(settings.node, [seen[name] for name in settings.members], yields=yields)
-        if decision.act is Act.JOIN and (own := own_databases(settings.datadir)):
+        cluster = next((member.cluster for member in seen.values() if member.cluster), "")
+        if decision.act is Act.JOIN and (own := own_databases(settings.datadir, cluster)):
             position = position or recover(settings.datadir)   # the server's own tables know of a cluster too
-            decision = decision if not position.blank else refuse(own, settings)
+            decision = refuse(own, settings) if position.blank or is_foreign(position, cluster) else decision
         if decision.act is Act.WAIT and token and half:
             decision = Decision(Act.WAIT, "a copy of all data was cut off here, and the others would copy "
                                           "what is left: end this, and run galera_new_cluster on another")
@@ -306,8 +319,8 @@ def wait_for_decision(settings: Settings) -> Decision:
 
 def refuse(own: Sequence[str], settings: Settings) -> Decision:
     """To join, with databases that would be gone."""
-    return Decision(Act.WAIT, f"{', '.join(own)} in {settings.datadir}: of no cluster, and a copy of the "
-                              "cluster's data would replace them; dump and drop them, or move that directory "
+    return Decision(Act.WAIT, f"{', '.join(own)} in {settings.datadir}: not of this cluster, and a state "
+                              "transfer would replace them; dump and drop them, or move that directory "
                               "away and make an empty one (mariadb-install-db --user=mysql)")
 
 
@@ -339,8 +352,8 @@ def allow_bootstrap(datadir: str, *, anew: bool) -> None:
         return
     owner, content = path.stat(), path.read_text(encoding="utf-8")
     fields = {"safe_to_bootstrap": "1"} | ({"uuid": NOBODY, "seqno": "-1"} if anew else {})
-    for field, value in fields.items():
-        content = re.sub(rf"^{field}:.*$", f"{field}: {value}", content, flags=re.MULTILINE)
+    for key, value in fields.items():
+        content = re.sub(rf"^{key}:.*$", f"{key}: {value}", content, flags=re.MULTILINE)
     fresh = path.with_name("grastate.dat.new")
     fresh.write_text(content, encoding="utf-8")
     os.chown(fresh, owner.st_uid, owner.st_gid)

@@ -7,6 +7,7 @@ on standard input) or fence_test.py report. A device that is against this very n
 
 import json
 import os
+import re
 import socket
 import subprocess
 import sys
@@ -16,7 +17,8 @@ from pathlib import Path
 from typing import Any
 
 RECORD = Path("/var/lib/fournines/fencing.json")
-POWER = {0: "on", 2: "off"}   # what "status" ends with, by the fence agents' API
+ON, OFF = 0, 2   # exit codes of the action "status" in the fence agents' API
+LOGGED = re.compile(r"^(?:[\d-]+ [\d:,]+ )?ERROR:? *(.+)", re.MULTILINE)
 
 
 def main() -> int:
@@ -36,7 +38,7 @@ def main() -> int:
 
 
 def ask(device: dict[str, Any], timeout_s: float) -> str:
-    """Empty, or why the device does not answer. Parameters go by standard input: others may read an argv."""
+    """Empty, or why the device fails the test. Parameters go by standard input: others may read an argv."""
     lines = "".join(f"{name}={value}\n" for name, value in device["parameters"].items())
     what = f"{device['name']} ({device['agent']} against {device['node']})"
     try:
@@ -46,11 +48,21 @@ def ask(device: dict[str, Any], timeout_s: float) -> str:
         return f"{what}: there is no such agent on this node"
     except subprocess.TimeoutExpired:
         return f"{what}: no answer within {timeout_s:g} s"
-    if said.returncode in POWER:
+    if said.returncode == ON:
         return ""
-    # Agents say what is wrong first and "Please use '-h' for usage" last.
-    words = (said.stderr.strip() or said.stdout.strip() or f"exit code {said.returncode}").splitlines()
-    return f"{what}: {words[0]}"
+    errors = LOGGED.findall(said.stderr)
+    if said.returncode == OFF and not errors:
+        # Every node is reachable during apply. Fencing through this device would succeed and stop nothing.
+        return (f"{what}: reports the power as off, but {device['node']} is running. The device controls "
+                "another machine or outlet: correct its address or plug in the cluster file")
+    return f"{what}: {reason(said.stderr, said.stdout) or f'exit code {said.returncode}'}"
+
+
+def reason(stderr: str, stdout: str) -> str:
+    """The agent's logged errors; else its last line, which in a traceback is the exception."""
+    errors = [line.strip() for line in LOGGED.findall(stderr) if "for usage" not in line]
+    lines = [line for line in (stderr.strip() or stdout).splitlines() if line and "for usage" not in line]
+    return "; ".join(dict.fromkeys(errors)) or "".join(lines[-1:]).strip()
 
 
 def recorded() -> dict[str, Any]:

@@ -8,6 +8,7 @@ from fournines.blueprint.contribution import Invariant, Members, Seat
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.in_force import InForce
 from fournines.blueprint.left_alone import LeftAlone, on_one_node
+from fournines.blueprint.preconditions import first_entry
 from fournines.blueprint.predicate import Fact, OnAny
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, TcpConnect
 from fournines.blueprint.resources import Runs
@@ -16,10 +17,12 @@ from fournines.blueprint.volumes import Volume
 from fournines.layers.layer import Site
 from fournines.layers.messaging.active_passive.artifacts import CODE_SCRIPT, HERE, WAIT_FOR_COMMIT
 from fournines.layers.messaging.active_passive.resources import RABBITMQ
-from fournines.layers.messaging.artifacts import BROKER_FILES, BROKER_UNIT, EPMD_PORT
+from fournines.layers.messaging.artifacts import BROKER_FILES, BROKER_UNIT, DATADIR, EPMD_PORT
 from fournines.layers.messaging.health import BROKER, PORT_MAPPER, asking, parse_broker, parse_port_mapper
 
 BOOT, CODE = "messaging.boot", "messaging.code"
+LOCAL_QUEUES = "messaging.local queues"
+_QUEUE_DIRECTORY = ("-type", "d", "(", "-path", "*/queues/*", "-o", "-path", "*/quorum/*/*", ")")
 
 
 def parse_code(reply: JsonValue) -> bool:
@@ -46,6 +49,7 @@ def probes(nodes: tuple[str, ...], files: Mapping[str, Sequence[NodeFile]]) -> t
         Probe(BROKER, dict.fromkeys(nodes, asking(HERE)), parse_broker),
         Probe(PORT_MAPPER, dict.fromkeys(nodes, TcpConnect(HERE, EPMD_PORT)), parse_port_mapper),
         left(nodes).asked(),
+        first_entry(LOCAL_QUEUES, nodes, DATADIR, unless_mounted="xfs", matching=_QUEUE_DIRECTORY),
         Probe(CODE, dict.fromkeys(nodes, current), parse_code),
         in_force(nodes).asked(files, (*BROKER_FILES, WAIT_FOR_COMMIT)),
     )

@@ -2,20 +2,24 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from fournines.blueprint.in_force import restart_of
-from fournines.blueprint.predicate import Fact
+from fournines.blueprint.preconditions import no_entry, precondition
+from fournines.blueprint.predicate import Either, Fact, OnAny, Surely
 from fournines.blueprint.requests import NODE_PYTHON, Run
-from fournines.blueprint.resources import LOAD_RESOURCES
+from fournines.blueprint.resources import LOAD_RESOURCES, Runs
 from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.layers.messaging.active_passive import health
 from fournines.layers.messaging.active_passive.artifacts import CODE_SCRIPT
 from fournines.layers.messaging.active_passive.resources import RABBITMQ
-from fournines.layers.messaging.artifacts import EPMD_FILES, EPMD_UNIT
+from fournines.layers.messaging.artifacts import DATADIR, EPMD_FILES, EPMD_UNIT
 from fournines.layers.messaging.health import PORT_MAPPER
 
 STOP = "messaging: stop the broker that systemd started"
 LEAVE = "messaging: leave the broker to Pacemaker"
 COLLECT = "messaging: put the broker's code where it is found at once"
+CHECK = "messaging: check for queues of an earlier broker"
 BEFORE_RESOURCES = (LEAVE, COLLECT, f"messaging: start {EPMD_UNIT}")
 RESTART = restart_of("messaging", RABBITMQ)
 MADE_S, SEEN_S = 60.0, 30.0
@@ -29,7 +33,12 @@ def services(nodes: tuple[str, ...]) -> tuple[Service, ...]:
 def steps(nodes: tuple[str, ...]) -> tuple[Step, ...]:
     """Before Pacemaker has it, and once it runs with older files."""
     return (
-        health.left(nodes).stop(STOP, RABBITMQ),
+        precondition(CHECK, nodes,
+                     Either((no_entry(health.LOCAL_QUEUES), Surely(OnAny(nodes, Runs(RABBITMQ, nodes))))),
+                     why=f"the volume is mounted over {DATADIR}, and would hide the messages there",
+                     refusal="drain and delete the queues of the broker on this node, or stop it and move "
+                             f"the contents of {DATADIR} away; then apply again"),
+        replace(health.left(nodes).stop(STOP, RABBITMQ), needs=(CHECK,)),
         health.left(nodes).let_go(LEAVE, why="systemd would start it at boot, on both nodes", needs=(STOP,)),
         Step(COLLECT, On.EACH,
              {node: (Run((*NODE_PYTHON, CODE_SCRIPT, "make"), timeout_s=MADE_S),) for node in nodes},

@@ -2,7 +2,8 @@
 """DRBD's devices on this node: tells about them, and makes them where nothing is that could be lost.
 
     drbd_device.py facts            a JSON object: each device by name, see ``facts_of``
-    drbd_device.py create NAME      writes DRBD's metadata to its disk, if that is blank from end to end
+    drbd_device.py create NAME      writes DRBD's metadata to a blank disk, or behind a file system to adopt
+    drbd_device.py attach NAME      attaches a new disk to the running device
     drbd_device.py up NAME          attaches and connects it
     drbd_device.py adjust NAME      puts its configuration in force while it is in use
     drbd_device.py equal NAME       takes both sides for equal, which they are by ``zeroed``; once ever
@@ -17,6 +18,7 @@ from __future__ import annotations
 
 import json
 import re
+import socket
 import sys
 import time
 from collections.abc import Callable, Sequence
@@ -31,7 +33,9 @@ from fournines.layers.node.disk_content import (
     holds,
     in_use,
     make_file_system,
+    signatures,
     tool,
+    xfs_bytes,
 )
 
 SETTINGS = "/etc/fournines/storage.json"
@@ -39,7 +43,8 @@ STATE = "/proc/drbd"
 JUST_CREATED = "0000000000000004"   # UUID_JUST_CREATED of DRBD: metadata that has never been in use
 ZEROED = Path("/var/lib/fournines/zeroed")   # by name, the id of metadata made on a disk of nothing but zeros
 READ_S = 30.0         # in which a disk is read to its end; one that takes longer is copied instead
-ID_AT, ID_SIZE = 40, 8   # device_uuid in struct md_on_disk_84
+ID_AT, CURRENT_AT, ID_SIZE = 40, 8, 8   # device_uuid and uuid[UI_CURRENT] in struct md_on_disk_84
+SECTOR = 512
 # On the way to a connection: DRBD 8.4 User's Guide, connection states.
 _CONNECTING = ("Unconnected", "Timeout", "BrokenPipe", "NetworkFailure", "ProtocolError", "TearDown",
                "WFConnection", "WFReportParams")
@@ -97,6 +102,7 @@ def facts_of(name: str, minor: int, disk: str, kernel: dict[int, dict[str, str]]
     state = kernel.get(minor, {})
     facts: dict[str, object] = {
         "holds": "", "used": False, "zeroed": "", "generations": [], "filesystem": "", "settings": {},
+        "data": "",
         **dict.fromkeys(("connection", "role", "peer_role", "disk", "peer_disk"), ""), "out_of_sync": "0",
         **state}
     if state.get("connection") == "Unconfigured":
@@ -107,21 +113,51 @@ def facts_of(name: str, minor: int, disk: str, kernel: dict[int, dict[str, str]]
         facts["holds"] = "DRBD metadata" if facts["disk"] not in ("", "Diskless") else holds(disk)
         if facts["holds"] == "DRBD metadata":
             facts["generations"] = found = generations(tool("drbdadm", "get-gi", name, check=False))
-            facts["used"] = bool(found) and found[0] != JUST_CREATED
-            if not facts["used"]:
-                facts["zeroed"] = "yes" if was_zeroed(name, disk) else "no"
-            facts["filesystem"] = file_system(disk)
+            # get-gi fails on a running device that is diskless.
+            facts["used"] = (found[0] if found else current_generation(disk)) != JUST_CREATED
+        facts["filesystem"] = file_system(disk)
+        if not facts["used"]:
+            facts |= contents(disk, has_metadata=facts["holds"] == "DRBD metadata")
+            if facts["holds"] == "DRBD metadata":
+                facts["zeroed"] = "yes" if was_zeroed(name, disk) and not facts["data"] else "no"
     except (OSError, Refused) as error:
         facts["holds"] = facts["holds"] or f"unknown: {error}"
+        facts["data"] = f"unknown contents ({error})"
     return facts
 
 
-def create(name: str, disk: str) -> None:
-    """Metadata, on a disk that is proven to be blank at this moment."""
+def capacity(size: int) -> int:
+    """How many bytes of a disk remain beside internal metadata: 4 KiB of superblock, 32 KiB of activity log
+    and a bit for every 4 KiB (DRBD 8.4 User's Guide, "Estimating meta data size")."""
+    sectors = size // BLOCK * BLOCK // SECTOR
+    return max(0, sectors - (-(-sectors // (1 << 18)) * 8 + 72)) * SECTOR
+
+
+def contents(disk: str, *, has_metadata: bool) -> dict[str, object]:
+    """``data``: what a disk that DRBD never used holds beside metadata, empty if blank. With its
+    ``capacity_bytes`` and, for XFS, ``filesystem_bytes``."""
+    found = [each for each in signatures(disk) if each != "drbd"]
+    with Disk(disk) as device:
+        room = capacity(device.size)
+        where = None if found else device.first_data(room if has_metadata else None)
+    data = ", ".join(found) if where is None else f"unknown data at byte {where}"
+    return {"data": data, "capacity_bytes": room,
+            "filesystem_bytes": xfs_bytes(disk) if file_system(disk) == "xfs" else 0}
+
+
+def create(name: str, disk: str, *, adopt: bool = False) -> None:
+    """Write metadata, after checking again that the disk is blank. With ``adopt`` it may instead hold an XFS
+    file system that ends before the metadata."""
     user = in_use(disk)
     if user:
         raise Refused(f"{disk} is in use: {user}")
     found = holds(disk)
+    if adopt and found == "data: xfs":
+        with Disk(disk) as device:
+            if xfs_bytes(disk) > capacity(device.size):
+                raise Refused(f"the file system on {disk} leaves no room for metadata: nothing was written")
+        tool("drbdadm", "--", "--force", "create-md", name)
+        return
     if found != "blank":
         raise Refused(f"{disk} holds {found}: nothing was written")
     with Disk(disk) as device:
@@ -136,8 +172,17 @@ def create(name: str, disk: str) -> None:
 def metadata_id(disk: str) -> str:
     """The random number of its internal metadata, which lie in the last whole block (``drbdmeta dump-md`` has
     it as device-uuid, and refuses while DRBD has the disk)."""
+    return _superblock(disk)[ID_AT:ID_AT + ID_SIZE].hex()
+
+
+def current_generation(disk: str) -> str:
+    """The current generation identifier on the disk, as ``generations`` gives it."""
+    return f"{int.from_bytes(_superblock(disk)[CURRENT_AT:CURRENT_AT + ID_SIZE], 'big') & ~1:016X}"
+
+
+def _superblock(disk: str) -> bytes:
     with Disk(disk) as device:
-        return device.block(device.size // BLOCK * BLOCK - BLOCK)[ID_AT:ID_AT + ID_SIZE].hex()
+        return device.block(device.size // BLOCK * BLOCK - BLOCK)
 
 
 def was_zeroed(name: str, disk: str) -> bool:
@@ -159,6 +204,13 @@ def adjust(name: str, facts: dict[str, object]) -> None:
         raise Refused(f"{name} is {facts['connection'] or 'not up'}, its disk {facts['disk'] or 'unknown'}: "
                       "nothing was changed")
     tool("drbdadm", "adjust", name)
+
+
+def attach(name: str, facts: dict[str, object]) -> None:
+    """Attach a blank disk with new metadata. DRBD then fills it from the peer."""
+    if facts["disk"] != "Diskless" or facts["used"] or facts["data"]:
+        raise Refused(f"the disk of {name} is not a detached, blank one: nothing was changed")
+    tool("drbdadm", "attach", name)
 
 
 def once_connected(look: Callable[[], dict[str, object]], within_s: float = 30.0) -> dict[str, object]:
@@ -200,8 +252,7 @@ def format_device(name: str, device: str, kind: str) -> None:
     """A file system, on a device that is proven to be blank at this moment."""
     tool("drbdadm", "primary", name)
     try:
-        # No discards: below DRBD they are slow or nothing.
-        make_file_system(device, kind, *(["-K"] if kind == "xfs" else []))
+        make_file_system(device, kind)
     finally:
         until_closed(name)
 
@@ -246,7 +297,7 @@ def main(arguments: Sequence[str]) -> None:
                           for name, each in devices.items()}))
         return
     if len(arguments) < 2 or arguments[1] not in devices:
-        raise SystemExit("say facts, or create, up, adjust, equal, first, format or split and one of "
+        raise SystemExit("say facts, or create, attach, up, adjust, equal, first, format or split and one of "
                          + ", ".join(devices))
     name, device = arguments[1], devices[arguments[1]]
 
@@ -257,7 +308,9 @@ def main(arguments: Sequence[str]) -> None:
     try:
         match arguments[0]:
             case "create":
-                create(name, device["disk"])
+                create(name, device["disk"], adopt=device.get("existing_data") == socket.gethostname())
+            case "attach":
+                attach(name, facts)
             case "up":
                 up(name)
             case "adjust":
