@@ -49,5 +49,6 @@ def test_an_overridden_delay_that_is_too_short_is_a_warning(tmp_path):
 
 @pytest.mark.parametrize("value", ["soon", "0s", "2m", "5"])
 def test_a_wrong_time_is_refused(tmp_path, value):
-    with pytest.raises(ClusterFileError, match="acts_within"):
+    with pytest.raises(ClusterFileError) as refused:
         timers(tmp_path, f", acts_within: {value}")
+    assert "acts_within" in str(refused.value.findings[0])

@@ -250,3 +250,8 @@ def test_a_restart_goes_on_to_the_other_node_when_this_one_could_take_over() -> 
     assert back(replace(NEW, connection="SyncTarget"), runs="") is True   # made just now, and not loaded yet
     silent = Snapshot({node: {health.DEVICES: {"mysql": NEW}} for node in NODES}, {})
     assert health.back((MYSQL,), NODES).judge(silent, "node1").truth is True
+
+
+def test_a_volume_without_a_service_is_mounted_after_its_promotion(site: Site) -> None:
+    orders = LAYER.exchange(site.cluster, site.timers).resources.orders
+    assert ("ms_drbd_mysql", "p_fs_mysql") in [(each.first, each.then) for each in orders]

@@ -42,7 +42,11 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
     from fournines.layers.storage.resources import resources
 
     disks = tuple(Disk(each.disk, LAB_DISK_MIB) for each in volumes)
-    return Exchange(resources=resources(volumes, timers),
+    # A service's layer binds its group to its volume. Any other volume's mount must follow the promotion too.
+    taken = {getattr(settings, "volume", "") for name, settings in cluster.layers.items()
+             if cluster.pattern(name) == "active-passive"}
+    bound = (each.carries(each.mounted_id) for each in volumes if each.name not in taken)
+    return Exchange(resources=sum(bound, resources(volumes, timers)),
                     before_resources=procedures.before_resources(volumes),
                     before_pacemaker=procedures.before_pacemaker(volumes),
                     hardware=tuple(Hardware(node.name, MODULES, disks) for node in cluster.controllers))
