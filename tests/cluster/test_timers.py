@@ -95,7 +95,7 @@ def test_a_longer_promise_never_shortens_a_timer_or_a_chain(one: float, other: f
 @given(PROMISES)
 @settings(max_examples=200, deadline=None)
 def test_half_a_second_without_cpu_is_no_failure(promise: float) -> None:
-    """But of Keepalived alone, whose witness has to act half an advert before the peers (decision 78)."""
+    """But of Keepalived alone, whose witness has to act half an advert before the peers."""
     assert [stall for stall in tolerated_stalls(derive(cluster(promise)))
             if stall.seconds < (0.375 if stall.process == "keepalived alone" else 0.5)] == []
 

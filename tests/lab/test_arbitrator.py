@@ -28,7 +28,7 @@ NODES = ", ".join(f"{name}: {{systems_uri: /redfish/v1/Systems/{name}}}" for nam
 def level(number: int, port: int) -> str:
     """A line of ``fencing``."""
     parameters = f"{{ip: {BMC}, ipport: {port}, username: fournines, ssl_secure: true}}"
-    return (f"      - {{agent: fence_redfish, level: {number}, secrets: {{password: bmc}}, "
+    return (f"      - {{agent: fence_redfish, level: {number}, acts_within: 1s, secrets: {{password: bmc}}, "
             f"nodes: {{{NODES}}}, parameters: {parameters}}}\n")
 
 

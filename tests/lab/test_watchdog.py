@@ -23,7 +23,8 @@ EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "two-node-arbitrato
 MEMBERS, NETWORKS = ("node1", "node2"), ("management", "replication")
 ADDRESS, BMC = "192.168.42.101", "192.168.42.254"
 NODES = ", ".join(f"{name}: {{systems_uri: /redfish/v1/Systems/{name}}}" for name in MEMBERS)
-FENCING = (f"fencing:\n      - {{agent: fence_redfish, secrets: {{password: bmc}}, nodes: {{{NODES}}}, "
+FENCING = (f"fencing:\n      - {{agent: fence_redfish, acts_within: 1s, secrets: {{password: bmc}}, "
+           f"nodes: {{{NODES}}}, "
            f"parameters: {{ip: {BMC}, username: fournines, ssl_secure: true}}}}\n"
            "      - {agent: fence_watchdog, level: 2}\n")
 

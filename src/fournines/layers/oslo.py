@@ -29,7 +29,7 @@ def one_address(cluster: Cluster, layer: str) -> IPv4Address | None:
 
 def _several_brokers(cluster: Cluster) -> list[IPv4Address]:
     """The VIP of the load balancers, which know who lives: a client that has a list of brokers tries the dead
-    one once more before it turns to another (decision 67)."""
+    one once more before it turns to another."""
     if "loadbalancer" in cluster.layers:
         return [cluster.service_vip.address]
     return [node.management for node in cluster.controllers]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from fournines.cluster.timers.definition import Definition, Fixed, Share
 from fournines.cluster.timers.timer import Unit
 
-_SOURCE = "ours: how often node/errands.py asks, and when it has seen enough (decision 57)"
+_SOURCE = "ours: how often node/errands.py asks, and when it has seen enough"
 
 DEFINITIONS: tuple[Definition, ...] = (
     Share("errand.interval", 2 / 5, at_least=1.0, at_most=20.0, source=_SOURCE,

@@ -43,11 +43,11 @@ DEFINITIONS: tuple[Definition, ...] = (
                   "check was started for so long, and so is a witness that hangs. Three checks, as a node "
                   "that stalls starts them late."),
     Share("vrrp.watchdog_witnessed", 3, of="vrrp.watchdog", at_least=9, at_most=180, grain=1,
-          source="systemd.service(5) WatchdogSec; decision 37",
+          source="systemd.service(5) WatchdogSec",
           because="Where a witness removes the address of a Keepalived that hangs, no client waits for the "
                   "kill, and a stall that all nodes share must not have every Keepalived killed at once."),
     Share("vrrp.witness_forget", 2, at_least=10, at_most=120, grain=1,
-          source="decision 78",
+          source="systemd.service(5) WatchdogSec",
           because="A node that hears no majority takes no VIP for so long. By then its database knows "
                   "whether it is cut off or the last one left, and the check of the load balancer says so."),
     Steps("vrrp.check_fall", ((0, 1), (4, 2), (20, 3)),

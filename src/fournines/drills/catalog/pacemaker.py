@@ -31,7 +31,7 @@ _PROCESSES = (
 )
 DRILLS = (
     *(drill for process in _PROCESSES for drill in process.drills()),
-    # It cannot be stopped or restarted by itself (decision 42). Its node resets itself, as if without power.
+    # It cannot be stopped or restarted by itself. Its node resets itself, as if without power.
     *(Drill(f"{verb}-sbd-on-vip-holder", f"what feeds the watchdog, where the address is, {happens}",
             fault(Target.VIP_HOLDER, SBD_UNIT), layer="membership", service="sbd", chain="node power loss",
             lower_holds=False, mended=True)

@@ -1,7 +1,7 @@
 """Processors: how much of the lab's computer was to spare during a drill.
 
 A lab's machines and its clients share one computer. Where that has no processor left, answers are late
-whatever the cluster does. Such a gap counts against the promise all the same (decision 5), but whoever reads
+whatever the cluster does. Such a gap counts against the promise all the same, but whoever reads
 the verdict has to be told. Source: proc(5) on ``/proc/stat``.
 """
 
@@ -19,7 +19,7 @@ from fournines.findings import Finding, Severity
 
 STAT = Path("/proc/stat")
 READ_EVERY_S = 1.0
-LEAST_IDLE = 0.05   # with less, requests queue: decision 79
+LEAST_IDLE = 0.05   # with less, requests queue
 OVERLOADED = "the lab's computer had no processor to spare"
 REMEDY = ("the verdict holds for this computer only, and machines of their own may be quicker; "
           "repeat the drill with more processors, or with less beside it")

@@ -17,7 +17,7 @@ _READY_S = 20.0
 def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
     """One listener that leads everybody to the same memcached: where there are three, at first to one that is
     neither beside the first VIP nor beside the first writer. Who loses two of them at once has to compute
-    anew what was cached, for everybody who waited (decision 70)."""
+    anew what was cached, for everybody who waited."""
     first, *others = (node.name for node in cluster.controllers)
     members = (*reversed(others[:-1]), *others[-1:], first)
     return Exchange(listeners=(Listener("cache", cluster.service_vip.name, artifacts.PORT, "cache", members,

@@ -164,7 +164,7 @@ def _http(listener: Listener) -> Iterator[Line]:
 
 def _waiting(listener: Listener) -> Iterator[Line]:
     """4.2 abortonclose: a request whose client has left gives up its place. Else members work through what
-    nobody waits for, and meanwhile the clients behind it leave too (decision 84)."""
+    nobody waits for, and meanwhile the clients behind it leave too."""
     if listener.at_once:
         yield ("option", "abortonclose")
 
