@@ -175,7 +175,7 @@ def test_the_command_says_it_in_words_and_fails(capsys: pytest.CaptureFixture[st
     assert cli.run(["audit", str(EXAMPLE), "--spof", "--json"]) == 1
     assert len(json.loads(capsys.readouterr().out)["one"]) == 2
     assert cli.run(["audit", "/etc", "--spof"]) == 1
-    assert "of one cluster file" in capsys.readouterr().err
+    assert "needs exactly one cluster file" in capsys.readouterr().err
 
 
 def test_what_is_not_declared_is_said(cluster: Cluster) -> None:

@@ -12,10 +12,10 @@ import pytest
 
 WORK = """
 import asyncio, pathlib, sys
-from fournines.cli import stopping
+from fournines.cli import signals
 
 async def work():
-    with stopping.stop_on_signals() as stop:
+    with signals.stop_on_signals() as stop:
         print("begun", flush=True)
         try:
             await asyncio.wait_for(stop.wait(), float(sys.argv[2]))
@@ -24,7 +24,7 @@ async def work():
         await asyncio.sleep(0.5)   # what has been begun on a node is waited for
         pathlib.Path(sys.argv[1]).write_text("told to stop" if stop.is_set() else "went on")
 
-stopping.run(work(), "")
+signals.run(work(), "")
 """
 
 

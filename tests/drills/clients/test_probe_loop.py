@@ -55,7 +55,7 @@ FAST = dict.fromkeys((SQL_STANDING, SQL_NEW, SQL_REGISTER, SQL_BANK, AMQP, KEYST
 HOST = "127.0.0.1"
 STUBBORN = """
 import asyncio
-from fournines.drills.clients import and_leave
+from fournines.drills.clients.probe_loop import and_leave
 
 async def connect():
     while True:
