@@ -16,7 +16,7 @@ import sys
 from pathlib import Path
 from fournines.distros import DISTROS
 from fournines.lab.image.apt_sources import archives
-from fournines.lab.image import ensure
+from fournines.lab.image.builder import ensure
 from fournines.lab.image.recipe import recipe_for
 debian = DISTROS["debian12"]
 ensure(Path(sys.argv[1]), recipe_for(debian, archives(debian.codename)),
