@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 RECORD = Path("/var/lib/fournines/fencing.json")
-ON, OFF = 0, 2   # exit codes of the action "status" in the fence agents' API
+POWER = {0: "on", 2: "off"}   # exit codes of the action "status" in the fence agents' API
 LOGGED = re.compile(r"^(?:[\d-]+ [\d:,]+ )?ERROR:? *(.+)", re.MULTILINE)
 
 
@@ -48,10 +48,11 @@ def ask(device: dict[str, Any], timeout_s: float) -> str:
         return f"{what}: there is no such agent on this node"
     except subprocess.TimeoutExpired:
         return f"{what}: no answer within {timeout_s:g} s"
-    if said.returncode == ON:
+    power = POWER.get(said.returncode)
+    if power == "on":
         return ""
     errors = LOGGED.findall(said.stderr)
-    if said.returncode == OFF and not errors:
+    if power == "off" and not errors:
         # Every node is reachable during apply. Fencing through this device would succeed and stop nothing.
         return (f"{what}: reports the power as off, but {device['node']} is running. The device controls "
                 "another machine or outlet: correct its address or plug in the cluster file")
