@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import pytest
+
 from lab.conftest import on
 from lab.controlplane import ControlPlane
 from lab.ordinary_clients import assert_unharmed, run_cases
 
 
+# It holds one SQL connection for over 30 s. A second lab on the same cores makes health checks fail.
+@pytest.mark.long
 def test_clients_with_default_settings_are_not_disconnected(plane: ControlPlane) -> None:
     plane.become_whole()
     try:
