@@ -102,7 +102,7 @@ def make_cluster(spec: StoreSpec | None = None) -> Cluster:
                   for name, at, rack in zip(NODES, addresses, "aab", strict=True))
     networks = {"management": Network("management", IPv4Network("192.0.2.0/24"))}
     vips = {"internal": Vip("internal", IPv4Address("192.0.2.101"), "management")}
-    return Cluster("demo", "zed", "debian-12", Recovery(5.0), networks, vips, nodes,
+    return Cluster("demo", "zed", "debian12", Recovery(5.0), networks, vips, nodes,
                    {"store": spec or StoreSpec(), "front": FrontSpec()})
 
 

@@ -16,6 +16,7 @@ import cluster_file
 import commands
 import invariants
 import layout
+import services
 import timers
 from example import ROOT, Example, read_example
 
@@ -23,6 +24,7 @@ PAGES: Mapping[str, Callable[[Example], str]] = {
     "commands.md": lambda example: commands.page(),
     "cluster-file.md": lambda example: cluster_file.page(),
     "timers.md": lambda example: timers.page(example.cluster),
+    "services.md": lambda example: services.page(),
     "invariants.md": invariants.page,
     "audit-rules.md": lambda example: audit_rules.page(),
     "layout-on-nodes.md": layout.page,

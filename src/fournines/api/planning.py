@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from fournines.blueprint.requests import ReadFile
 from fournines.blueprint.snapshot import Snapshot
+from fournines.engine import os_release
 from fournines.engine.compile import Blueprint
 from fournines.engine.observe import consulted_by, observe_twice
 from fournines.engine.plan import Plan
@@ -21,7 +22,8 @@ if TYPE_CHECKING:
 
 async def snapshot_for_plan(blueprint: Blueprint, nodes: Mapping[str, Node]) -> Snapshot:
     """What has to be looked at to plan: no more than that. What does not answer may be started."""
-    return await observe_twice(nodes, blueprint.probes, consulted_by(blueprint.steps, blueprint.nodes))
+    needed = consulted_by(blueprint.steps, blueprint.nodes) | {(node, os_release.PROBE) for node in nodes}
+    return await observe_twice(nodes, blueprint.probes, needed)
 
 
 async def plan_with_diffs(blueprint: Blueprint, nodes: Mapping[str, Node], mask: Mask) -> Plan:

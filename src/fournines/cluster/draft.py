@@ -13,6 +13,7 @@ from typing import TypeVar
 
 from fournines.cluster.document import Data, Path, Problem
 from fournines.cluster.notation import Wrong, parse_address, parse_network
+from fournines.cluster.platforms import parse_distro, parse_release
 from fournines.cluster.schema import USUAL_DOMAINS, NodeSection
 from fournines.cluster.wording import closest, proposal, thing
 
@@ -54,6 +55,8 @@ class Draft:
     nodes_written: int
     layers: Mapping[str, object | None]
     problems: tuple[Problem, ...] = ()
+    release: str = ""
+    distro: str = ""
 
 
 def draft_of(data: Data, layers: Mapping[str, object | None]) -> Draft:
@@ -70,7 +73,8 @@ def draft_of(data: Data, layers: Mapping[str, object | None]) -> Draft:
     nodes = tuple(_node(("nodes", index), node, data, names if networks else (), problems)
                   for index, node in enumerate(written) if isinstance(node, dict))
     return Draft(cluster if isinstance(cluster, str) else "", networks, gateways, vips, nodes, len(written),
-                 layers, tuple(problems))
+                 layers, tuple(problems), _read(parse_release, _group(data).get("release")) or "",
+                 _read(parse_distro, _group(data).get("distro")) or "")
 
 
 def _node(path: Path, node: dict[str, Data], data: Data, networks: tuple[str, ...],

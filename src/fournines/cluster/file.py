@@ -32,6 +32,7 @@ from fournines.cluster.timers.derive import BY_NAME, derive
 from fournines.cluster.timers.overrides import read_overrides
 from fournines.cluster.topology import Cluster, DrillRules, Network, Node, Reach, Recovery, Vip
 from fournines.cluster.wording import problems_of
+from fournines.distros import distros_with
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Place, Severity, worst_first
 
@@ -141,7 +142,7 @@ def _cluster(model: ClusterFile, draft: Draft) -> Cluster:
     vips = {name: Vip(name, address, next(each.name for each in networks.values() if address in each.cidr))
             for name, address in (model.vips or {}).items()}
     return Cluster(
-        name=model.cluster, release=model.release, distro=model.distro,
+        name=model.cluster, release=model.release, distro=model.distro or distros_with(model.release)[0].name,
         recovery=Recovery(model.recovery.recover_within, model.recovery.lose_acknowledged_writes),
         networks=networks, vips=vips,
         nodes=tuple(_node(section, drafted.addresses)

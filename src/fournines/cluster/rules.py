@@ -15,6 +15,7 @@ from itertools import combinations
 from fournines.cluster.document import Path, Problem
 from fournines.cluster.draft import NODE_KEYS, Draft, DraftNode, called
 from fournines.cluster.member_rules import membership
+from fournines.cluster.platform_rules import platform
 from fournines.cluster.topology import Cluster
 from fournines.cluster.wording import proposal
 from fournines.findings import Finding, Severity
@@ -243,6 +244,7 @@ def _references(draft: Draft) -> Iterator[Problem]:
 RULES: tuple[Callable[[Draft], Iterator[Problem]], ...] = (
     _networks, _gateways, _every_network, _addresses_in_networks, _node_names, _logins, _unique_addresses,
     _vips, _missing_vips, _shared_vips, _quorum, _too_many, _group_name, _domains, _references, membership,
+    platform,
 )
 
 

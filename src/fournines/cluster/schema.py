@@ -24,7 +24,8 @@ from pydantic import (
 from pydantic.json_schema import GenerateJsonSchema, JsonSchemaValue
 from pydantic_core.core_schema import DictSchema
 
-from fournines.cluster import notation
+from fournines.cluster import notation, platforms
+from fournines.distros import DISTROS
 
 DIALECT = "https://json-schema.org/draft/2020-12/schema"
 USUAL_DOMAINS = ("rack", "power", "switch")
@@ -48,7 +49,10 @@ LoginHost = Annotated[str, PlainValidator(notation.parse_login_host), _written(n
 LoginUser = Annotated[str, PlainValidator(notation.parse_login_user), _written(notation.USER_PATTERN)]
 Override = Annotated[str, PlainValidator(notation.parse_override),
                      WithJsonSchema({"type": ["string", "integer"], "pattern": notation.OVERRIDE_PATTERN})]
-
+Release = Annotated[str, PlainValidator(platforms.parse_release),
+                    WithJsonSchema({"enum": platforms.release_values()})]
+DistroName = Annotated[str, PlainValidator(platforms.parse_distro),
+                       WithJsonSchema({"type": "string", "enum": [*DISTROS]})]
 
 RuleId = Annotated[str, PlainValidator(notation.parse_rule_id), _written(notation.RULE_PATTERN)]
 Reason = Annotated[str, PlainValidator(notation.parse_reason), _written(notation.REASON_PATTERN)]
@@ -147,8 +151,10 @@ class ClusterFile(Section):
     """One file says what the cluster is and how fast it must recover."""
 
     cluster: Label = Field(description="The name of the cluster.", examples=["demo"])
-    release: Literal["zed"] = Field(description="The OpenStack release.")
-    distro: Literal["debian12"] = Field(default="debian12", description="What runs on the nodes.")
+    release: Release = Field(description="The OpenStack release. It selects the distribution: " + ", ".join(
+        f"{distro.release} on {distro.title}" for distro in DISTROS.values()) + ".")
+    distro: DistroName | None = Field(
+        default=None, description="The distribution on the nodes. The default follows from release.")
     recovery: RecoverySection
     networks: Annotated[dict[Label, NetworkSection], Field(min_length=1)] = Field(
         description="The networks by name. One is named management: services and clients use it. Traffic "

@@ -205,7 +205,7 @@ def choices_of(described: Described) -> list[str]:
     if "const" in described:
         return [str(described["const"])]
     choices = described.get("enum")
-    return [str(choice) for choice in choices] if isinstance(choices, list) else []
+    return [*dict.fromkeys(map(str, choices))] if isinstance(choices, list) else []
 
 
 def _written(path: Path, schema: Described) -> str:

@@ -1,38 +1,23 @@
-"""Debian 12 (bookworm), which ships OpenStack Zed."""
+"""Debian 12 (bookworm) with OpenStack Zed."""
 
 from __future__ import annotations
 
-from fournines.distros.distro import Distro
+from fournines.distros import debian
+from fournines.distros.distro import Distro, Patch
 
 DEBIAN12 = Distro(
-    name="debian12",
-    codename="bookworm",
-    base=(
-        "ca-certificates", "curl", "dbus", "ifupdown", "iproute2", "iputils-ping", "kmod", "less",
-        "libpam-systemd", "nftables", "openssh-server", "procps", "psmisc", "python3", "socat",
-        "systemd-sysv", "udev",
-    ),
+    name="debian12", title="Debian 12", codename="bookworm", os_release=("debian", "12"),
+    release="zed", oslo_messaging=(14, 0), base=debian.BASE, unwanted=debian.UNWANTED,
     layers={
-        "host": ("chrony",),
+        **debian.LAYERS,
+        # For the lab's image. These layers choose among the packages themselves, by their settings.
         "membership": ("corosync", "corosync-qdevice", "corosync-qnetd", "crmsh", "fence-agents", "fping",
                        "libnss3-tools", "libxml2-utils", "openssl", "pacemaker", "pacemaker-cli-utils",
                        "resource-agents", "sbd"),
         "storage": ("drbd-utils", "xfsprogs"),
         "san": ("xfsprogs",),
-        "database": ("galera-4", "mariadb-backup", "mariadb-client", "mariadb-server", "rsync", "socat"),
-        "messaging": ("erlang-base", "rabbitmq-server"),
-        "cache": ("memcached",),
-        "images": ("glusterfs-client", "glusterfs-server"),
-        "loadbalancer": ("haproxy", "keepalived"),
-        # The APIs talk to the database through python3-pymysql and to memcached through python3-memcache.
-        "api": ("ceilometer-agent-central", "cinder-api", "glance-api", "keystone", "neutron-api",
-                "neutron-rpc-server", "python3-memcache", "python3-pymysql", "uwsgi-plugin-python3"),
         "network": ("neutron-dhcp-agent", "neutron-l3-agent", "neutron-linuxbridge-agent",
                     "neutron-metadata-agent"),
     },
-    unwanted=(
-        "apt-daily-upgrade.timer", "apt-daily.timer", "console-getty.service", "dpkg-db-backup.timer",
-        "e2scrub_all.timer", "e2scrub_reap.service", "fstrim.timer", "iscsid.socket", "man-db.timer",
-        "open-iscsi.service", "systemd-pstore.service",
-    ),
+    patches=frozenset(Patch),
 )

@@ -1,28 +1,61 @@
-"""Distro: what a distribution calls the things that Fournines installs."""
+"""Distro: a platform, that is one distribution release with the OpenStack release that it ships."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from enum import StrEnum
+
+
+class Patch(StrEnum):
+    """A change that Fournines makes to a program's internals. Each fits the versions of Debian 12 only."""
+
+    GLANCE = "glance"       # layers/api/node/glance_api.py
+    KEYSTONE = "keystone"   # layers/api/node/keystone_wsgi.py
+    RABBITMQ = "rabbitmq"   # layers/messaging/node/rabbitmq_code.erl and rabbitmq_leaders.erl
+
+
+@dataclass(frozen=True, slots=True)
+class Layout:
+    """Paths and accounts that differ between distribution families. The defaults are Debian's."""
+
+    galera_provider: str = "/usr/lib/galera/libgalera_smm.so"
+    memcached_user: str = "memcache"
+    uwsgi: str = "/usr/bin/uwsgi_python3"
 
 
 @dataclass(frozen=True, slots=True)
 class Distro:
-    """One release of one distribution.
-
-    ``name`` is what the cluster file says (``debian12``), ``codename`` what its package archive says.
-    ``base`` is what any node needs before a layer is put on it: an init system, a network, a way in, Python.
-    ``layers`` maps a layer's name to the packages it is made of. ``unwanted`` are units that packages bring
-    along and that have no business on a machine without disks and a network of its own.
-    """
+    """One platform. Layers read it as ``site.distro``."""
 
     name: str
+    """The value of ``distro`` in a cluster file: ``debian13``."""
     codename: str
+    """The suite in the package archive."""
     base: tuple[str, ...]
+    """Packages that a lab node needs before any layer: an init system, networking, SSH, Python."""
     layers: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """Packages by layer. Each OpenStack service names its own in addition."""
     unwanted: tuple[str, ...] = ()
+    """Units to mask on lab nodes, which have no disks and no route out."""
+    title: str = ""
+    """The name in messages: ``Debian 13``."""
+    os_release: tuple[str, str] = ("", "")
+    """``ID`` and ``VERSION_ID`` in /etc/os-release."""
+    release: str = ""
+    """The OpenStack release, as the value of ``release`` in a cluster file."""
+    release_aliases: tuple[str, ...] = ()
+    """Other accepted names of that release."""
+    oslo_messaging: tuple[int, int] = (0, 0)
+    """The version of oslo.messaging."""
+    layout: Layout = Layout()
+    patches: frozenset[Patch] = frozenset()
+    unsupported_layers: Mapping[str, str] = field(default_factory=dict)
+    """Layers that a cluster file may not name, each with the reason."""
+    active_passive: bool = True
+    """Whether layers may have the pattern active-passive."""
 
     @property
     def packages(self) -> tuple[str, ...]:
-        """Everything, sorted, each once."""
+        """The packages of the base system and of all layers, sorted, without duplicates."""
         return tuple(sorted({*self.base, *(name for names in self.layers.values() for name in names)}))

@@ -18,6 +18,8 @@ from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Service, Step
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
+from fournines.distros import Distro
+from fournines.engine import os_release
 from fournines.engine.steps import desired_state
 from fournines.engine.steps.service_steps import service_steps
 from fournines.engine.steps.step_order import ordered_steps, refuse_twice
@@ -50,6 +52,7 @@ class Blueprint:
     members: tuple[Members, ...] = ()
     proofs: tuple[Proof, ...] = ()
     stamps: Stamps = field(default_factory=dict)
+    distro: Distro | None = None
 
     def step(self, name: str) -> Step:
         """The step of that name; KeyError when there is none."""
@@ -107,7 +110,7 @@ def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
     _refuse_shared_paths(files, directories)
     blueprint = Blueprint(
         cluster.name, nodes, _without_layers(packages), _without_layers(directories), _without_layers(files),
-        steps=ordered_steps(layers, parts, services), probes=(), stamps=stamps,
+        steps=ordered_steps(layers, parts, services), probes=(), stamps=stamps, distro=site.distro,
         invariants=tuple(item for part in parts.values() for item in part.invariants),
         seats=tuple(item for part in parts.values() for item in part.seats),
         members=tuple(item for part in parts.values() for item in part.members),
@@ -163,4 +166,4 @@ def _own_probes(blueprint: Blueprint, parts: Mapping[str, Contribution]) -> tupl
                        *(item.path for item in blueprint.files[node]), *dict.fromkeys(stamps)]
     units = {node: [service.unit for part in parts.values() for service in part.services
                     if node in service.nodes] for node in blueprint.nodes}
-    return desired_state.probes(paths, blueprint.packages, units)
+    return (*desired_state.probes(paths, blueprint.packages, units), os_release.probe(blueprint.nodes))

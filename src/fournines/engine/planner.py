@@ -8,7 +8,7 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import MakeDirectory, RemoveFile, Request, WriteFile
 from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.steps import Step
-from fournines.engine import graph
+from fournines.engine import graph, os_release
 from fournines.engine.compile import Blueprint
 from fournines.engine.diff import Mask, masked_diff
 from fournines.engine.fingerprint import fingerprint
@@ -38,7 +38,8 @@ def make_plan(blueprint: Blueprint, snapshot: Snapshot, mask: Mask, old: Content
             waves.append(Wave(acting))
     facts = dict.fromkeys(fact for decisions in decided.values() for each in decisions
                           for fact in each.consulted)
-    blocking = (*_of_others(blueprint, snapshot), *_out_of_reach(snapshot, decided))
+    wrong_os = os_release.mismatches(blueprint.distro, blueprint.nodes, snapshot) if blueprint.distro else ()
+    blocking = (*wrong_os, *_of_others(blueprint, snapshot), *_out_of_reach(snapshot, decided))
     return Plan(blueprint.cluster, fingerprint(blueprint), tuple(waves), blocking,
                 tuple((node, fact, mask(seen)) for node, fact, seen in facts))
 

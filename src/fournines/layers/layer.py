@@ -1,4 +1,4 @@
-"""Layer: the contract that every layer fulfils, and Site: all that a layer may look at."""
+"""Layer, the interface that every layer implements, and Site, the input that a layer may read."""
 
 from __future__ import annotations
 
@@ -8,12 +8,14 @@ from dataclasses import dataclass, field
 from fournines.blueprint.contribution import Contribution, Exchange
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster, Vip
+from fournines.distros import DISTROS, Distro
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Site:
-    """The cluster, its timers, the values of its secrets, and what all layers together asked for. Equal to
-    itself only, so that what takes long to be made of it can be kept until another is asked for."""
+    """The cluster, its timers, its secrets, and the requests of all layers.
+
+    It is compared by identity, so it can be the key of a cache."""
 
     cluster: Cluster
     timers: Timers
@@ -21,33 +23,40 @@ class Site:
     exchange: Exchange = field(default_factory=Exchange)
 
     def secret(self, name: str) -> str:
-        """The value of a secret that the layer asked for in its ``exchange``."""
+        """The value of a secret that the layer requested in its ``exchange``."""
         return self.secrets[name]
 
     @property
+    def distro(self) -> Distro:
+        """The platform of the nodes: package names, paths and versions."""
+        return DISTROS[self.cluster.distro]
+
+    @property
     def free_vips(self) -> dict[str, Vip]:
-        """The VIPs by name that no layer has put among the resources that Pacemaker runs."""
-        asked = self.exchange.resources + self.exchange.service_resources
-        taken = {each.parameters.get("ip") for each in asked.primitives}
+        """The VIPs that are not Pacemaker resources, by name."""
+        requested = self.exchange.resources + self.exchange.service_resources
+        taken = {each.parameters.get("ip") for each in requested.primitives}
         return {name: vip for name, vip in self.cluster.vips.items() if str(vip.address) not in taken}
 
     @property
     def controllers(self) -> tuple[str, ...]:
-        """Names of the nodes that run services, in the order of the file."""
+        """The names of the nodes that run services, in the order of the cluster file."""
         return tuple(node.name for node in self.cluster.controllers)
 
 
 @dataclass(frozen=True, slots=True)
 class Layer:
-    """One system of the guide. ``spec`` is the frozen dataclass of its settings in the cluster file;
-    ``after`` names layers that must be up before this one is started; ``exchange`` is asked first, of every
-    layer; ``contribute`` then gets the union of all answers in ``site.exchange``. Both are pure.
+    """One part of the control plane, such as the database. Both of its functions are pure.
 
-    Every command loads every layer's package, for its spec. What only a cluster with the layer (or with that
-    pattern of it) needs is imported where these two are called."""
+    Every command imports every layer's package to get its spec. Import what only one pattern needs inside
+    the functions."""
 
     name: str
     spec: type
+    """The frozen dataclass of its settings in the cluster file."""
     after: tuple[str, ...]
+    """The layers that must be up before this one starts."""
     exchange: Callable[[Cluster, Timers], Exchange]
+    """Phase one: what it needs from other layers."""
     contribute: Callable[[Site], Contribution]
+    """Phase two: what it puts on the nodes. ``site.exchange`` has the requests of all layers."""

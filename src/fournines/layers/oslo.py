@@ -17,6 +17,7 @@ Section: TypeAlias = Mapping[str, Scalar]
 
 BROKER_PORT = 5672
 ACTIVE_PASSIVE = "active-passive"
+_TRANSIENT_QUORUM_SINCE = (14, 7)   # the oslo.messaging version that added the option
 
 
 def one_address(cluster: Cluster, layer: str) -> IPv4Address | None:
@@ -50,6 +51,9 @@ def messaging(site: Site, account: BrokerAccount) -> Mapping[str, Section]:
         "oslo_messaging_rabbit": {
             # A quorum needs members; the one broker's queues are on the disk that both nodes have.
             **({"amqp_durable_queues": True} if one else {"rabbit_quorum_queue": True}),
+            # Reply and fanout queues too. Otherwise they are lost with the broker that has them.
+            **({"rabbit_transient_quorum_queue": True}
+               if not one and site.distro.oslo_messaging >= _TRANSIENT_QUORUM_SINCE else {}),
             # Who knows one address cannot turn to another: the pause between two attempts is how late he is.
             **({"rabbit_interval_max": round(timers.seconds("oslo.messaging.interval_max"))}
                if len(addresses) == 1 else {}),

@@ -19,21 +19,14 @@ from fournines.drills.faults import node_requests
 from fournines.drills.faults.injection import Intervention, from_data, injection, undoing
 from fournines.drills.faults.kinds import unreach_fencing, wrong_fencing_password
 from fournines.drills.model.drill import SILENCING, Act, Drill, Effect, Target
-from fournines.drills.model.settings import (
-    AMQP,
-    CINDER,
-    GLANCE,
-    KEYSTONE,
-    NEUTRON,
-    SQL_NEW,
-    SQL_STANDING,
-    TCP,
-)
+from fournines.drills.model.settings import AMQP, KEYSTONE, SQL_NEW, SQL_STANDING, TCP
 from fournines.drills.run import actions
 from fournines.drills.run.preflight import why_not_of
 from fournines.drills.run.retarget import ROLES
 from fournines.errors import Refused
 from fournines.layers import SPECS
+from fournines.layers.api.services import SERVICES
+from fournines.layers.api.spec import ApiSpec
 from fournines.layers.membership.spec import FencingDevice, MembershipSpec
 from fournines.layers.storage.spec import StorageSpec
 
@@ -43,7 +36,9 @@ CLUSTER, GUIDE, GROUPS, ARBITRATED = (
     for name in ("three-controllers", "guide-two-node", "three-node-active-passive", "two-node-arbitrator"))
 WATCHED = replace(ARBITRATED, layers={**ARBITRATED.layers, "membership": MembershipSpec(
     fencing=(FencingDevice("fence_watchdog", level=2),))})
-EVERY = (CLUSTER, GUIDE, GROUPS, ARBITRATED, WATCHED)
+NEWEST = replace(CLUSTER, release="2025.1", distro="debian13", layers={**CLUSTER.layers, "api": ApiSpec(
+    tuple(each.name for each in SERVICES if "2025.1" in each.releases))})
+EVERY = (CLUSTER, GUIDE, GROUPS, ARBITRATED, WATCHED, NEWEST)
 TIMERS = derive(CLUSTER)
 UNDO = {Act.POWER_OFF: Act.POWER_ON, Act.FREEZE: Act.THAW, Act.THROTTLE: Act.UNTHROTTLE,
         Act.CUT: Act.PLUG_IN, Act.KILL: Act.START, Act.HANG: Act.CONTINUE, Act.STOP: Act.START,
@@ -140,7 +135,7 @@ def test_of_a_group_of_apis_the_chains_are_pacemakers() -> None:
     assert predicted(timers.chains, DRILLS["kill-cinder"].chain, lower_holds=True) == {}
     assert predicted(timers.chains, DRILLS["hang-keystone"].chain, lower_holds=True) == {}
     everywhere = predicted(TIMERS.chains, DRILLS["kill-keystone"].chain, lower_holds=True)
-    assert set(everywhere) == {KEYSTONE, GLANCE, CINDER, NEUTRON}
+    assert set(everywhere) == {KEYSTONE, *(f"{each.title} list" for each in SERVICES if each.listing)}
 
 
 def test_what_a_cluster_has_not_is_not_broken_in_it() -> None:
@@ -208,7 +203,8 @@ def test_every_process_fails_in_every_way() -> None:
     # Neither is stopped or started by itself: one by its glusterd, the other with Corosync.
     assert ways.pop("brick") == ways.pop("sbd-on-vip-holder") == {"kill", "hang"}
     assert all(found == {"kill", "hang", "stop", "restart"} for found in ways.values())
-    assert len(ways) == 30
+    assert {each.name for each in SERVICES} <= ways.keys()
+    assert len(ways) >= 30
 
 
 def test_who_reads_what_will_be_done_sees_how_much() -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fournines.lab.image.apt_sources import ACCESS_SETTING, Archive, parse
+from fournines.lab.image.apt_sources import ACCESS_SETTING, Archive, parse, select
 
 STANZA = """MetaKey: {component}/binary-amd64/Packages
 Codename: {suite}
@@ -47,6 +47,19 @@ def test_third_parties_and_other_releases_are_left_out() -> None:
         stanza("http://mirror.example/debian", "bookworm")])
 
     assert [archive.suite for archive in parse(targets, "bookworm")] == ["bookworm"]
+
+
+def test_another_release_comes_from_the_mirrors_of_the_hosts_own() -> None:
+    own = "\n".join([stanza("http://mirror.example/debian", "bookworm"),
+                     stanza("http://mirror.example/security", "bookworm-security")])
+    configured = own + "\n" + stanza("http://other.example/debian", "trixie")
+
+    assert [str(archive) for archive in select(own, "trixie", "bookworm")] == [
+        "deb http://mirror.example/debian trixie main",
+        "deb http://mirror.example/security trixie-security main"]
+    assert [archive.uri for archive in select(configured, "trixie", "bookworm")] == [
+        "http://other.example/debian"]
+    assert select(own, "trixie", "noble") == ()
 
 
 def test_how_apt_reaches_its_mirror_is_carried_over_and_nothing_else() -> None:

@@ -14,7 +14,7 @@ from fournines.lab.image.builder import ensure, prune, root_of
 from fournines.lab.image.recipe import Recipe, image_path, recipe_for
 
 EXAMPLES = sorted((Path(__file__).parents[3] / "examples").glob("*.yaml"))
-COME_ALONG = {"glance-common", "util-linux"}   # others there depend on them
+COME_ALONG = {"util-linux"}   # an essential package
 ARCHIVES = (Archive("http://mirror.example/debian", "bookworm", ("main",)),)
 
 
@@ -58,10 +58,19 @@ def test_old_images_are_removed_but_not_the_newest_nor_those_in_use(tmp_path: Pa
         "newest", "newer", "oldest", ".building-unfinished"}
 
 
+def test_new_images_of_one_platform_do_not_evict_another_platform(tmp_path: Path) -> None:
+    for age, distro in enumerate(["debian13", "debian13", "debian13", "debian12"]):
+        image = make_image(tmp_path, f"image{age}", used_s=0.0)
+        (image / "recipe.json").write_text(recipe_for(DISTROS[distro], ARCHIVES).as_json())
+        os.utime(image, (1000.0 - age, 1000.0 - age))
+
+    assert prune(tmp_path, ()) == ("image2",)
+
+
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda path: path.stem)
 def test_what_the_layers_install_is_in_the_image(example: Path) -> None:
     """A node of a lab has nobody to fetch packages from."""
-    wanted = {name for names in open_cluster(example).blueprint_with_placeholders().packages.values()
-              for name in names}
+    opened = open_cluster(example)
+    wanted = {name for names in opened.blueprint_with_placeholders().packages.values() for name in names}
     assert wanted
-    assert not wanted - {*recipe().packages} - COME_ALONG
+    assert not wanted - {*recipe_for(DISTROS[opened.cluster.distro], ARCHIVES).packages} - COME_ALONG

@@ -19,19 +19,18 @@ from fournines.drills.analysis.predicted_gap import Foreseen, foreseen_by
 from fournines.drills.analysis.spec import Spec
 from fournines.drills.model.settings import (
     AMQP,
-    CINDER,
-    GLANCE,
     KEYSTONE,
-    NEUTRON,
     SQL_NEW,
     SQL_STANDING,
     TCP,
+    listing_path,
 )
 from fournines.errors import ClusterFileError
+from fournines.layers.api.services import SERVICES
 
 CHAIN_PATHS: Mapping[str, tuple[str, ...]] = {
     SQL_STANDING: (STANDING,), SQL_NEW: (NEW,), AMQP: (PUBLISHER,), KEYSTONE: (API, ONE_KEYSTONE),
-    GLANCE: (API,), CINDER: (API,), NEUTRON: (API,), TCP: (VIP,)}
+    **{listing_path(service.title): (API,) for service in SERVICES if service.listing}, TCP: (VIP,)}
 """Path of a client -> paths of the chains, of which a cluster has one at most."""
 NAMED = 5   # timers that are not as derived, before the others are only counted
 

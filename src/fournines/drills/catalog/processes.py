@@ -9,11 +9,8 @@ from dataclasses import dataclass
 from fournines.cluster.timers.chains import ACTIVE_ACTIVE
 from fournines.drills.faults.kinds import hang, kill, restart, stop, swallow
 from fournines.drills.model.drill import Drill, Fault, Target
-from fournines.layers.api.services.cinder import UNIT as CINDER
-from fournines.layers.api.services.glance import UNIT as GLANCE
-from fournines.layers.api.services.keystone import UNIT as KEYSTONE
-from fournines.layers.api.services.neutron import RPC_UNIT as NEUTRON_RPC
-from fournines.layers.api.services.neutron import UNIT as NEUTRON
+from fournines.layers.api.services import SERVICES
+from fournines.layers.api.services.service import ApiService
 from fournines.layers.api.settings import IDENTITY_PORT
 from fournines.layers.cache.artifacts import UNIT as MEMCACHED
 from fournines.layers.database.artifacts import MARIADB_UNIT
@@ -62,6 +59,14 @@ def _api(name: str, what: str, unit: str, layer: str = "api", service: str = "")
                     service or name)
 
 
+def _of_service(service: ApiService) -> Iterator[Process]:
+    """Its API, and its other units: neutron-rpc-server.service gives the drills ``*-neutron-rpc``."""
+    yield _api(service.name, service.title, service.unit, service.drill_layer)
+    for unit in service.companions:
+        program = unit.removesuffix(".service")
+        yield _api(program.removesuffix("-server"), program, unit, service=service.name)
+
+
 _PROCESSES = (
     Process("database-writer", "the database that takes all writes", Target.DATABASE_WRITER, MARIADB_UNIT,
              "database", "database crash", "database hang"),
@@ -72,11 +77,7 @@ _PROCESSES = (
              watched=True),
     Process("broker", "the broker that leads the publisher's queue", Target.QUEUE_LEADER, BROKER_UNIT,
              "messaging", "broker crash", "broker hang"),
-    _api("keystone", "Keystone", KEYSTONE),
-    _api("glance", "Glance", GLANCE, "images"),
-    _api("cinder", "Cinder", CINDER),
-    _api("neutron", "Neutron's API", NEUTRON),
-    _api("neutron-rpc", "what Neutron's agents talk to", NEUTRON_RPC, service="neutron"),
+    *(process for service in SERVICES if service.port for process in _of_service(service)),
     Process("memcached-in-use", "the cache that everybody uses", Target.CACHE_IN_USE, MEMCACHED, "cache",
              "memcached crash", "memcached hang"),
 )

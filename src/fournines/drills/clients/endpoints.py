@@ -8,12 +8,12 @@ from fournines.cluster.timers import Timers
 from fournines.cluster.timers.chains import ACTIVE_PASSIVE
 from fournines.cluster.topology import Cluster
 from fournines.drills.model.settings import (
-    CINDER,
-    NEUTRON,
+    GLANCE,
     AmqpSettings,
     ClientSettings,
     KeystoneSettings,
     SqlSettings,
+    listing_path,
 )
 from fournines.layers.api.records import DRILL_PROJECT, DRILL_SECRET, DRILL_USER
 from fournines.layers.api.services import chosen
@@ -25,9 +25,6 @@ from fournines.layers.database.spec import DatabaseSpec
 from fournines.layers.messaging.accounts import DRILL_ACCOUNT, DRILL_VHOST
 from fournines.layers.messaging.spec import MessagingSpec
 from fournines.layers.oslo import BROKER_PORT
-
-_LISTINGS = {CINDER: ("cinder", "/v3/volumes?limit=1"), NEUTRON: ("neutron", "/v2.0/networks?limit=1")}
-"""Path -> the service, and what of it is asked for. No project in the path: since Cinder's 3.67 (Yoga)."""
 
 
 def is_one(cluster: Cluster, layer: str) -> bool:
@@ -73,8 +70,12 @@ def clients_of(cluster: Cluster, timers: Timers,
         cache_port = CACHE_PORT if "cache" in cluster.layers else 0
         # What Pacemaker runs has an address of its own: what the balancer serves is asked for on its.
         tcp_port = IDENTITY_PORT if api is not None and not is_active_passive(cluster) else cache_port
+        # The clients derive Glance's listing from its URL, which they also need for uploads.
+        listed = {path: service for service in chosen(cluster) if service.listing and service.name in urls
+                  and (path := listing_path(service.title)) != GLANCE}
         return ClientSettings(host, tcp_port, sql, amqp, keystone, urls.get("glance", ""),
-                              {path: f"{urls[name]}{what}" for path, (name, what) in _LISTINGS.items()
-                               if name in urls}, cache_port, run, arp)
+                              {path: urls[each.name] + each.listing for path, each in listed.items()},
+                              cache_port, run, arp,
+                              listing_headers={path: dict(each.headers) for path, each in listed.items()})
 
     return settings

@@ -9,6 +9,7 @@ from dataclasses import asdict, dataclass, field
 SQL_STANDING, SQL_NEW, AMQP = "SQL, standing connection", "SQL, new connection", "AMQP publish"
 KEYSTONE, GLANCE, TCP = "Keystone token", "Glance list", "TCP connect"
 CINDER, NEUTRON = "Cinder list", "Neutron list"
+LISTING_PERIOD_S = 1.0   # for a service's listing that has no entry in PERIOD_S
 SQL_REGISTER, SQL_BANK, CACHE = "SQL register", "SQL bank", "cache"
 IMAGES, ARP = "image upload", "ARP for the address"
 CHECKED_ONLY = frozenset({SQL_REGISTER, SQL_BANK, CACHE, ARP})
@@ -23,6 +24,11 @@ REQUESTS: Mapping[str, int] = {IMAGES: 3}
 """Of what takes more than one request after the other, how many."""
 SELDOM_S: Mapping[str, float] = {IMAGES: PERIOD_S[IMAGES]}
 """How much longer a gap may be seen of a path that is asked rarely."""
+
+
+def listing_path(title: str) -> str:
+    """The name of the client path that lists a resource of the service with that title."""
+    return f"{title} list"
 
 
 def in_time_s(path: str, slow_s: float) -> float:
@@ -100,6 +106,7 @@ class ClientSettings:
     arp: bool = False
     ahead: bool = True
     periods_s: Mapping[str, float] = field(default_factory=lambda: dict(PERIOD_S))
+    listing_headers: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
 
     def to_line(self) -> bytes:
         """One line of JSON, with the passwords: only ever to a pipe."""

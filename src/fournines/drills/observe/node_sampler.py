@@ -30,7 +30,7 @@ STATE_PERIOD_S = 0.5
 BROKER_PERIOD_S, BROKER_TIMEOUT_S = 1.0, 5   # a question costs node and broker about 8 ms
 # Of a broker that boots nothing but the boot state may be asked, see layers/messaging/node/status.erl.
 BROKER_QUESTION = """
-Running = case rabbit_boot_state:get() of ready -> rabbit_nodes:all_running(); _ -> [] end,
+Running = case rabbit_boot_state:get() of ready -> rabbit_mnesia:cluster_nodes(running); _ -> [] end,
 Running =/= [] andalso 2 * length(Running) > length(rabbit_nodes:all())
     andalso io:put_chars(lists:join(" ", lists:map(fun erlang:atom_to_list/1, Running))).
 """

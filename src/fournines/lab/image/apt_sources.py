@@ -5,9 +5,10 @@ Only sources that call themselves Debian's are used; what else is configured her
 
 from __future__ import annotations
 
+import platform
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from fournines.errors import LabError
 from fournines.lab.process import run
@@ -36,19 +37,30 @@ class Archive:
 
 
 def archives(codename: str) -> tuple[Archive, ...]:
-    """The release itself, its updates and its security updates, as far as they are configured here.
+    """The sources of a Debian release, its updates and its security updates.
 
-    Asks ``apt-get indextargets``, which knows the origin only once lists were fetched, and so fetches them
-    if need be. Raises ``LabError`` when the release is not among this computer's sources.
+    Asks ``apt-get indextargets``, which knows the origin only after the lists were fetched, so it fetches
+    them if necessary. Raises ``LabError`` if the lab host has no Debian source.
     """
-    found = parse(run(["apt-get", "indextargets", "Created-By: Packages"]).output, codename)
-    if codename not in {archive.suite for archive in found}:
-        run(["apt-get", "-qq", "update"], timeout_s=UPDATE_TIMEOUT_S)
-        found = parse(run(["apt-get", "indextargets", "Created-By: Packages"]).output, codename)
-    if codename not in {archive.suite for archive in found}:
-        raise LabError(f"apt on this computer has no source of Debian's {codename}",
-                       hint="name one under /etc/apt/sources.list.d and run apt-get update")
-    return found
+    own = platform.freedesktop_os_release().get("VERSION_CODENAME", "")
+    for update in (False, True):
+        if update:
+            run(["apt-get", "-qq", "update"], timeout_s=UPDATE_TIMEOUT_S)
+        if found := select(run(["apt-get", "indextargets", "Created-By: Packages"]).output, codename, own):
+            return found
+    raise LabError(f"apt on the lab host has no source for Debian {codename}",
+                   hint="add one under /etc/apt/sources.list.d and run apt-get update")
+
+
+def select(targets: str, codename: str, own: str) -> tuple[Archive, ...]:
+    """The configured sources of ``codename``. If there are none, the same suites on the mirrors of the lab
+    host's ``own`` release: a Debian mirror has every current release."""
+    for configured in (codename, own):
+        found = parse(targets, configured)
+        if configured in {archive.suite for archive in found}:
+            return tuple(replace(archive, suite=codename + archive.suite.removeprefix(configured))
+                         for archive in found)
+    return ()
 
 
 def parse(targets: str, codename: str) -> tuple[Archive, ...]:

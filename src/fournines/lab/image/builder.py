@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import fcntl
+import json
 import os
 import re
 import shutil
@@ -49,15 +50,23 @@ def ensure(images: Path, recipe: Recipe, progress: Progress, in_use: Collection[
 
 
 def prune(images: Path, in_use: Collection[str], keep: int = KEEP) -> tuple[str, ...]:
-    """Remove all but the newest ``keep`` images (by last use) and those in use; the keys removed."""
+    """Remove all but the ``keep`` last used images of each platform, and those in use. Returns their keys."""
     by_age = sorted((entry for entry in images.iterdir() if not entry.name.startswith(".")),
                     key=lambda entry: entry.stat().st_mtime, reverse=True)
-    old = [entry for entry in by_age[keep:] if entry.name not in in_use]
+    by_distro: dict[str, list[Path]] = {}
+    for entry in by_age:
+        by_distro.setdefault(_distro_of(entry), []).append(entry)
+    old = [entry for entries in by_distro.values() for entry in entries[keep:] if entry.name not in in_use]
     for image in old:
         # Renamed first: a removal that is killed half-way must not leave something that looks complete.
         doomed = image.rename(images / f"{UNFINISHED}{image.name}")
         shutil.rmtree(doomed)
     return tuple(image.name for image in old)
+
+
+def _distro_of(image: Path) -> str:
+    recipe = image / "recipe.json"
+    return str(json.loads(recipe.read_text())["distro"]) if recipe.exists() else ""
 
 
 def publish(unfinished: Path, made: Path) -> None:

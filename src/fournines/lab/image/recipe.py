@@ -9,6 +9,7 @@ from pathlib import Path
 
 from fournines.distros import Distro
 from fournines.lab.image.apt_sources import Archive
+from fournines.layers.api.services import packages_of
 
 FORMAT = 1   # to be raised when the steps in ``builder.py`` change what they make of the same recipe
 
@@ -80,8 +81,9 @@ class Recipe:
 
 
 def recipe_for(distro: Distro, archives: tuple[Archive, ...]) -> Recipe:
-    """The image of a lab node: one for all nodes, with the packages of every layer."""
-    return Recipe(FORMAT, distro.name, distro.codename, tuple(map(str, archives)), distro.packages,
+    """The image of a lab node: one for all nodes, with the packages of every layer and service."""
+    packages = tuple(sorted({*distro.packages, *packages_of(distro.release)}))
+    return Recipe(FORMAT, distro.name, distro.codename, tuple(map(str, archives)), packages,
                   distro.unwanted, APT_OPTIONS, DPKG_OPTIONS, HOOKS, tuple(FILES.items()), PER_NODE,
                   LEFTOVERS)
 

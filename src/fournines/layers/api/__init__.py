@@ -45,8 +45,8 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
     services = chosen(cluster)
     members = tuple(node.name for node in cluster.controllers)
     asked = Exchange(
-        sql_accounts=tuple(service.sql_account for service in services if service.migrate),
-        broker_accounts=tuple(service.broker_account for service in services),
+        sql_accounts=tuple(database.account for service in services for database in service.databases),
+        broker_accounts=tuple(service.broker_account for service in services if service.uses_broker),
         secrets=(*(need for service in services for need in service.needs), *records.SECRETS))
     if is_active_passive:
         return replace(asked, service_resources=active_passive.resources(cluster, timers),
@@ -60,7 +60,8 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 
 def _contribute(site: Site) -> Contribution:
     services = chosen(site.cluster)
-    packages = tuple(dict.fromkeys(name for service in services for name in service.packages))
+    packages = tuple(dict.fromkeys((*(name for service in services for name in service.packages),
+                                    *site.distro.layers["api"])))
     directories = tuple(item for service in services for item in service.directories)
     is_active_passive = settings.is_active_passive(site.cluster)
     agents = shipped(service.agent for service in services) if is_active_passive else ()

@@ -47,6 +47,7 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
         "password": site.secret(records.DRILL_SECRET),
         "project": records.DRILL_PROJECT,
         "errands": records.errands(site, node),
+        "headers": records.headers(site),
         "marks": {service.name: leaving.mark(service.user) for service in chosen(site.cluster)},
         "stores": {service.name: (store, service.unit) for service in chosen(site.cluster)
                    if (store := service.store(site))},

@@ -13,7 +13,7 @@ from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.unit_active import active
 from fournines.layers.api import active_passive, errands, records, settings
 from fournines.layers.api.services import chosen
-from fournines.layers.api.services.service import ApiService
+from fournines.layers.api.services.service import ApiService, Database
 from fournines.layers.layer import Site
 
 ERRANDS = "api.served"
@@ -119,9 +119,10 @@ def ready(service: ApiService, unit: str) -> Predicate:
     return well(service) if unit == service.unit else runs(unit)
 
 
-def schema_current(site: Site, service: ApiService) -> Predicate:
-    """The database is what the installed version wants, as any controller sees it."""
-    return OnAny(site.controllers, Fact(records.FACTS, f"schemas.{service.user}.current"))
+def schema_current(site: Site, service: ApiService, database: Database | None = None) -> Predicate:
+    """Some controller sees the schema at the installed version. The default is the service's first one."""
+    name = (database or service.databases[0]).name
+    return OnAny(site.controllers, Fact(records.FACTS, f"schemas.{name}.current"))
 
 
 def members(site: Site) -> tuple[Members, ...]:
@@ -157,6 +158,6 @@ def _of_service(site: Site, service: ApiService) -> Iterator[Invariant]:
     for unit in () if settings.is_active_passive(site.cluster) else service.companions:
         yield Invariant(f"{unit} runs on every controller", OnEvery(site.controllers, runs(unit)),
                         f"journalctl -u {unit} there says why; then: fournines apply")
-    if service.migrate:
-        yield Invariant(f"the schema of {service.name} is that of the installed version",
-                        schema_current(site, service), "fournines apply migrates it")
+    for database in service.databases:
+        yield Invariant(f"the schema of {database.name} is that of the installed version",
+                        schema_current(site, service, database), "fournines apply migrates it")

@@ -3,15 +3,17 @@ others."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from fournines.blueprint.in_force import restart_of
 from fournines.blueprint.predicate import OnAny, OnOthers
-from fournines.blueprint.requests import Request, Run, RunInUnit
+from fournines.blueprint.requests import Request, RunInUnit
 from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.cluster.topology import Cluster, Node
 from fournines.layers.api import active_passive, errands, health, records, settings
 from fournines.layers.api.services import chosen
 from fournines.layers.api.services.keystone import SERVICE as KEYSTONE
-from fournines.layers.api.services.service import ApiService
+from fournines.layers.api.services.service import ApiService, Database
 from fournines.layers.layer import Site
 
 BOOTSTRAP = "api: bootstrap Keystone"
@@ -19,20 +21,36 @@ RECORD = "api: record accounts and catalogue"
 _READY_S, _SEEN_S = 300.0, 60.0
 
 
-def _migration(service: ApiService) -> str:
-    return f"api: migrate the schema of {service.name}"
+def _migration(database: Database) -> str:
+    return f"api: migrate the schema of {database.name}"
 
 
-def _migrate(site: Site, service: ApiService, migrate: Run, node: Node) -> RunInUnit:
-    """MariaDB cannot roll half a migration back: so on the node's own member of the database, and to its end
-    though whoever asked is gone."""
-    return RunInUnit(f"fournines-migrate-{service.name}.service", migrate.argv,
-                     settings.own_database(site, service.sql_account, node), migrate.user, migrate.timeout_s)
+def _migration_names(service: ApiService) -> tuple[str, ...]:
+    return tuple(map(_migration, service.databases))
+
+
+def _migrate(site: Site, service: ApiService, database: Database, node: Node) -> tuple[RunInUnit, ...]:
+    """MariaDB cannot roll back half a migration. So the commands use the node's own database member, and run
+    in a unit that continues if ``apply`` is interrupted."""
+    connections = {name: url for each in service.databases
+                   for name, url in settings.own_database(site, each.account, node, each.section).items()}
+    return tuple(RunInUnit(f"fournines-migrate-{database.name}.service", run.argv, connections, run.user,
+                           run.timeout_s) for run in database.migrate)
+
+
+def _migrations(site: Site, service: ApiService) -> Iterator[Step]:
+    """One step per database, each after the one before."""
+    for number, database in enumerate(service.databases):
+        current = health.schema_current(site, service, database)
+        yield Step(_migration(database), On.FIRST,
+                   {node.name: _migrate(site, service, database, node) for node in site.cluster.controllers},
+                   why="the schema must match the installed version before the service starts",
+                   unless=current, until=Gate(current, _SEEN_S), needs=_migration_names(service)[:number])
 
 
 def before_start(cluster: Cluster) -> tuple[str, ...]:
-    """The steps that have to go before the first start of anything."""
-    return (*(_migration(service) for service in chosen(cluster) if service.migrate), BOOTSTRAP)
+    """The steps that must finish before any service starts for the first time."""
+    return (*(name for service in chosen(cluster) for name in _migration_names(service)), BOOTSTRAP)
 
 
 def services(site: Site) -> tuple[Service, ...]:
@@ -45,21 +63,14 @@ def services(site: Site) -> tuple[Service, ...]:
                 tuple(item.path for item in service.files(site, site.cluster.controllers[0])),
                 ready=Gate(health.ready(service, unit), _READY_S),
                 others_ok=OnOthers(site.controllers, health.ready(service, unit)),
-                needs=(_migration(service), BOOTSTRAP if service is KEYSTONE else RECORD))
+                needs=(*_migration_names(service), BOOTSTRAP if service is KEYSTONE else RECORD))
         for service in chosen(site.cluster) for unit in service.units),
         errands.service(site, RECORD))
 
 
 def steps(site: Site) -> tuple[Step, ...]:
     """Each is done once for the whole cluster, on whichever controller is first."""
-    migrations = (
-        Step(_migration(service), On.FIRST,
-             {node.name: (_migrate(site, service, service.migrate, node),)
-              for node in site.cluster.controllers},
-             why="its tables have to be those of the installed version before it is started",
-             unless=health.schema_current(site, service),
-             until=Gate(health.schema_current(site, service), _SEEN_S))
-        for service in chosen(site.cluster) if service.migrate)
+    migrations = (step for service in chosen(site.cluster) for step in _migrations(site, service))
     is_active_passive = settings.is_active_passive(site.cluster)
     keystone_runs = (restart_of("api", active_passive.resource(KEYSTONE)) if is_active_passive else
                      f"api: start {KEYSTONE.unit}")
@@ -72,7 +83,7 @@ def steps(site: Site) -> tuple[Step, ...]:
         Step(BOOTSTRAP, On.FIRST,
              {node.name: (records.bootstrap_request(site, node),) for node in site.cluster.controllers},
              why="somebody has to be there who may make the other accounts, and clients must find Keystone",
-             unless=bootstrapped, until=Gate(bootstrapped, _SEEN_S), needs=(_migration(KEYSTONE),)),
+             unless=bootstrapped, until=Gate(bootstrapped, _SEEN_S), needs=_migration_names(KEYSTONE)),
         Step(RECORD, On.FIRST, applying,
              why="services sign in with accounts of their own, and clients find them in the catalogue",
              unless=complete, only_if=health.well(KEYSTONE),

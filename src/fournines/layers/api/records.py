@@ -32,9 +32,9 @@ SECRETS = (SecretNeed(ADMIN_SECRET, SecretKind.PASSWORD), SecretNeed(DRILL_SECRE
 
 def facts_request(site: Site) -> Run:
     """Ask for the records and schemas; it reads the services' own configuration, so it carries no secret."""
-    services = (f"{service.user}:{service.migrations}:{service.config}" for service in chosen(site.cluster)
-                if service.migrate)
-    return Run((*NODE_PYTHON, SCRIPT, "facts", *services), timeout_s=15.0)
+    databases = (f"{service.user}:{database.revisions}:{service.config}:{database.section}:{database.name}"
+                 for service in chosen(site.cluster) for database in service.databases)
+    return Run((*NODE_PYTHON, SCRIPT, "facts", *databases), timeout_s=15.0)
 
 
 def bootstrap_request(site: Site, node: Node) -> Run:
@@ -60,7 +60,7 @@ def apply_request(site: Site, node: Node) -> Run:
 def serve_request(site: Site, node: Node) -> Run:
     """What a client does, at the members of that node."""
     asked = {"url": f"{KEYSTONE.member_url(site, node)}/v3", "user": DRILL_USER, "project": DRILL_PROJECT,
-             "password": site.secret(DRILL_SECRET), "errands": errands(site, node)}
+             "password": site.secret(DRILL_SECRET), "errands": errands(site, node), "headers": headers(site)}
     return Run((*NODE_PYTHON, SCRIPT, "serve"), stdin=json.dumps(asked), timeout_s=30.0)
 
 
@@ -68,6 +68,11 @@ def errands(site: Site, node: Node) -> dict[str, str]:
     """Service to what the members of that node are asked for, to see whether they serve."""
     return {service.name: f"{service.member_url(site, node)}{service.errand}"
             for service in chosen(site.cluster) if service.errand}
+
+
+def headers(site: Site) -> dict[str, dict[str, str]]:
+    """The extra HTTP headers of those requests, for the services that need any."""
+    return {service.name: dict(service.headers) for service in chosen(site.cluster) if service.headers}
 
 
 def mark(site: Site) -> str:

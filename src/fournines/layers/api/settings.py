@@ -5,14 +5,17 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from ipaddress import IPv4Address
+from typing import TYPE_CHECKING
 from urllib.parse import quote, urlencode
 
 from fournines.blueprint.contribution import BrokerAccount, SqlAccount
 from fournines.cluster.topology import Cluster, Node, Vip
 from fournines.layers import oslo
-from fournines.layers.api.spec import ApiSpec
 from fournines.layers.layer import Site
 from fournines.layers.oslo import Section
+
+if TYPE_CHECKING:
+    from fournines.layers.api.spec import ApiSpec
 
 CACHE_PORT, SQL_PORT = 11211, 3306
 IDENTITY_PORT = 5000
@@ -21,6 +24,8 @@ SERVICE_PROJECT, DOMAIN = "service", "Default"
 
 def spec_of(cluster: Cluster) -> ApiSpec:
     """The settings of this layer."""
+    from fournines.layers.api.spec import ApiSpec  # it imports the services, which import this module
+
     return cluster.spec(ApiSpec) or ApiSpec()
 
 
@@ -84,13 +89,13 @@ def database_url(site: Site, account: SqlAccount, address: IPv4Address, **limits
     return f"mysql+pymysql://{login}@{address}:{SQL_PORT}/{account.database}?{options}"
 
 
-def own_database(site: Site, account: SqlAccount, node: Node) -> Mapping[str, str]:
+def own_database(site: Site, account: SqlAccount, node: Node, section: str = "database") -> Mapping[str, str]:
     """The environment of a command that has to reach the node's own member of the database: a VIP that moves,
     or a balancer that changes the writer, would cut it. Where there is only one database, that one.
     No limit for an answer: a large table is altered for minutes, and the database would go on with what its
     client has given up and never records. oslo.config lets it take the file's place."""
     address = oslo.one_address(site.cluster, "database") or node.management
-    return {"OS_DATABASE__CONNECTION": database_url(site, account, address)}
+    return {f"OS_{section.upper()}__CONNECTION": database_url(site, account, address)}
 
 
 def quiet(requests: str) -> str:

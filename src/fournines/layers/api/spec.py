@@ -2,29 +2,37 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Literal
+from typing import TYPE_CHECKING, Literal
 
+from fournines.cluster.document import Problem
 from fournines.cluster.notation import Wrong
+from fournines.distros import Distro
+from fournines.layers.api.services import SERVICES
 
-ONCE_ONLY = ("ceilometer-central",)   # two of them would measure everything twice
+if TYPE_CHECKING:
+    ServiceName = str
+else:
+    ServiceName = Literal[tuple(service.name for service in SERVICES)]
+
+ONCE_ONLY = ("ceilometer-central",)   # two instances would record every sample twice
 
 
 @dataclass(frozen=True, slots=True)
 class ApiSpec:
     """The OpenStack services.
 
-    pattern: active-active has each service on every controller, behind the load balancer; active-passive has
-    all of them on one, where Pacemaker runs them beside their address.
-    vip: the name of that address in active-passive; without it the one called api, else that of services.
-    workers: processes of each service on each controller; a multiple of it where each serves one request at a
-    time. region: the region that their endpoints are in.
-    notifications: tell the broker of what happens (for audit and billing). Only with something that reads
-    them: the queues keep what nobody takes.
+    pattern: active-active runs each service on every controller, behind the load balancer. active-passive
+    lets Pacemaker run all of them on one controller, together with their VIP.
+    vip: the name of that VIP, for active-passive. The default is the VIP named api, else the service VIP.
+    workers: processes per service and controller. Services that serve one request per process get a multiple
+    of it. region: the region of their endpoints.
+    notifications: publish events to the broker, for auditing and billing. Enable it only if something
+    consumes them, because the queues keep every message.
     """
 
-    services: tuple[Literal["keystone", "glance", "cinder", "neutron", "ceilometer-central"], ...] = (
-        "keystone", "glance")
+    services: tuple[ServiceName, ...] = ("keystone", "glance")
     pattern: Literal["active-active", "active-passive"] = "active-active"
     vip: str = ""
     workers: int = 2
@@ -37,7 +45,8 @@ class ApiSpec:
         if len(set(self.services)) != len(self.services):
             raise Wrong("has a service twice", "write each service once")
         if "keystone" not in self.services:
-            raise Wrong("has services without keystone", "add keystone: all others ask it who is who")
+            raise Wrong("has services without keystone",
+                        "add keystone: the other services authenticate against it")
         once = [name for name in ONCE_ONLY if name in self.services]
         if once and self.pattern == "active-active":
             raise Wrong(f"has {once[0]} with pattern active-active, and it may run on one node only",
@@ -46,3 +55,11 @@ class ApiSpec:
             raise Wrong(f"has workers {self.workers}", "write a number from 1 to 256")
         if not self.region.strip() or self.region != self.region.strip():
             raise Wrong(f'has region "{self.region}"', "write a name such as RegionOne")
+
+    def unsupported(self, distro: Distro) -> Iterator[Problem]:
+        """A problem for each service that is not supported on the platform's release."""
+        for service in SERVICES:
+            if service.name in self.services and distro.release not in service.releases:
+                yield Problem(("services", self.services.index(service.name)),
+                              f"{service.name} is not supported on release {distro.release} ({distro.title})",
+                              f"remove it, or write release: {service.releases[0]}")

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 from fournines.artifacts import ini
 from fournines.cluster.topology import Cluster, Node
+from fournines.distros.distro import Layout
 from fournines.layers.api import settings
 from fournines.layers.layer import Site
 
@@ -39,9 +40,9 @@ class Application:
         return processes - max(1, processes // 4)
 
 
-def command(path: str) -> tuple[str, ...]:
-    """What the unit runs, with the settings at ``path``."""
-    return ("/usr/bin/uwsgi_python3", "--ini", path)
+def command(path: str, layout: Layout | None = None) -> tuple[str, ...]:
+    """The unit's command, with the settings file at ``path``."""
+    return ((layout or Layout()).uwsgi, "--ini", path)
 
 
 def emit(site: Site, node: Node, application: Application) -> bytes:

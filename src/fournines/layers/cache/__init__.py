@@ -29,7 +29,7 @@ def _contribute(site: Site) -> Contribution:
     names, answers = site.controllers, Answers(health.MEMCACHED)
     guard = Service(artifacts.GUARD_UNIT, names, artifacts.GUARD_FILES, Gate(Fact(health.GUARD), _READY_S))
     return Contribution(
-        packages={name: ("memcached",) for name in names},
+        packages=dict.fromkeys(names, site.distro.layers["cache"]),
         files={node.name: artifacts.files(site, node) for node in site.cluster.controllers},
         services=(Service(artifacts.UNIT, names, (artifacts.DROP_IN,), Gate(answers, _READY_S),
                           others_ok=OnOthers(names, answers)),

@@ -34,8 +34,8 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 def _drop_in(site: Site, node: Node) -> systemd.Document:
     """TCP on the management address and nothing else: over UDP a memcached can be made to flood others."""
     spec = site.cluster.spec(CacheSpec) or CacheSpec()
-    command = ("/usr/bin/memcached", "-u", "memcache", "-l", node.management, "-p", PORT, "-U", 0,
-               "-m", spec.memory_mb, "-c", spec.connections)
+    command = ("/usr/bin/memcached", "-u", site.distro.layout.memcached_user, "-l", node.management,
+               "-p", PORT, "-U", 0, "-m", spec.memory_mb, "-c", spec.connections)
     return systemd.document({
         "Unit": {"After": "network-online.target", "Wants": "network-online.target",
                  "StartLimitIntervalSec": 0},

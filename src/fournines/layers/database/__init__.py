@@ -17,7 +17,6 @@ from fournines.layers.database import artifacts, foreign_data, health, procedure
 from fournines.layers.database.spec import DatabaseSpec
 from fournines.layers.layer import Layer, Site
 
-PACKAGES = ("mariadb-server", "mariadb-backup", "galera-4", "socat", "python3-pymysql")
 DRILL = SqlAccount("fournines_drill", "fournines_drill", "database.drill")
 
 
@@ -52,7 +51,7 @@ def contribute(site: Site) -> Contribution:
         return active_passive.contribute(site, spec)
     members = site.controllers
     return Contribution(
-        packages=dict.fromkeys(members, PACKAGES),
+        packages=dict.fromkeys(members, site.distro.layers["database"]),
         files={node.name: artifacts.files(site, spec, node) for node in site.cluster.controllers},
         services=procedures.services(members),
         steps=procedures.steps(site),

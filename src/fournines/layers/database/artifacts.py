@@ -63,7 +63,7 @@ def server(site: Site, spec: DatabaseSpec, node: Node) -> ini.Document:
         "innodb_flush_log_at_trx_commit": 1,
         "sync_binlog": 1,
         "wsrep_on": True,
-        "wsrep_provider": "/usr/lib/galera/libgalera_smm.so",
+        "wsrep_provider": site.distro.layout.galera_provider,
         "wsrep_cluster_name": site.cluster.name,
         "wsrep_cluster_address": "gcomm://" + ",".join(f"{each.replication}:{GROUP_PORT}"
                                                        for each in members),

@@ -12,8 +12,6 @@ from fournines.layers.host import artifacts, health
 from fournines.layers.host.spec import HostSpec
 from fournines.layers.layer import Layer, Site
 
-PACKAGES = ("chrony", "procps", "python3")
-
 
 def exchange(cluster: Cluster, timers: Timers) -> Exchange:
     """Nothing is needed from others."""
@@ -26,7 +24,7 @@ def contribute(site: Site) -> Contribution:
     nodes = tuple(node.name for node in site.cluster.nodes)
     kernel, owner = artifacts.kernel(site.timers), site.secret(artifacts.OWNER_SECRET)
     return Contribution(
-        packages=dict.fromkeys(nodes, PACKAGES),
+        packages=dict.fromkeys(nodes, site.distro.layers["host"]),
         directories=dict.fromkeys(nodes, artifacts.DIRECTORIES),
         files={node.name: artifacts.files(site.cluster, site.timers, spec, node, owner)
                for node in site.cluster.nodes},

@@ -10,8 +10,6 @@ from fournines.layers.images import artifacts, health, procedures
 from fournines.layers.images.spec import ImagesSpec
 from fournines.layers.layer import Layer, Site
 
-PACKAGES = ("glusterfs-server", "glusterfs-client", "glance-common")
-
 
 def exchange(cluster: Cluster, timers: Timers) -> Exchange:
     """Nothing is needed from others."""
@@ -23,7 +21,7 @@ def contribute(site: Site) -> Contribution:
     spec = site.cluster.spec(ImagesSpec) or ImagesSpec()
     members = tuple(node.name for node in artifacts.copies(site.cluster))
     return Contribution(
-        packages=dict.fromkeys(site.controllers, PACKAGES),
+        packages=dict.fromkeys(site.controllers, site.distro.layers["images"]),
         directories=dict.fromkeys(members, artifacts.directories(spec)),
         files={node.name: artifacts.files(site, spec, node) for node in site.cluster.controllers},
         services=procedures.services(site),

@@ -8,6 +8,7 @@ from fournines.artifacts import systemd
 from fournines.artifacts.document import notice, writable
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.cluster.topology import Cluster, Node
+from fournines.distros import Patch
 from fournines.layers.images.spec import ImagesSpec
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
@@ -111,7 +112,9 @@ def mount_unit(site: Site, node: Node) -> systemd.Document:
     the volume looks like; its own is asked first."""
     others = [each for each in copies(site.cluster) if each != node]
     servers = [node, *others] if node in copies(site.cluster) else others
-    client = ["/usr/sbin/glusterfs", "--no-daemon", "--process-name", "fuse",
+    # Stock Glance never calls fsync, so an image would be acknowledged before it is on the disks.
+    sync = () if Patch.GLANCE in site.distro.patches else ("--fuse-mountopts=sync",)
+    client = ["/usr/sbin/glusterfs", "--no-daemon", "--process-name", "fuse", *sync,
               *(f"--volfile-server={each.replication}" for each in servers), f"--volfile-id=/{VOLUME}", MOUNT]
     before = ["network-online.target", GLUSTERD_UNIT]
     return systemd.document({

@@ -9,8 +9,6 @@ from fournines.layers.layer import Layer, Site
 from fournines.layers.loadbalancer import artifacts, health, procedures, witness
 from fournines.layers.loadbalancer.spec import LoadbalancerSpec
 
-PACKAGES = ("haproxy", "keepalived")
-
 
 def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
     return Exchange()
@@ -18,7 +16,7 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 
 def _contribute(site: Site) -> Contribution:
     return Contribution(
-        packages={name: PACKAGES for name in site.controllers},
+        packages=dict.fromkeys(site.controllers, site.distro.layers["loadbalancer"]),
         files={node.name: (*artifacts.files(site, node), *witness.files(site, node))
                for node in site.cluster.controllers},
         services=(*procedures.services(site), *witness.services(site)),

@@ -15,8 +15,6 @@ from fournines.layers.messaging import artifacts, health, procedures
 from fournines.layers.messaging.accounts import DRILL_ACCOUNT
 from fournines.layers.messaging.spec import MessagingSpec
 
-PACKAGES = ("rabbitmq-server", "erlang-base")
-
 
 def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
     spec = cluster.spec(MessagingSpec) or MessagingSpec()
@@ -39,7 +37,7 @@ def _contribute(site: Site) -> Contribution:
 
         return active_passive.contribute(site, spec)
     return Contribution(
-        packages={name: PACKAGES for name in site.controllers},
+        packages=dict.fromkeys(site.controllers, site.distro.layers["messaging"]),
         files={node.name: artifacts.files(site, node) for node in site.cluster.controllers},
         services=procedures.services(site),
         steps=procedures.steps(site),

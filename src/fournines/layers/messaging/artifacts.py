@@ -11,6 +11,7 @@ from ipaddress import IPv4Address
 from fournines.artifacts import environment, erlang, rabbitmq, systemd
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.topology import Node
+from fournines.distros import Patch
 from fournines.layers.layer import Site
 from fournines.layers.messaging.accounts import definitions
 from fournines.layers.messaging.spec import MessagingSpec
@@ -26,7 +27,7 @@ INETRC, DEFINITIONS = "/etc/rabbitmq/inetrc", "/etc/rabbitmq/definitions.json"
 BROKER_DROP_IN = f"/etc/systemd/system/{BROKER_UNIT}.d/fournines.conf"
 EPMD_DROP_IN = f"/etc/systemd/system/{EPMD_UNIT}.d/fournines.conf"
 LOAD_CODE = "/usr/lib/fournines/rabbitmq_code.erl"
-BROKER_FILES = (COOKIE, CONFIG, ADVANCED, ENVIRONMENT, INETRC, DEFINITIONS, BROKER_DROP_IN, LOAD_CODE)
+BROKER_FILES = (COOKIE, CONFIG, ADVANCED, ENVIRONMENT, INETRC, DEFINITIONS, BROKER_DROP_IN)
 TELL_LEADERS = "/usr/lib/fournines/rabbitmq_leaders.erl"   # of a cluster only
 EPMD_FILES = (EPMD_DROP_IN,)
 GUARD_UNIT, GUARD = "fournines-broker-guard.service", "/usr/lib/fournines/broker_guard.py"
@@ -66,13 +67,17 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(INETRC, _inetrc(site).encode()),
         NodeFile(DEFINITIONS, accounts.encode(), 0o640, "root", "rabbitmq", secret=True),
         NodeFile(BROKER_DROP_IN, systemd.emit(_broker_drop_in(site)).encode()),
-        script("messaging", LOAD_CODE, 0o644),
-        script("messaging", TELL_LEADERS, 0o644),
+        *(script("messaging", path, 0o644) for path in patches(site)),
         NodeFile(EPMD_DROP_IN, systemd.emit(_epmd_drop_in(node)).encode()),
         NodeFile(GUARD_UNIT_FILE, systemd.emit(_guard_unit(site, node)).encode()),
         script("messaging", GUARD),
         script("messaging", GUARD_QUESTION, 0o644),
     )
+
+
+def patches(site: Site) -> tuple[str, ...]:
+    """The Erlang files that a clustered broker evaluates at boot. Only RabbitMQ 3.10 gets any."""
+    return (LOAD_CODE, TELL_LEADERS) if Patch.RABBITMQ in site.distro.patches else ()
 
 
 def evaluating(*files: str) -> str:
@@ -162,7 +167,7 @@ def _broker_drop_in(site: Site) -> systemd.Document:
         "Service": {
             "Restart": "on-failure",
             "RestartSec": site.timers.seconds("systemd.restart_delay"),
-            "Environment": evaluating(LOAD_CODE, TELL_LEADERS),
+            **({"Environment": evaluating(*patches(site))} if patches(site) else {}),
             "ExecStartPost": WRITTEN,
             "TimeoutStartSec": waiting_s + 300,
         },

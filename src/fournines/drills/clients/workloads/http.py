@@ -48,11 +48,16 @@ def unanswered(problem: httpx.HTTPError, sent_s: float) -> Reply:
 
 async def log_in(web: httpx.AsyncClient, keystone: KeystoneSettings) -> str:
     """A token for the project, by password. Raises httpx.HTTPError."""
+    return (await authenticate(web, keystone)).headers["X-Subject-Token"]
+
+
+async def authenticate(web: httpx.AsyncClient, keystone: KeystoneSettings) -> httpx.Response:
+    """Keystone's response to a password login. Raises httpx.HTTPError."""
     who = {"name": keystone.user, "domain": {"name": keystone.domain}, "password": keystone.password}
     answer = await web.post(f"{keystone.url}/v3/auth/tokens", json={"auth": {
         "identity": {"methods": ["password"], "password": {"user": who}}, "scope": scope(keystone)}})
     answer.raise_for_status()
-    return answer.headers["X-Subject-Token"]
+    return answer
 
 
 def scope(keystone: KeystoneSettings) -> dict[str, object]:

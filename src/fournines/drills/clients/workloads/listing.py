@@ -3,11 +3,12 @@ one network."""
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 import httpx
 
-from fournines.drills.clients.workloads.http import ask, client, log_in
+from fournines.drills.clients.workloads.http import ask, authenticate, client
 from fournines.drills.clients.workloads.workload import Reply
 from fournines.drills.model.settings import KeystoneSettings
 
@@ -16,7 +17,8 @@ DONE = 200
 
 @dataclass(slots=True)
 class ListingWorkload:
-    """``url`` is that of the listing. See ``workload.Workload``."""
+    """``url`` is that of the listing; ``{project}`` in it stands for the project's ID. See
+    ``workload.Workload``."""
 
     url: str
     keystone: KeystoneSettings
@@ -25,14 +27,19 @@ class ListingWorkload:
     op: str = "list"
     _web: httpx.AsyncClient = field(default_factory=client)
     _token: str = field(default="", repr=False)
+    headers: Mapping[str, str] = field(default_factory=dict)
 
     async def start(self) -> None:
         """Log in once."""
-        self._token = await log_in(self._web, self.keystone)
+        answer = await authenticate(self._web, self.keystone)
+        self._token = answer.headers["X-Subject-Token"]
+        if "{project}" in self.url:
+            self.url = self.url.format(project=answer.json()["token"]["project"]["id"])
 
     async def attempt(self, value: str) -> Reply:
         """See ``workload.Workload``."""
-        return await ask(self._web, "GET", self.url, DONE, headers={"X-Auth-Token": self._token})
+        headers = {**self.headers, "X-Auth-Token": self._token}
+        return await ask(self._web, "GET", self.url, DONE, headers=headers)
 
     async def finish(self) -> None:
         """See ``workload.Workload``."""

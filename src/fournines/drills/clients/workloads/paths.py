@@ -19,6 +19,7 @@ from fournines.drills.model.settings import (
     GLANCE,
     IMAGES,
     KEYSTONE,
+    LISTING_PERIOD_S,
     PERIOD_S,
     SQL_BANK,
     SQL_NEW,
@@ -76,7 +77,8 @@ def _of_services(settings: ClientSettings, keystone: KeystoneSettings, emit: Emi
 
     images = {GLANCE: f"{settings.glance_url}/v2/images?limit=1"} if settings.glance_url else {}
     found: list[Workload] = [KeystoneWorkload(keystone, KEYSTONE, periods_s[KEYSTONE])]
-    found += [ListingWorkload(url, keystone, path, periods_s[path])
+    found += [ListingWorkload(url, keystone, path, periods_s.get(path, LISTING_PERIOD_S),
+                              headers=settings.listing_headers.get(path, {}))
               for path, url in {**images, **settings.listings}.items()]
     if settings.glance_url:
         found.append(ImageWorkload(settings.glance_url, keystone, settings.run, emit, IMAGES,

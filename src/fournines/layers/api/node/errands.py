@@ -59,6 +59,7 @@ class Settings:
     errands: Mapping[str, str]
     stores: Mapping[str, tuple[str, str]] = field(default_factory=dict)
     marks: Mapping[str, str] = field(default_factory=dict)
+    headers: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
 
     @classmethod
     def load(cls) -> Settings:
@@ -216,8 +217,9 @@ class Errand:
         if token is None:
             return
         url = self._url.format(user=token.user, project=token.project)
+        headers = {**self._settings.headers.get(self._name, {}), "X-Auth-Token": token.text}
         try:
-            status, _, _ = request("GET", url, {"X-Auth-Token": token.text}, None, ANSWER_S)
+            status, _, _ = request("GET", url, headers, None, ANSWER_S)
         except TimeoutError:
             return
         except (OSError, http.client.HTTPException) as error:

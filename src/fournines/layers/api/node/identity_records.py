@@ -51,11 +51,12 @@ def known(services: Iterable[str]) -> Json:
     schemas: Json = {}
     records: Json = {"mark": "", "endpoints": [], "users": []}
     for service in services:
-        package, migrations, config = service.split(":")
-        connection = connect(config)
+        package, migrations, config, *named = service.split(":")
+        section, name = named or ("database", package)
+        connection = connect(config, section)
         try:
             at = column(connection, "SELECT version_num FROM alembic_version")
-            schemas[package] = {"at": at, "heads": heads(package_folder(package) / migrations)}
+            schemas[name] = {"at": at, "heads": heads(package_folder(package) / migrations)}
             if package == "keystone":
                 records = identity_records(connection)
         finally:
@@ -63,13 +64,13 @@ def known(services: Iterable[str]) -> Json:
     return {"schemas": schemas, **records}
 
 
-def connect(config: str) -> Any:
+def connect(config: str, section: str = "database") -> Any:
     """Open the database that a service's configuration file names, with that service's own account."""
     import pymysql
 
     settings = configparser.RawConfigParser(strict=False)
     settings.read(config, encoding="utf-8")
-    url = urllib.parse.urlsplit(settings.get("database", "connection").replace("\\$", "$"))
+    url = urllib.parse.urlsplit(settings.get(section, "connection").replace("\\$", "$"))
     return pymysql.connect(
         host=url.hostname, port=url.port or 3306, user=url.username,
         password=urllib.parse.unquote(url.password or ""), database=url.path.lstrip("/"),
@@ -290,7 +291,7 @@ def serve(asked: Json) -> Json:
     for service, url in asked["errands"].items():
         began = time.monotonic()
         ask("GET", url.format(user=of["user"]["id"], project=of["project"]["id"]), None,
-            {"X-Auth-Token": issued})
+            {**asked.get("headers", {}).get(service, {}), "X-Auth-Token": issued})
         seconds[service] = round(time.monotonic() - began, 3)
     return seconds
 

@@ -1,17 +1,21 @@
-"""The OpenStack services that the layer knows, in the order in which they are brought up."""
+"""The supported OpenStack services. ``SERVICES`` is the only registration, in start order."""
 
 from __future__ import annotations
 
 from fournines.cluster.topology import Cluster
-from fournines.layers.api.services import ceilometer, cinder, glance, keystone, neutron
+from fournines.layers.api import settings
+from fournines.layers.api.services import ceilometer, cinder, glance, keystone, neutron, placement
 from fournines.layers.api.services.service import ApiService
-from fournines.layers.api.spec import ApiSpec
 
 SERVICES: tuple[ApiService, ...] = (
-    keystone.SERVICE, glance.SERVICE, cinder.SERVICE, neutron.SERVICE, ceilometer.SERVICE)
+    keystone.SERVICE, glance.SERVICE, placement.SERVICE, cinder.SERVICE, neutron.SERVICE, ceilometer.SERVICE)
 
 
 def chosen(cluster: Cluster) -> tuple[ApiService, ...]:
-    """Those that the cluster file asks for."""
-    spec = cluster.spec(ApiSpec) or ApiSpec()
-    return tuple(service for service in SERVICES if service.name in spec.services)
+    """The services that the cluster file names."""
+    return tuple(service for service in SERVICES if service.name in settings.spec_of(cluster).services)
+
+
+def packages_of(release: str) -> tuple[str, ...]:
+    """The packages of all services that are supported on a release."""
+    return tuple(name for service in SERVICES if release in service.releases for name in service.packages)

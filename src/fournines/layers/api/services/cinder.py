@@ -26,8 +26,8 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     return (
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "cinder", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, CINDER_WSGI)),
-        units.unit_file(site, UNIT, "cinder", "OpenStack Block Storage API", uwsgi.command(UWSGI),
-                        port=PORT),
+        units.unit_file(site, UNIT, "cinder", "OpenStack Block Storage API",
+                        uwsgi.command(UWSGI, site.distro.layout), port=PORT),
     )
 
 
@@ -46,7 +46,7 @@ def _config(site: Site, node: Node) -> ini.Document:
             "state_path": "/var/lib/cinder",
             **messaging.get("DEFAULT", {}),
         },
-        "database": settings.database(site, SERVICE.sql_account),
+        **SERVICE.database_sections(site),
         "keystone_authtoken": settings.authtoken(site, "cinder", IDENTITY_SECRET),
         "oslo_concurrency": {"lock_path": "/run/lock/cinder"},
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
@@ -55,8 +55,9 @@ def _config(site: Site, node: Node) -> ini.Document:
 
 
 SERVICE = ApiService(
-    name="cinder", unit=UNIT, agent="cinder-api", port=PORT, packages=("cinder-api", "python3-pymysql"),
+    name="cinder", unit=UNIT, agent="cinder-api", port=PORT, packages=("cinder-api",),
     endpoint=Endpoint("volumev3", "OpenStack Block Storage", "/v3/%(project_id)s"),
     errand="/v3/{project}/types?limit=1", config=CONFIG,
     migrate=Run(("cinder-manage", "db", "sync"), user="cinder", timeout_s=600.0),
-    migrations="db/migrations/versions", files=files, wsgi=CINDER_WSGI, identity_secret=IDENTITY_SECRET)
+    migrations="db/migrations/versions", files=files, wsgi=CINDER_WSGI, identity_secret=IDENTITY_SECRET,
+    releases=("2025.1", "zed"), listing="/v3/volumes?limit=1")

@@ -10,6 +10,7 @@ from fournines.artifacts import ini
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Node
+from fournines.distros import Patch
 from fournines.layers.api import settings, units
 from fournines.layers.api.services.service import ApiService, Endpoint
 from fournines.layers.layer import Site
@@ -29,10 +30,11 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """What the service is started with."""
     # A store that hangs is found by errands. Pacemaker has none, and finds it by the workers that it holds.
     threads = () if settings.is_active_passive(site.cluster) else ("--files-in-threads",)
-    command = (SCRIPT, *threads, f"--config-file={CONFIG}")
+    patched = Patch.GLANCE in site.distro.patches
+    command = (*((SCRIPT, *threads) if patched else ("/usr/bin/glance-api",)), f"--config-file={CONFIG}")
     return (
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "glance", secret=True),
-        script("api", SCRIPT),
+        *((script("api", SCRIPT),) if patched else ()),
         units.unit_file(site, UNIT, "glance", "OpenStack Image API", command, port=PORT,
                         mount=_store(site)),
     )
@@ -58,7 +60,7 @@ def _config(site: Site, node: Node) -> ini.Document:
             "enabled_backends": "local:file",
             **messaging.get("DEFAULT", {}),
         },
-        "database": settings.database(site, SERVICE.sql_account),
+        **SERVICE.database_sections(site),
         "glance_store": {"default_backend": "local"},
         "keystone_authtoken": settings.authtoken(site, "glance", IDENTITY_SECRET),
         **{store: {"filesystem_store_datadir": directory, "filesystem_store_chunk_size": _CHUNK_BYTES}
@@ -72,10 +74,10 @@ def _config(site: Site, node: Node) -> ini.Document:
 
 
 SERVICE = ApiService(
-    name="glance", unit=UNIT, agent="glance-api", port=PORT, packages=("glance-api", "python3-pymysql"),
+    name="glance", unit=UNIT, agent="glance-api", port=PORT, packages=("glance-api",),
     endpoint=Endpoint("image", "OpenStack Image"), errand="/v2/images?limit=1", config=CONFIG,
     migrate=Run(("glance-manage", "db", "sync"), user="glance", timeout_s=600.0),
     migrations="db/sqlalchemy/alembic_migrations/versions",
-    files=files, store=_store,
+    files=files, store=_store, releases=("2025.1", "zed"), listing="/v2/images?limit=1", drill_layer="images",
     directories=tuple(NodeDirectory(directory, 0o750, "glance", "glance") for directory in (STAGING, TASKS)),
     identity_secret=IDENTITY_SECRET)

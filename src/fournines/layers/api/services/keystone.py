@@ -6,12 +6,15 @@ every address and would collide with the load balancer on the VIP.
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from fournines.artifacts import ini
 from fournines.blueprint.contribution import SecretKind, SecretNeed
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.requests import Run
 from fournines.cluster.fernet import FernetKeys
 from fournines.cluster.topology import Node
+from fournines.distros import Patch
 from fournines.layers.api import settings, units, uwsgi
 from fournines.layers.api.services.service import ApiService, Endpoint
 from fournines.layers.layer import Site
@@ -22,17 +25,20 @@ CONFIG, UWSGI = "/etc/keystone/keystone.conf", "/etc/keystone/fournines-uwsgi.in
 FERNET_KEYS, CREDENTIAL_KEYS = "/etc/keystone/fernet-keys", "/etc/keystone/credential-keys"
 FERNET_SECRET, CREDENTIAL_SECRET = "api.keystone.fernet-keys", "api.keystone.credential-keys"
 SCRIPT = "/usr/lib/fournines/keystone_wsgi.py"
-KEYSTONE_WSGI = uwsgi.Application("keystone", "keystone-api", SCRIPT, settings.IDENTITY_PORT, forks=True)
+KEYSTONE_WSGI = uwsgi.Application("keystone", "keystone-api", "/usr/bin/keystone-wsgi-public",
+                                  settings.IDENTITY_PORT, forks=True)
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """What the service is started with."""
+    patched = Patch.KEYSTONE in site.distro.patches
+    application = replace(KEYSTONE_WSGI, script=SCRIPT) if patched else KEYSTONE_WSGI
     return (
         NodeFile(CONFIG, ini.emit(_config(site)).encode(), 0o640, "root", "keystone", secret=True),
-        NodeFile(UWSGI, uwsgi.emit(site, node, KEYSTONE_WSGI)),
-        script("api", SCRIPT, 0o644),
-        units.unit_file(site, UNIT, "keystone", "OpenStack Identity API", uwsgi.command(UWSGI),
-                        port=settings.IDENTITY_PORT),
+        NodeFile(UWSGI, uwsgi.emit(site, node, application)),
+        *((script("api", SCRIPT, 0o644),) if patched else ()),
+        units.unit_file(site, UNIT, "keystone", "OpenStack Identity API",
+                        uwsgi.command(UWSGI, site.distro.layout), port=settings.IDENTITY_PORT),
     )
 
 
@@ -69,7 +75,7 @@ def _config(site: Site) -> ini.Document:
         },
         "cache": settings.cache(site),
         "credential": {"key_repository": CREDENTIAL_KEYS},
-        "database": settings.database(site, SERVICE.sql_account),
+        **SERVICE.database_sections(site),
         "fernet_tokens": {
             "key_repository": FERNET_KEYS,
             "max_active_keys": max(3, len(_keys(site, FERNET_SECRET))),
@@ -92,7 +98,7 @@ def _config(site: Site) -> ini.Document:
 SERVICE = ApiService(
     name="keystone", unit=UNIT, agent="keystone", port=settings.IDENTITY_PORT,
     repeatable_post="/v3/auth/tokens", errand="/v3/users/{user}/application_credentials",
-    packages=("keystone", "python3-pymysql"),
+    packages=("keystone",), releases=("2025.1", "zed"),
     endpoint=Endpoint("identity", "OpenStack Identity", "/v3"), config=CONFIG,
     migrate=Run(("keystone-manage", "db_sync"), user="keystone", timeout_s=600.0),
     migrations="common/sql/migrations/versions",

@@ -30,8 +30,8 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "neutron", secret=True),
         NodeFile(ML2, ini.emit(_ml2()).encode(), 0o640, "root", "neutron"),
         NodeFile(UWSGI, uwsgi.emit(site, node, NEUTRON_WSGI)),
-        units.unit_file(site, UNIT, "neutron", "OpenStack Networking API", uwsgi.command(UWSGI),
-                        port=PORT),
+        units.unit_file(site, UNIT, "neutron", "OpenStack Networking API",
+                        uwsgi.command(UWSGI, site.distro.layout), port=PORT),
         units.unit_file(site, RPC_UNIT, "neutron", "OpenStack Networking RPC server",
                         ("/usr/bin/neutron-rpc-server", *ARGUMENTS)),
     )
@@ -58,7 +58,7 @@ def _config(site: Site, node: Node) -> ini.Document:
             "notify_nova_on_port_data_changes": False,
             **messaging.get("DEFAULT", {}),
         },
-        "database": settings.database(site, SERVICE.sql_account),
+        **SERVICE.database_sections(site),
         "experimental": {"linuxbridge": True},
         "keystone_authtoken": settings.authtoken(site, "neutron", IDENTITY_SECRET),
         "oslo_concurrency": {"lock_path": "/run/lock/neutron"},
@@ -83,8 +83,8 @@ def _ml2() -> ini.Document:
 
 SERVICE = ApiService(
     name="neutron", unit=UNIT, companions=(RPC_UNIT,), agent="neutron-server", port=PORT,
-    packages=("neutron-api", "neutron-rpc-server", "python3-pymysql"),
+    packages=("neutron-api", "neutron-rpc-server"),
     endpoint=Endpoint("network", "OpenStack Networking"), errand="/v2.0/networks?limit=1", config=CONFIG,
     migrate=Run(("neutron-db-manage", *ARGUMENTS, "upgrade", "heads"), user="neutron", timeout_s=900.0),
     migrations="db/migration/alembic_migrations/versions", files=files, wsgi=NEUTRON_WSGI,
-    identity_secret=IDENTITY_SECRET)
+    identity_secret=IDENTITY_SECRET, listing="/v2.0/networks?limit=1")

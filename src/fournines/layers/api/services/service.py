@@ -1,9 +1,9 @@
-"""ApiService: all that the layer has to know of one OpenStack service. One file beside this one for each."""
+"""ApiService: the description of one OpenStack service. Each service has one file beside this one."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
 
 from fournines.artifacts import ini
 from fournines.blueprint.contribution import BrokerAccount, SecretKind, SecretNeed, SqlAccount
@@ -13,11 +13,12 @@ from fournines.cluster.topology import Node
 from fournines.layers.api import settings
 from fournines.layers.api.uwsgi import Application
 from fournines.layers.layer import Site
+from fournines.layers.oslo import Section
 
 
 @dataclass(frozen=True, slots=True)
 class Endpoint:
-    """A service's entry in the catalogue; ``type`` is OpenStack's word for what it does."""
+    """A service's entry in Keystone's catalog. ``type`` is the service type, such as ``image``."""
 
     type: str
     description: str
@@ -25,82 +26,135 @@ class Endpoint:
 
 
 @dataclass(frozen=True, slots=True)
-class ApiService:
-    """One service. ``name`` is also that of its Python package, its system user, its database and its
-    accounts, unless ``project`` is. ``unit`` is what answers, ``companions`` are units that belong to it;
-    ``agent`` is the resource agent that runs them all. ``port`` 0 and no ``endpoint``: a service that nobody
-    calls. ``files`` are those whose change needs a restart, ``keys`` those that the service reads anew by
-    itself. ``migrate`` brings the schema to what the installed version wants, from any older one, None where
-    it has no database; ``migrations`` is where its revisions lie, below its Python package;
-    ``repeatable_post`` as in Listener. ``errand`` is what it is asked for to see whether it serves: a path
-    whose answer takes its database, and that any user may ask; ``{user}`` and ``{project}`` are ids.
-    ``store`` is the directory that all members share and none serves without, where there is one. ``role`` is
-    what its user has on the project of the services. ``wsgi`` is what uWSGI serves it with, None where it
-    serves itself and takes any number of requests."""
+class Database:
+    """One database of a service."""
 
     name: str
+    """The name of the database and of the account that owns it."""
+    migrate: tuple[Run, ...]
+    """Commands that bring the schema to the installed version, in order. They must be safe to repeat."""
+    revisions: str
+    """The directory of its Alembic revisions, below the service's Python package."""
+    section: str = "database"
+    """The section of the service's configuration that has its ``connection``."""
+
+    @property
+    def account(self) -> SqlAccount:
+        """The account that owns this database and nothing else."""
+        return SqlAccount(self.name, self.name, f"api.{self.name}.database")
+
+
+@dataclass(frozen=True, slots=True)
+class ApiService:
+    """One service. The cluster file's schema, listeners, accounts, drills, the lab's packages and the
+    reference page are all derived from these values."""
+
+    name: str
+    """The name in cluster files. Also its Python package, system user and accounts, unless ``project`` is."""
     unit: str
+    """The systemd unit that serves the API."""
     agent: str
+    """The resource agent for the pattern active-passive. Empty if no supported release needs one."""
     packages: tuple[str, ...]
     config: str
+    """The path of its main configuration file."""
     files: Callable[[Site, Node], tuple[NodeFile, ...]]
+    """Its files on one node. A change to any of them restarts the service."""
     port: int = 0
+    """0 for a service without an API."""
     endpoint: Endpoint | None = None
     migrate: Run | None = None
+    """With ``migrations``: shorthand for one entry in ``databases``, named after the service."""
     migrations: str = ""
     companions: tuple[str, ...] = ()
+    """Its other systemd units."""
     directories: tuple[NodeDirectory, ...] = ()
     keys: Callable[[Site], tuple[NodeFile, ...]] = lambda site: ()
+    """Files that the service re-reads without a restart."""
     secrets: tuple[SecretNeed, ...] = ()
+    """Secrets other than its passwords."""
     identity_secret: str = ""
+    """The name of the secret with its Keystone password. Empty if it has no Keystone user."""
     role: str = "service"
+    """The role of that user on the project ``service``."""
     project: str = ""
     check_path: str = "/healthcheck"
+    """A path that answers 200 without a token, for HAProxy's health check."""
     repeatable_post: str = ""
+    """The path of a POST that HAProxy may send to a second member."""
     errand: str = ""
+    """The path for the agent check: a GET that reads the database and that any project member may send.
+    ``{user}`` and ``{project}`` stand for the caller's IDs."""
     store: Callable[[Site], str] = lambda site: ""
+    """The shared directory that a member needs in order to serve, if any."""
     wsgi: Application | None = None
+    """How uWSGI serves it. None if it has its own server, without a limit on concurrent requests."""
+    databases: tuple[Database, ...] = ()
+    """Its databases, in the order in which they are migrated."""
+    releases: tuple[str, ...] = ("zed",)
+    """The OpenStack releases on which it is supported."""
+    listing: str = ""
+    """The path that drills GET through the VIP, with ``{project}`` as in ``errand``. Empty for none."""
+    headers: Mapping[str, str] = field(default_factory=dict, hash=False)
+    """HTTP headers that ``errand`` and ``listing`` need, such as a microversion."""
+    uses_broker: bool = True
+    drill_layer: str = "api"
+    """The layer that a cluster must have for this service's drills."""
+
+    def __post_init__(self) -> None:
+        if self.migrate and not self.databases:
+            object.__setattr__(self, "databases", (Database(self.user, (self.migrate,), self.migrations),))
+
+    @property
+    def title(self) -> str:
+        """Its name in messages."""
+        return self.user.capitalize()
 
     @property
     def user(self) -> str:
-        """Its system user, and its user in Keystone where it has one (``identity_secret``)."""
+        """Its system user, and its Keystone user if it has one."""
         return self.project or self.name
 
     @property
     def units(self) -> tuple[str, ...]:
-        """All of its units."""
+        """All of its systemd units."""
         return (self.unit, *self.companions)
 
     @property
     def sql_account(self) -> SqlAccount:
-        """Its own database, and nobody else's."""
+        """The account of the database that is named after the service."""
         return SqlAccount(self.user, self.user, f"api.{self.user}.database")
 
     @property
     def broker_account(self) -> BrokerAccount:
-        """Its own account at the broker."""
+        """Its RabbitMQ account."""
         return BrokerAccount(self.user, f"api.{self.user}.broker")
 
     @property
     def needs(self) -> tuple[SecretNeed, ...]:
-        """Every secret it uses."""
-        names = (*((self.sql_account.secret,) if self.migrate else ()), self.broker_account.secret,
+        """All secrets that it uses."""
+        names = (*(database.account.secret for database in self.databases),
+                 *((self.broker_account.secret,) if self.uses_broker else ()),
                  *((self.identity_secret,) if self.identity_secret else ()))
         return (*(SecretNeed(name, SecretKind.PASSWORD) for name in names), *self.secrets)
+
+    def database_sections(self, site: Site, *, limited: bool = True) -> dict[str, Section]:
+        """The configuration section of each database. Without ``limited``, statements have no timeout."""
+        return {database.section: settings.database(site, database.account, limited=limited)
+                for database in self.databases}
 
     def manage_files(self, site: Site) -> tuple[NodeFile, ...]:
         """The file that oslo.config reads after ``config`` for the service's manage command. It removes the
         statement timeout, because a purge or an online data migration may run one statement for minutes."""
-        if self.migrate is None:
-            return ()
-        content = ini.emit(ini.oslo({"database": settings.database(site, self.sql_account, limited=False)}))
-        path = f"/etc/{self.user}/{self.migrate.argv[0]}.conf"
-        return (NodeFile(path, content.encode(), 0o640, "root", self.user, secret=True),)
+        programs = dict.fromkeys(run.argv[0] for database in self.databases for run in database.migrate)
+        content = ini.emit(ini.oslo(self.database_sections(site, limited=False))).encode()
+        return tuple(NodeFile(f"/etc/{self.user}/{program}.conf", content, 0o640, "root", self.user,
+                              secret=True) for program in programs)
 
     def url(self, site: Site) -> str:
-        """Where clients reach it: the VIP."""
+        """Its URL at the VIP."""
         return f"http://{settings.vip(site)}:{self.port}{self.endpoint.path if self.endpoint else ''}"
 
     def member_url(self, site: Site, node: Node) -> str:
-        """One member of it: where it listens on that node."""
+        """Its URL on one node."""
         return f"http://{settings.listening(site, node)}:{self.port}"

@@ -14,8 +14,6 @@ from fournines.layers.messaging.active_passive import artifacts, health, procedu
 from fournines.layers.messaging.artifacts import COOKIE_SECRET, DATADIR
 from fournines.layers.messaging.spec import MessagingSpec
 
-PACKAGES = ("rabbitmq-server", "erlang-base")
-
 
 def exchange(cluster: Cluster, timers: Timers, spec: MessagingSpec) -> Exchange:
     """Its group. Raises ClusterFileError where it has no volume."""
@@ -32,7 +30,7 @@ def contribute(site: Site, spec: MessagingSpec) -> Contribution:
     volume, nodes = volume_of(site.cluster, spec), site.controllers
     files = dict.fromkeys(nodes, artifacts.files(site, spec))
     return Contribution(
-        packages=dict.fromkeys(nodes, PACKAGES),
+        packages=dict.fromkeys(nodes, site.distro.layers["messaging"]),
         directories=dict.fromkeys(nodes, artifacts.DIRECTORIES),
         files=files,
         services=procedures.services(nodes),

@@ -17,7 +17,7 @@ from fournines.blueprint.volumes import Volume
 from fournines.layers.layer import Site
 from fournines.layers.messaging.active_passive.artifacts import CODE_SCRIPT, HERE, WAIT_FOR_COMMIT
 from fournines.layers.messaging.active_passive.resources import RABBITMQ
-from fournines.layers.messaging.artifacts import BROKER_FILES, BROKER_UNIT, DATADIR, EPMD_PORT
+from fournines.layers.messaging.artifacts import BROKER_FILES, BROKER_UNIT, DATADIR, EPMD_PORT, LOAD_CODE
 from fournines.layers.messaging.health import BROKER, PORT_MAPPER, asking, parse_broker, parse_port_mapper
 
 BOOT, CODE = "messaging.boot", "messaging.code"
@@ -51,7 +51,7 @@ def probes(nodes: tuple[str, ...], files: Mapping[str, Sequence[NodeFile]]) -> t
         left(nodes).asked(),
         first_entry(LOCAL_QUEUES, nodes, DATADIR, unless_mounted="xfs", matching=_QUEUE_DIRECTORY),
         Probe(CODE, dict.fromkeys(nodes, current), parse_code),
-        in_force(nodes).asked(files, (*BROKER_FILES, WAIT_FOR_COMMIT)),
+        in_force(nodes).asked(files, (*BROKER_FILES, LOAD_CODE, WAIT_FOR_COMMIT)),
     )
 
 

@@ -29,7 +29,7 @@ case rabbit_boot_state:get() of
                   andalso lists:all(Nothing, rabbit_amqqueue:list()),
         io:format("{\"running\": ~b, \"members\": ~b, \"reached\": [~s], \"serving\": ~b, "
                   "\"astray\": ~b, \"apart\": [~s], \"lacks\": ~b, \"swollen\": ~s}",
-                  [length(rabbit_nodes:all_running()), length(rabbit_nodes:all()), Names(nodes()),
+                  [length(rabbit_mnesia:cluster_nodes(running)), length(rabbit_nodes:all()), Names(nodes()),
                    length(Serving), length(Serving -- Joined), Names(Apart), Lacks, Swollen]);
     State ->
         Calls = [{Module, Name} || Process <- erlang:processes(),

@@ -2,11 +2,13 @@
 %% Evaluated inside the running broker by erl_call(1): milliseconds, where rabbitmqctl starts a whole Erlang VM.
 %% Until the broker is ready nothing but its boot state may be asked: most functions of RabbitMQ 3.10 load the
 %% feature flags on first use, and a caller that does so while the broker boots deadlocks the boot for good.
+%% Only local state is read. In RabbitMQ 4.0, rabbit_nodes:all_running and rabbit_amqqueue:list call every
+%% member, and wait up to 10 s for one that is down.
 case rabbit_boot_state:get() of
     ready ->
-        Running = rabbit_nodes:all_running(),
+        Running = rabbit_mnesia:cluster_nodes(running),
         Members = rabbit_nodes:all(),
-        Queues = [Q || Q <- rabbit_amqqueue:list(), amqqueue:get_type(Q) =:= rabbit_quorum_queue],
+        Queues = [Q || Q <- ets:tab2list(rabbit_queue), amqqueue:get_type(Q) =:= rabbit_quorum_queue],
         Label = fun(Q) ->
                     {resource, Vhost, _, Name} = amqqueue:get_name(Q),
                     <<Vhost/binary, " ", Name/binary>>

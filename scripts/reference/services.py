@@ -1,0 +1,19 @@
+"""services.md: the OpenStack services that a cluster file may name."""
+
+from __future__ import annotations
+
+import markdown
+from markdown import table
+
+from fournines.layers.api.services import SERVICES
+
+
+def page() -> str:
+    """One row for each service."""
+    rows = ((f"`{each.name}`", ", ".join(each.releases), str(each.port or "none"),
+             each.endpoint.type if each.endpoint else "none",
+             ", ".join(database.name for database in each.databases) or "none", ", ".join(each.units),
+             f"`{each.config}`") for each in SERVICES)
+    return markdown.page(
+        "OpenStack services", "The values of `layers.api.services`. See [API services](../layers/api.md).",
+        table(("service", "releases", "port", "catalog type", "databases", "units", "configuration"), rows))

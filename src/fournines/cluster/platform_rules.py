@@ -1,0 +1,48 @@
+"""The rule that refuses what a cluster file's platform does not support."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Protocol, runtime_checkable
+
+from fournines.cluster.document import Problem
+from fournines.cluster.draft import Draft
+from fournines.distros import DISTROS, Distro, distros_with
+
+
+@runtime_checkable
+class DependsOnPlatform(Protocol):
+    """Layer settings with values that only some platforms support."""
+
+    def unsupported(self, distro: Distro) -> Iterator[Problem]:
+        """A problem for each such value. Paths are relative to the layer."""
+        ...
+
+
+def platform(draft: Draft) -> Iterator[Problem]:
+    """``distro`` must ship ``release``, and the platform must support every layer, pattern and service."""
+    if not draft.release:
+        return
+    candidates = distros_with(draft.release)
+    distro = DISTROS.get(draft.distro, candidates[0])
+    if distro not in candidates:
+        yield Problem(("distro",), f"{distro.title} ships release {distro.release}, not {draft.release}",
+                      f"write distro: {candidates[0].name}, or release: {distro.release}")
+        return
+    for layer, settings in draft.layers.items():
+        yield from _of_layer(layer, settings, distro)
+
+
+def _of_layer(layer: str, settings: object, distro: Distro) -> Iterator[Problem]:
+    on = f"release {distro.release} ({distro.title})"
+    if reason := distro.unsupported_layers.get(layer):
+        other = next(each for each in DISTROS.values() if layer not in each.unsupported_layers)
+        yield Problem(("layers", layer), f"layer {layer} is not supported on {on}, because {reason}",
+                      f"remove the layer, or write release: {other.release}", at_key=True)
+    elif getattr(settings, "pattern", "") == "active-passive" and not distro.active_passive:
+        other = next(each for each in DISTROS.values() if each.active_passive)
+        yield Problem(("layers", layer, "pattern"), f"pattern active-passive is not supported on {on}",
+                      f"write pattern: active-active, or release: {other.release}")
+    elif isinstance(settings, DependsOnPlatform):
+        for problem in settings.unsupported(distro):
+            yield Problem(("layers", layer, *problem.path), problem.what, problem.instead)

@@ -1,0 +1,18 @@
+"""Debian 13 (trixie) with OpenStack 2025.1 (Epoxy). All programs run as packaged."""
+
+from __future__ import annotations
+
+from fournines.distros import debian
+from fournines.distros.distro import Distro
+
+_PACEMAKER = "Fournines does not configure Pacemaker 3 yet"
+
+DEBIAN13 = Distro(
+    name="debian13", title="Debian 13", codename="trixie", os_release=("debian", "13"),
+    release="2025.1", release_aliases=("epoxy",), oslo_messaging=(16, 1),
+    base=debian.BASE, layers=debian.LAYERS,
+    unwanted=tuple(sorted((*debian.UNWANTED, "nvmf-autoconnect.service"))),
+    unsupported_layers={"membership": _PACEMAKER, "storage": _PACEMAKER, "san": _PACEMAKER,
+                        "network": "its Neutron has no Linux bridge driver"},
+    active_passive=False,
+)
