@@ -68,6 +68,26 @@ class BrokerAccount:
 
 
 @dataclass(frozen=True, slots=True)
+class RbdClient:
+    """A Ceph user that a service needs. The ceph layer creates it and its pools, and installs its keyring."""
+
+    user: str
+    """The name without ``client.``."""
+    pools: tuple[str, ...]
+    """Pools that it reads and writes."""
+    nodes: tuple[str, ...]
+    """Nodes that get its keyring."""
+    group: str
+    """The Unix group that may read the keyring."""
+    read_only_pools: tuple[str, ...] = ()
+
+    @property
+    def keyring(self) -> str:
+        """The path of the keyring on the nodes."""
+        return f"/etc/ceph/ceph.client.{self.user}.keyring"
+
+
+@dataclass(frozen=True, slots=True)
 class Exchange:
     """Phase one: what a layer needs others to provide for it.
 
@@ -88,6 +108,7 @@ class Exchange:
     before_service_resources: tuple[str, ...] = ()
     hardware: tuple[Hardware, ...] = ()
     before_pacemaker: tuple[str, ...] = ()
+    rbd_clients: tuple[RbdClient, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

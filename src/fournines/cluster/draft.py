@@ -15,6 +15,7 @@ from fournines.cluster.document import Data, Path, Problem
 from fournines.cluster.notation import Wrong, parse_address, parse_network
 from fournines.cluster.platforms import parse_distro, parse_release
 from fournines.cluster.schema import USUAL_DOMAINS, NodeSection
+from fournines.cluster.topology import CONTROLLER, ROLES
 from fournines.cluster.wording import closest, proposal, thing
 
 Value = TypeVar("Value")
@@ -35,6 +36,12 @@ class DraftNode:
     repeated_domains: tuple[str, ...]
     arbitrator: bool
     login: tuple[str, int]
+    roles: tuple[str, ...] | None = None
+    """As written, or None if the file gives none."""
+
+    def has(self, role: str) -> bool:
+        """Whether the node has the role. An arbitrator has none."""
+        return role in (self.roles or (CONTROLLER,)) and not self.arbitrator
 
 
 def called(node: DraftNode) -> str:
@@ -57,6 +64,11 @@ class Draft:
     problems: tuple[Problem, ...] = ()
     release: str = ""
     distro: str = ""
+
+    @property
+    def controller_count(self) -> int:
+        """The number of controllers. A node that could not be read counts as one."""
+        return self.nodes_written - sum(not node.has(CONTROLLER) for node in self.nodes)
 
 
 def draft_of(data: Data, layers: Mapping[str, object | None]) -> Draft:
@@ -102,7 +114,12 @@ def _node(path: Path, node: dict[str, Data], data: Data, networks: tuple[str, ..
     name = node.get("name")
     repeated = tuple(kind for kind in USUAL_DOMAINS if kind in node and kind in _group(node.get("domains")))
     return DraftNode(path, name if isinstance(name, str) else "", addresses, frozenset(meant), repeated,
-                     node.get("arbitrator") is True, _login(_group(node.get("reach"))))
+                     node.get("arbitrator") is True, _login(_group(node.get("reach"))),
+                     _roles(node.get("roles")))
+
+
+def _roles(written: Data) -> tuple[str, ...] | None:
+    return tuple(role for role in ROLES if role in written) if isinstance(written, list) else None
 
 
 def _login(reach: dict[str, Data]) -> tuple[str, int]:

@@ -30,7 +30,7 @@ from fournines.cluster.schema import (
 )
 from fournines.cluster.timers.derive import BY_NAME, derive
 from fournines.cluster.timers.overrides import read_overrides
-from fournines.cluster.topology import Cluster, DrillRules, Network, Node, Reach, Recovery, Vip
+from fournines.cluster.topology import ROLES, Cluster, DrillRules, Network, Node, Reach, Recovery, Vip
 from fournines.cluster.wording import problems_of
 from fournines.distros import distros_with
 from fournines.errors import ClusterFileError
@@ -155,7 +155,8 @@ def _cluster(model: ClusterFile, draft: Draft) -> Cluster:
 def _node(section: NodeSection, addresses: Mapping[str, IPv4Address]) -> Node:
     usual = {kind: getattr(section, kind) for kind in USUAL_DOMAINS}
     domains = {kind: value for kind, value in usual.items() if value is not None} | section.domains
-    return Node(section.name, addresses, domains, section.arbitrator, _reach(section.reach or ReachSection()))
+    return Node(section.name, addresses, domains, section.arbitrator, _reach(section.reach or ReachSection()),
+                tuple(role for role in ROLES if role in section.roles))
 
 
 def _reach(section: ReachSection) -> Reach:

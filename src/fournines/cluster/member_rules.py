@@ -9,6 +9,7 @@ from typing import Any
 from fournines.cluster.document import Problem
 from fournines.cluster.draft import Draft, called
 from fournines.cluster.fencing_speed import WATCHDOG
+from fournines.cluster.topology import CONTROLLER
 from fournines.cluster.wording import proposal
 
 _BMC = re.compile(r"fence_(redfish|ipmilan|ipmilanplus|idrac|imm|ilo[2-5]?)")   # has one machine
@@ -20,7 +21,7 @@ _ACTIVE_PASSIVE = (*_ALWAYS, "database", "messaging", "api", "network")
 def membership(draft: Draft) -> Iterator[Problem]:
     """What runs on one node at a time is run by Pacemaker, and Pacemaker is nothing without members."""
     if "membership" in draft.layers:
-        controllers = sum(not node.arbitrator for node in draft.nodes)
+        controllers = draft.controller_count
         if draft.nodes_written == len(draft.nodes) and controllers < 2:
             yield Problem(("layers", "membership"), "layer membership has nobody to take over: there is "
                           f"{'one node' if controllers else 'no node'} that runs services",
@@ -76,7 +77,7 @@ def _fencing(draft: Draft) -> Iterator[Problem]:
                       "{NAME: {ip: ADDRESS}}, secrets: {password: bmc}}]; in a lab, fencing: lab",
                       at_key=True)
         return
-    names = [node.name for node in draft.nodes if node.name and not node.arbitrator]
+    names = [node.name for node in draft.nodes if node.name and node.has(CONTROLLER)]
     for index, device in enumerate(devices):
         for name in device.nodes:
             if name not in names:
@@ -115,7 +116,8 @@ def _watchdog(draft: Draft, devices: Any, names: list[str]) -> Iterator[Problem]
         path = ("layers", "membership", "fencing", index)
         if watchdog.agent != WATCHDOG:
             continue
-        arbitrated = getattr(draft.layers["membership"], "arbitrator", "") or len(names) < len(draft.nodes)
+        arbitrated = getattr(draft.layers["membership"], "arbitrator", "") or any(
+            node.arbitrator for node in draft.nodes)
         if len(names) == 2 and not arbitrated:
             yield Problem(path, "of two nodes that lose each other both keep quorum, and the watchdog of "
                           "neither resets it", "add an arbitrator: a third node with arbitrator: true")

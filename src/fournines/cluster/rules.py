@@ -16,6 +16,7 @@ from fournines.cluster.document import Path, Problem
 from fournines.cluster.draft import NODE_KEYS, Draft, DraftNode, called
 from fournines.cluster.member_rules import membership
 from fournines.cluster.platform_rules import platform
+from fournines.cluster.role_rules import needs_address, roles
 from fournines.cluster.topology import Cluster
 from fournines.cluster.wording import proposal
 from fournines.findings import Finding, Severity
@@ -47,7 +48,7 @@ def _gateways(draft: Draft) -> Iterator[Problem]:
     for name, address in draft.gateways.items():
         path = ("networks", name, "gateway")
         network = draft.networks[name]
-        if name != "management":
+        if name not in ("management", getattr(draft.layers.get("ovn"), "external_network", "")):
             yield Problem(path, f"network {name} has a gateway, and only that of management is asked",
                           "leave it out", at_key=True)
         elif address is not None and address in owners:
@@ -94,7 +95,7 @@ def _every_network(draft: Draft) -> Iterator[Problem]:
         return   # one of them is probably misnamed, and said so
     for node in draft.nodes:
         for name in draft.networks:
-            wanted = name not in NODE_KEYS and (name == "management" or not node.arbitrator)
+            wanted = name not in NODE_KEYS and needs_address(draft, node, name)
             if wanted and name not in node.meant:
                 network = draft.networks[name]
                 example = f", from {network[1]} to {network[-2]}" if network else ""
@@ -180,7 +181,7 @@ def _quorum(draft: Draft) -> Iterator[Problem]:
     """Arbitrators are not counted: neither Galera's (garbd) nor a broker without data is built."""
     layers = " and ".join(name for name in QUORUM_LAYERS if _is_active_active(draft, name))
     arbitrators = sum(node.arbitrator for node in draft.nodes)
-    count = draft.nodes_written - arbitrators
+    count = draft.controller_count
     if not layers or not draft.nodes_written:
         return
     advice = f"; an arbitrator has no vote in {layers}" if arbitrators else ""
@@ -196,11 +197,11 @@ def _quorum(draft: Draft) -> Iterator[Problem]:
 
 def _too_many(draft: Draft) -> Iterator[Problem]:
     """Each looks at every other, and each write waits for all: more of them make nothing safer."""
-    count = draft.nodes_written - sum(node.arbitrator for node in draft.nodes)
+    count = draft.controller_count
     if count > _MOST_CONTROLLERS:
         yield Problem(("nodes",), f"{count} nodes run the control plane, and {_MOST_CONTROLLERS} are the "
                       "most that are built: every write waits for all of them",
-                      "write 3, 5 or 7; compute nodes are none of them")
+                      "keep 3, 5 or 7 controllers, and write roles: [compute] on the hypervisors")
 
 
 def _group_name(draft: Draft) -> Iterator[Problem]:
@@ -244,7 +245,7 @@ def _references(draft: Draft) -> Iterator[Problem]:
 RULES: tuple[Callable[[Draft], Iterator[Problem]], ...] = (
     _networks, _gateways, _every_network, _addresses_in_networks, _node_names, _logins, _unique_addresses,
     _vips, _missing_vips, _shared_vips, _quorum, _too_many, _group_name, _domains, _references, membership,
-    platform,
+    platform, roles,
 )
 
 
@@ -260,10 +261,10 @@ def advice(cluster: Cluster) -> tuple[Finding, ...]:
 
 
 def _shared_domains(cluster: Cluster) -> Iterator[Finding]:
-    count = len(cluster.nodes)
+    count = len(cluster.voters)
     # Of two between which fencing decides, one is enough.
     enough = 1 if count == 2 and "membership" in cluster.layers else count // 2 + 1
-    members = Counter((kind, value) for node in cluster.nodes for kind, value in node.domains.items())
+    members = Counter((kind, value) for node in cluster.voters for kind, value in node.domains.items())
     for (kind, value), shared in members.items():
         if "+" in value:
             continue   # either of two suffices
@@ -279,7 +280,7 @@ def _beside_a_voter(cluster: Cluster) -> Iterator[Finding]:
     for node in cluster.arbitrators if cluster.arbitrated else ():
         for kind, value in node.domains.items():
             beside = [each.name for each in cluster.controllers if each.domains.get(kind) == value]
-            enough = len(cluster.controllers) - len(beside) > len(cluster.nodes) // 2
+            enough = len(cluster.controllers) - len(beside) > len(cluster.voters) // 2
             if "+" not in value and beside and enough:
                 yield Finding(Severity.WARNING, f"arbitrator {node.name} is on {kind} {value} with "
                               f"{', '.join(beside)}: when it fails, both votes are lost at once",

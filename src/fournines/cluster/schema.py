@@ -103,6 +103,11 @@ class NodeSection(Section):
     model_config = ConfigDict(extra="allow", json_schema_extra={"additionalProperties": _AN_ADDRESS})
 
     name: HostLabel = Field(description="Its host name, without a domain.", examples=["ctl1"])
+    roles: Annotated[tuple[Literal["controller", "compute", "storage", "gateway"], ...],
+                     Field(min_length=1)] = Field(
+        default=("controller",), examples=[["controller", "storage", "gateway"], ["compute"]],
+        description="What runs on the node. controller: the control plane. compute: instances. storage: "
+                    "Ceph's OSDs. gateway: routers and floating IPs.")
     rack: DomainValue | None = Field(default=None, description="The rack it stands in.", examples=["r1"])
     power: DomainValue | None = Field(default=None, description="Its power feed.", examples=["pdu-a"])
     switch: DomainValue | None = Field(default=None, description="The switch it hangs on.", examples=["sw-a"])

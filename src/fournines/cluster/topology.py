@@ -9,6 +9,8 @@ from typing import TypeVar
 
 LayerSpec = TypeVar("LayerSpec")
 
+CONTROLLER, COMPUTE, STORAGE, GATEWAY = ROLES = ("controller", "compute", "storage", "gateway")
+
 
 @dataclass(frozen=True, slots=True)
 class Network:
@@ -49,6 +51,11 @@ class Node:
     domains: Mapping[str, str] = field(default_factory=dict)
     arbitrator: bool = False
     reach: Reach = Reach()
+    roles: tuple[str, ...] = (CONTROLLER,)
+
+    def has(self, role: str) -> bool:
+        """Whether the node has one of ``ROLES``. An arbitrator has none."""
+        return role in self.roles and not self.arbitrator
 
     @property
     def management(self) -> IPv4Address:
@@ -103,8 +110,17 @@ class Cluster:
 
     @property
     def controllers(self) -> tuple[Node, ...]:
-        """The nodes that run services: all but arbitrators, in the order of the file."""
-        return tuple(node for node in self.nodes if not node.arbitrator)
+        """The nodes that run the control plane, in the order of the file."""
+        return self.with_role(CONTROLLER)
+
+    def with_role(self, *roles: str) -> tuple[Node, ...]:
+        """The nodes that have any of these roles, in the order of the file."""
+        return tuple(node for node in self.nodes if any(map(node.has, roles)))
+
+    @property
+    def voters(self) -> tuple[Node, ...]:
+        """Controllers and arbitrators: the nodes that the control plane's quorum depends on."""
+        return tuple(node for node in self.nodes if node.arbitrator or node.has(CONTROLLER))
 
     @property
     def arbitrators(self) -> tuple[Node, ...]:

@@ -91,7 +91,8 @@ def exchange(cluster: Cluster, timers: Timers, layers: Sequence[Layer]) -> Excha
         before_service_resources=tuple(name for answer in answers
                                        for name in answer.before_service_resources),
         hardware=tuple(item for answer in answers for item in answer.hardware),
-        before_pacemaker=tuple(name for answer in answers for name in answer.before_pacemaker))
+        before_pacemaker=tuple(name for answer in answers for name in answer.before_pacemaker),
+        rbd_clients=tuple(item for answer in answers for item in answer.rbd_clients))
 
 
 def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],

@@ -1,0 +1,39 @@
+"""Rules about node roles: every role is used by a layer, and every layer has the nodes that it needs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from fournines.cluster.document import Problem
+from fournines.cluster.draft import Draft, DraftNode, called
+from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, STORAGE
+
+_LAYER_OF = {COMPUTE: "compute", STORAGE: "ceph", GATEWAY: "ovn"}
+
+
+def needs_address(draft: Draft, node: DraftNode, network: str) -> bool:
+    """Whether a node must have an address in a network."""
+    if network == "management":
+        return True
+    ovn = draft.layers.get("ovn")
+    if network == getattr(ovn, "external_network", None):
+        return node.has(GATEWAY)
+    if network == getattr(ovn, "tunnel_network", None):
+        return node.has(GATEWAY) or node.has(COMPUTE)
+    return node.has(CONTROLLER)
+
+
+def roles(draft: Draft) -> Iterator[Problem]:
+    """A role that nothing uses is refused, and so is a cluster without a controller."""
+    for node in draft.nodes:
+        if node.arbitrator and node.roles:
+            yield Problem((*node.path, "roles"), f"{called(node)} is an arbitrator, which runs no service",
+                          "remove roles, or remove arbitrator: true", at_key=True)
+    for role, layer in _LAYER_OF.items():
+        first = next((node for node in draft.nodes if node.has(role)), None)
+        if first is not None and layer not in draft.layers:
+            yield Problem((*first.path, "roles"), f"{called(first)} has the role {role}, which needs layer "
+                          f"{layer}", f"write {layer}: under layers, or remove the role")
+    if any(node.roles for node in draft.nodes) and not draft.controller_count:
+        yield Problem(("nodes",), "no node has the role controller",
+                      "add controller to the roles of three nodes")
