@@ -15,4 +15,11 @@ DEBIAN13 = Distro(
     unsupported_layers={"membership": _PACEMAKER, "storage": _PACEMAKER, "san": _PACEMAKER,
                         "network": "its Neutron has no Linux bridge driver"},
     active_passive=False,
+    cloud_layers={
+        "ceph": ("ceph-common", "ceph-mgr", "ceph-mon", "ceph-osd", "python3-rados", "python3-rbd"),
+        "etcd": ("etcd-client", "etcd-server"),
+        "ovn": ("openvswitch-switch", "ovn-central", "ovn-host"),
+        "compute": ("haproxy", "libvirt-clients", "neutron-ovn-metadata-agent", "nova-compute",
+                    "nova-compute-kvm", "openssh-client", "xorriso"),
+    },
 )

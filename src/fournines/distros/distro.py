@@ -54,6 +54,9 @@ class Distro:
     """Layers that a cluster file may not name, each with the reason."""
     active_passive: bool = True
     """Whether layers may have the pattern active-passive."""
+    cloud_layers: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """Packages by layer, for the layers that only a cloud with instances has. They are large, so a lab
+    without these layers has an image without them."""
 
     @property
     def packages(self) -> tuple[str, ...]:

@@ -187,7 +187,7 @@ class Lab:
         """The image, and the name of what is made of it for own kernels; empty where no machine has one."""
         distro = DISTROS[self._cluster.distro]
         found = archives(distro.codename)
-        recipe = recipe_for(distro, found)
+        recipe = recipe_for(distro, found, self._cluster.layers)
         made = builder.ensure(self._everywhere.images, recipe, self._progress, self._used())
         kernels = any(machine.driver is Driver.UML for machine in wanted.values())
         if not kernels:

@@ -73,4 +73,5 @@ def test_what_the_layers_install_is_in_the_image(example: Path) -> None:
     opened = open_cluster(example)
     wanted = {name for names in opened.blueprint_with_placeholders().packages.values() for name in names}
     assert wanted
-    assert not wanted - {*recipe_for(DISTROS[opened.cluster.distro], ARCHIVES).packages} - COME_ALONG
+    image = recipe_for(DISTROS[opened.cluster.distro], ARCHIVES, opened.cluster.layers)
+    assert not wanted - {*image.packages} - COME_ALONG

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import json
+from collections.abc import Collection
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
@@ -80,9 +81,12 @@ class Recipe:
         return json.dumps(asdict(self), indent=1, sort_keys=True) + "\n"
 
 
-def recipe_for(distro: Distro, archives: tuple[Archive, ...]) -> Recipe:
-    """The image of a lab node: one for all nodes, with the packages of every layer and service."""
-    packages = tuple(sorted({*distro.packages, *packages_of(distro.release)}))
+def recipe_for(distro: Distro, archives: tuple[Archive, ...], layers: Collection[str] = ()) -> Recipe:
+    """The image of a lab's nodes. Each platform has one for control planes, and a larger one for clusters
+    whose ``layers`` include one of its cloud layers."""
+    cloud = any(layer in distro.cloud_layers for layer in layers)
+    more = [name for names in distro.cloud_layers.values() for name in names] if cloud else []
+    packages = tuple(sorted({*distro.packages, *more, *packages_of(distro.release, cloud=cloud)}))
     return Recipe(FORMAT, distro.name, distro.codename, tuple(map(str, archives)), packages,
                   distro.unwanted, APT_OPTIONS, DPKG_OPTIONS, HOOKS, tuple(FILES.items()), PER_NODE,
                   LEFTOVERS)

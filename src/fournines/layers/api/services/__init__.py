@@ -16,6 +16,11 @@ def chosen(cluster: Cluster) -> tuple[ApiService, ...]:
     return tuple(service for service in SERVICES if service.name in settings.spec_of(cluster).services)
 
 
-def packages_of(release: str) -> tuple[str, ...]:
-    """The packages of all services that are supported on a release."""
-    return tuple(name for service in SERVICES if release in service.releases for name in service.packages)
+def packages_of(release: str, *, cloud: bool = False) -> tuple[str, ...]:
+    """The packages of the services that a release supports. With ``cloud``, also of those that need a cloud
+    layer."""
+    more = ("cinder-scheduler", "cinder-volume", "python3-etcd3gw", "neutron-api", "neutron-rpc-server",
+            "neutron-periodic-workers", "neutron-ovn-maintenance-worker", "python3-ovsdbapp", "nova-api",
+            "nova-conductor", "nova-scheduler", "nova-consoleproxy") if cloud else ()
+    supported = [service for service in SERVICES if release in service.releases]
+    return (*more, *(name for service in supported for name in service.packages))
