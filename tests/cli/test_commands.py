@@ -14,7 +14,7 @@ from fournines import __version__, cli
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "three-controllers.yaml"
 COMMANDS = ["check", "schema", "render", "audit", "plan", "apply", "status", "verify", "rotate",
-            "rotate fernet",
+            "rotate fernet", "credentials",
             "lab", "lab check", "lab image", "lab up", "lab status", "lab down", "lab shell", "lab exec",
             "lab power", "lab freeze", "lab thaw", "lab link", "lab console", "lab forward", "drill",
             "drill list", "drill run", "report"]

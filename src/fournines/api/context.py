@@ -43,6 +43,11 @@ class Opened:
         return self.file.resolve().parent / ".fournines" / self.cluster.name
 
     @property
+    def secrets_file(self) -> Path:
+        """The encrypted secret store. It does not exist before the first plan or apply."""
+        return self.state / "secrets.age"
+
+    @property
     def warnings(self) -> tuple[Finding, ...]:
         """What is allowed and unwise: overrides that break the promise, one rack or switch for too many."""
         from fournines.cluster.rules import advice
@@ -59,7 +64,7 @@ class Opened:
         from fournines.cluster.identity import identity_file
         from fournines.cluster.secrets import open_store
 
-        return open_store(self.state / "secrets.age", identity_file(os.environ, Path.home()))
+        return open_store(self.secrets_file, identity_file(os.environ, Path.home()))
 
     def _exchange(self) -> Exchange:
         """What the layers ask of one another, of the secret store and of the machines."""

@@ -13,7 +13,7 @@ from collections.abc import Sequence
 
 import typer
 
-from fournines.cli import apply, audit, check, drill, drill_judge, lab, recover, report, status
+from fournines.cli import apply, audit, check, credentials, drill, drill_judge, lab, recover, report, status
 from fournines.errors import ClusterFileError, FourninesError, Interrupted
 
 app = typer.Typer(
@@ -21,7 +21,7 @@ app = typer.Typer(
     context_settings={"help_option_names": ["-h", "--help"]},
     help="One file becomes a highly available OpenStack control plane: planned, applied, verified, broken on "
          "purpose and measured.")
-for part in (check, audit, apply, status):
+for part in (check, audit, apply, credentials, status):
     part.add_to(app)
 app.add_typer(lab.app, name="lab")
 app.add_typer(drill.app, name="drill")

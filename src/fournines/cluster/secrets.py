@@ -113,6 +113,10 @@ class SecretStore:
                                    hint="the store is of another version of Fournines: use that one")
         return {name: self._held[name][1] for name in wanted}
 
+    def get(self, name: str) -> str | None:
+        """The value of a stored secret, or None. Creates nothing."""
+        return self._held[name][1] if name in self._held else None
+
     def rotate_fernet_keys(self, name: str, max_active_keys: int = LEAST_ACTIVE_KEYS) -> None:
         """Make the staged key of ``name`` primary and stage a new one. Raises ``SecretsError``."""
         with _alone(self._path):
