@@ -23,7 +23,7 @@ MODULES = {
     "cli.recovering": "cli.recover",
     "cli.reporting": "cli.report",
     "cli.rotating": "api.rotation",
-    "cli.stopping": "cli.signals",
+    "cli.stopping": "api.signals",
     # cluster
     # distros
     # drills

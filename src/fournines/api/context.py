@@ -6,10 +6,10 @@ import base64
 import json
 import os
 import sys
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeAlias
 
 from fournines.cluster.topology import Cluster
 from fournines.durable import write_durably
@@ -27,6 +27,13 @@ if TYPE_CHECKING:   # what a command does not use is not imported: it has to ans
 
 DEFAULT_FILE = Path("cluster.yaml")
 _NOTE = "cluster_file"
+
+Notify: TypeAlias = Callable[[str], None]
+"""Receives a message for the operator that is not part of the result."""
+
+
+def ignore(message: object) -> None:
+    """The default for callbacks."""
 
 
 @dataclass(frozen=True, slots=True)

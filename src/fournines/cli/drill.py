@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
+from fournines.api import signals
 from fournines.api.connection import Via, is_lab
 from fournines.api.context import Opened, open_cluster
 from fournines.api.drill_environment import may_here, place_of, refuse_if_nothing_is_allowed
-from fournines.cli import signals
 from fournines.cli.options import Json, MaybeFile, SshConfig, ViaOption, duration
 from fournines.errors import FourninesError, Interrupted, Refused
 
@@ -226,7 +226,7 @@ def _agree(planned: Sequence[Planned], opened: Opened, via: Via, yes: bool) -> N
 
 def _series(title: str, folder: str, planned: Sequence[Planned], opened: Opened, runs: Path, via: Via,
             ssh_config: Path | None, as_json: bool) -> int:
-    from fournines.cli.report import leave_series_report
+    from fournines.api.reporting import leave_series_report
 
     _tell_seeds(planned)
     series = signals.run(_run_series(title, folder, planned, opened, runs, via, ssh_config), _HEALED)
@@ -251,7 +251,7 @@ def _tell_seeds(planned: Sequence[Planned]) -> None:
 
 def leave_report(folder: Path) -> None:
     """A page that cannot be made takes nothing from the verdict, which is known and written down."""
-    from fournines.cli.report import write_report
+    from fournines.api.reporting import write_report
     from fournines.drills.store.reader import read_run
 
     try:

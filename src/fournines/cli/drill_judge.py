@@ -88,7 +88,7 @@ def _has_verdict(path: Path) -> bool:
 
 def _replace(results: Sequence[Result]) -> None:
     """Verdict and page in each folder, and what the series says that a run is of."""
-    from fournines.cli.report import leave_series_report
+    from fournines.api.reporting import leave_series_report
     from fournines.drills.run.series import is_series, read_series
     from fournines.drills.store.writer import VERDICT, RunFolder
 

@@ -10,11 +10,11 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from fournines.api import signals
 from fournines.api.connection import Via, connected
 from fournines.api.context import Opened
 from fournines.api.planning import snapshot_for_plan
 from fournines.api.rotation import note_keys
-from fournines.cli import signals
 from fournines.engine.apply import apply
 from fournines.engine.compile import Blueprint
 from fournines.engine.events import CARRIED_OUT, ApplyEnded, Event

@@ -1,4 +1,4 @@
-"""What ends an apply, and what does not."""
+"""Signals during an apply."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import pytest
 
 WORK = """
 import asyncio, pathlib, sys
-from fournines.cli import signals
+from fournines.api import signals
 
 async def work():
     with signals.stop_on_signals() as stop:
@@ -21,7 +21,7 @@ async def work():
             await asyncio.wait_for(stop.wait(), float(sys.argv[2]))
         except TimeoutError:
             pass
-        await asyncio.sleep(0.5)   # what has been begun on a node is waited for
+        await asyncio.sleep(0.5)   # a running command is waited for
         pathlib.Path(sys.argv[1]).write_text("told to stop" if stop.is_set() else "went on")
 
 signals.run(work(), "")
@@ -33,9 +33,9 @@ IGNORING = ("env", "--ignore-signal=HUP")   # as nohup does, which would take th
 
 @pytest.mark.parametrize(("before", "patience_s", "end"), [((), 20.0, "told to stop"),
                                                            (IGNORING, 1.0, "went on")])
-def test_a_terminal_that_closes_leaves_nothing_half_done(tmp_path: Path, before: tuple[str, ...],
+def test_a_closed_terminal_stops_gracefully(tmp_path: Path, before: tuple[str, ...],
                                                          patience_s: float, end: str) -> None:
-    """The kernel sends SIGHUP to who leads the terminal, and a shell once more to what it began."""
+    """The kernel sends SIGHUP to the session leader, and a shell sends it again to its jobs."""
     ended = tmp_path / "ended"
     keyboard, screen = os.openpty()
     process = subprocess.Popen(

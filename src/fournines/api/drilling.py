@@ -1,0 +1,174 @@
+"""Choose drills, run them under the cluster's lock, and write their reports."""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import TYPE_CHECKING, TypeAlias
+
+from fournines.api import signals
+from fournines.api.connection import Via, is_lab
+from fournines.api.context import Notify, Opened, ignore
+from fournines.api.drill_environment import may_here, place_of, refuse_if_nothing_is_allowed
+from fournines.api.reporting import leave_series_report, write_report
+from fournines.errors import FourninesError, Refused
+
+if TYPE_CHECKING:
+    from fournines.drills.analysis.result import Result
+    from fournines.drills.run.series import Planned, Series
+    from fournines.report.drill.series_view import SeriesView
+
+RUNS = Path("runs")
+_SEEDS = 1 << 16
+_HEALED = "every fault has been undone; start the drill again"
+
+Confirm: TypeAlias = Callable[[Sequence[str]], bool]
+"""Gets the names of the drills, and returns whether they may run on real hosts."""
+
+
+@dataclass(frozen=True, slots=True)
+class Selection:
+    """Drills to run one after another."""
+
+    title: str
+    """The title of their summary."""
+    folder: str
+    """The name of the folder that holds their runs, without the time stamp."""
+    planned: Sequence[Planned]
+
+
+def run_drill(opened: Opened, name: str, *, on: str = "", seed: int | None = None,
+              watch_s: float | None = None, expect: Sequence[str] = (), runs: str | Path = RUNS,
+              confirm: Confirm | bool = False, via: Via = Via.AUTO, ssh_config: Path | None = None,
+              on_notice: Notify = ignore) -> Result:
+    """Inject one drill's fault while clients work, undo it, and evaluate what the clients saw.
+
+    ``on``, ``seed``, ``watch_s`` and ``expect`` are the options of ``fournines drill run``. The run and its
+    ``report.html`` go into a new folder below ``runs``. Real hosts need ``confirm=True``, and the cluster
+    file must allow the fault. ``on_notice`` gets progress messages.
+
+    ``result.verdict.truth`` is True if the recovery target was met, False if not, and None if unknown.
+    """
+    (planned,) = select_drill(name, on=on, seed=seed, watch_s=watch_s, expect=expect).planned
+    _prepare([planned], opened, via, confirm, on_notice)
+    result = signals.run(_run(planned, opened, Path(runs), via, ssh_config, on_notice), _HEALED)
+    try_report(result.folder, on_notice)
+    return result
+
+
+def run_series(opened: Opened, selection: Selection, *, runs: str | Path = RUNS,
+               confirm: Confirm | bool = False, via: Via = Via.AUTO, ssh_config: Path | None = None,
+               on_notice: Notify = ignore) -> tuple[Series, SeriesView]:
+    """Run several drills and write their reports. Returns the series and its summary."""
+    _prepare(selection.planned, opened, via, confirm, on_notice)
+    series = signals.run(_run_series(selection, opened, Path(runs), via, ssh_config, on_notice), _HEALED)
+    return series, leave_series_report(series)
+
+
+def select_drill(name: str, *, times: int = 1, on: str = "", seed: int | None = None,
+                 watch_s: float | None = None, expect: Sequence[str] = ()) -> Selection:
+    """One drill, ``times`` times with consecutive seeds."""
+    from fournines.drills.analysis.expectation import parse
+    from fournines.drills.catalog import DRILLS
+    from fournines.drills.run.series import times as repeated
+
+    if name not in DRILLS:
+        raise FourninesError(f"there is no drill {name}", hint=f"there are: {', '.join(DRILLS)}")
+    planned = repeated(DRILLS[name], times, _seed(seed), on, [parse(sentence) for sentence in expect])
+    return Selection(f"{planned[0].name}, {times} times", f"{planned[0].name}-x{times}",
+                     _watched(planned, watch_s))
+
+
+def select_suite(opened: Opened, name: str, *, seed: int | None = None, watch_s: float | None = None,
+                 on_notice: Notify = ignore) -> Selection:
+    """The drills of a built-in suite or of a suite file."""
+    from fournines.drills.run.suites import SUITES, suite_of
+
+    suite = suite_of(name)
+    if name in SUITES:   # a user's own suite keeps every drill, and reports those that cannot run
+        suite, others = suite.where(opened.cluster)
+        if others:
+            on_notice(f"left out, because the cluster does not have their targets: {', '.join(others)}")
+    planned = suite.planned(_seed(seed))
+    if not planned:
+        raise Refused(f"no drill of the suite {suite.name} applies to this cluster",
+                      hint="see 'fournines drill list' for others")
+    return Selection(f"suite {suite.name}", f"suite-{suite.name}", _watched(planned, watch_s))
+
+
+def select_random(opened: Opened, count: int, *, seed: int | None = None, watch_s: float | None = None,
+                  via: Via = Via.AUTO, on_notice: Notify = ignore) -> Selection:
+    """``count`` drills drawn from all that can run here. The same seed draws the same drills."""
+    from fournines.drills.run.suites import at_random
+
+    seed = _seed(seed)
+    on_notice(f"seed {seed}")
+    planned = at_random(count, seed, may_here(opened, via), opened.cluster).planned(seed)
+    if not planned:
+        raise Refused("no drill can be done here",
+                      hint="list what is allowed under drills: in the cluster file")
+    return Selection(f"{count} drills at random, seed {seed}", f"random-{seed}", _watched(planned, watch_s))
+
+
+def try_report(folder: Path, on_notice: Notify) -> None:
+    """Write a run's HTML report. A failure is only a notice, because the verdict is already stored."""
+    from fournines.drills.store.reader import read_run
+
+    try:
+        on_notice(f"report: {write_report(read_run(folder))}")
+    except FourninesError as problem:
+        on_notice(f"there is no report: {problem}\nhint: fix that, then run: fournines report {folder}")
+
+
+def _seed(seed: int | None) -> int:
+    return secrets.randbelow(_SEEDS) if seed is None else seed
+
+
+def _watched(planned: Sequence[Planned], watch_s: float | None) -> Sequence[Planned]:
+    """Replace each drill's observation time. An outage that lasts longer is recorded without an end."""
+    if watch_s is None:
+        return planned
+    return [replace(item, drill=replace(item.drill, observe_s=watch_s)) for item in planned]
+
+
+def _prepare(planned: Sequence[Planned], opened: Opened, via: Via, confirm: Confirm | bool,
+             on_notice: Notify) -> None:
+    """Get confirmation for real hosts, or raise ``Refused``. Then announce the seeds."""
+    from fournines.drills.run.series import seeds
+
+    if confirm is not True and not is_lab(opened, via):
+        refuse_if_nothing_is_allowed(planned, opened)
+        if not callable(confirm):
+            raise Refused(f"this drill would inject faults into the real hosts of {opened.cluster.name}",
+                          hint="pass confirm=True, or build a lab with fournines lab up")
+        if not confirm(list(dict.fromkeys(item.name for item in planned))):
+            raise Refused("not confirmed, so no fault was injected",
+                          hint="answer y, or give --yes; fournines lab up builds a lab of the same file")
+    if used := seeds(planned):
+        on_notice(f"seed {used}")
+
+
+async def _run(planned: Planned, opened: Opened, runs: Path, via: Via, ssh_config: Path | None,
+               on_notice: Notify) -> Result:
+    from fournines.drills.run import preflight, runner
+    from fournines.engine.lock import only_one
+
+    async with place_of(opened, via, ssh_config) as place:
+        with only_one(opened.state, f"drill {planned.name}"):
+            await preflight.heal_left_behind(place, runs, on_notice)
+            return await runner.run(planned.drill, place, runs, on_notice, named=planned.named,
+                                    seed=planned.seed, expect=planned.expect)
+
+
+async def _run_series(selection: Selection, opened: Opened, runs: Path, via: Via, ssh_config: Path | None,
+                      on_notice: Notify) -> Series:
+    from fournines.drills.run import preflight, series_runner
+    from fournines.engine.lock import only_one
+
+    async with place_of(opened, via, ssh_config) as place:
+        with only_one(opened.state, selection.title):
+            await preflight.heal_left_behind(place, runs, on_notice)
+            return await series_runner.run_series(selection.title, selection.planned, place, runs, on_notice,
+                                                  name=selection.folder)
