@@ -27,6 +27,7 @@ _IN_WORDS = {
     notation.HOST_PATTERN: "host name or address",
     notation.USER_PATTERN: "user name",
     notation.REASON_PATTERN: "text",
+    notation.FQDN_PATTERN: "DNS name",
     notation.OVERRIDE_PATTERN: "duration, or a whole number for a count",
 }
 
@@ -65,7 +66,7 @@ def _inner(whole: Schema, field: Schema, path: Path) -> tuple[Schema | None, Pat
         return _named(whole, items), (*path, "-")
     if isinstance(patterns := field.get("patternProperties"), dict):
         (value,) = patterns.values()
-        if "$ref" in value:
+        if "$ref" in (value := _something(value)):
             return _named(whole, value), (*path, "NAME")
     return None, path
 

@@ -46,6 +46,12 @@ class Document:
     text: str = field(default="", compare=False, repr=False)
 
 
+class Parameter(str):
+    """A reference such as ``${NAME}``. It is written as it is, where other words may not contain a $."""
+
+    __slots__ = ()
+
+
 def block(keyword: str, name: str, items: Iterable[Item | Iterable[Scalar] | str]) -> Block:
     """A block; ``name`` is empty where there is none. An item: a block, a line's words, or a word."""
     return Block((keyword, name) if name else (keyword,), tuple(_item(item) for item in items))
@@ -92,6 +98,8 @@ def _lines(item: Item, where: str, depth: int) -> Iterable[str]:
 
 
 def _word(word: str, where: str) -> str:
+    if isinstance(word, Parameter):
+        return word
     writable(word, where, refuse=_REFUSED)
     if word in ("{", "}"):
         raise Unwritable(where, "a brace alone opens or closes a block, quoted or not")

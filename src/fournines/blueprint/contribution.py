@@ -47,6 +47,8 @@ class Listener:
     repeatable_post: str = ""
     errand_port: int = 0
     at_once: int = 0
+    public: bool = False
+    """Whether HAProxy also serves it on ``Cluster.public_vip``."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -24,8 +24,8 @@ Data: TypeAlias = "dict[str, Data] | list[Data] | str | int | float | bool | Non
 Path: TypeAlias = tuple[str | int, ...]
 Position: TypeAlias = tuple[int, int]
 
-MOST_BYTES = 256 * 1024
-_MOST_VALUES = 20_000
+MOST_BYTES = 1024 * 1024   # several thousand nodes
+_MOST_VALUES = 100_000
 _MOST_DEPTH = 20
 _TAG = "tag:yaml.org,2002:"
 _UNPRINTABLE = re.compile("[\x00-\x08\x0b-\x1f\x7f\ud800-\udfff]")
@@ -72,7 +72,7 @@ class Document:
 def read_document(content: bytes) -> Document:
     """The document in ``content``. Never raises; where there is no data at all, ``problems`` says why."""
     if len(content) > MOST_BYTES:
-        return _unreadable("the file is too large for a cluster file", "keep it under 256 KiB")
+        return _unreadable("the file is too large for a cluster file", "keep it under 1 MiB")
     text = _text(content)
     if isinstance(text, Problem):
         return Document(None, (text,))

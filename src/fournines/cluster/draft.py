@@ -77,7 +77,8 @@ def draft_of(data: Data, layers: Mapping[str, object | None]) -> Draft:
     networks = {name: _read(parse_network, each.get("cidr")) for name, each in sections.items()}
     gateways = {name: _read(parse_address, each["gateway"]) for name, each in sections.items()
                 if each.get("gateway") is not None}
-    vips = {name: _read(parse_address, value) for name, value in _group(_group(data).get("vips")).items()}
+    vips = {name: _read(parse_address, value.get("address") if isinstance(value, dict) else value)
+            for name, value in _group(_group(data).get("vips")).items()}
     cluster, section = _group(data).get("cluster"), _group(data).get("nodes")
     written = section if isinstance(section, list) else []
     problems: list[Problem] = []

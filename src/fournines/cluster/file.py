@@ -31,6 +31,7 @@ from fournines.cluster.schema import (
 from fournines.cluster.timers.derive import BY_NAME, derive
 from fournines.cluster.timers.overrides import read_overrides
 from fournines.cluster.topology import ROLES, Cluster, DrillRules, Network, Node, Reach, Recovery, Vip
+from fournines.cluster.usage_rules import usage_errors
 from fournines.cluster.wording import problems_of
 from fournines.distros import distros_with
 from fournines.errors import ClusterFileError
@@ -55,6 +56,8 @@ def load(path: FilePath, specs: Mapping[str, type]) -> Cluster:
     if problems or model is None:
         raise _refusal(path, document, problems)
     cluster = _cluster(model, draft)
+    if refused := usage_errors(cluster):
+        raise _refusal(path, document, refused)
     try:
         derive(cluster)
     except ClusterFileError as impossible:
@@ -139,8 +142,8 @@ def _refusal(path: FilePath, document: Document, problems: Iterable[Problem]) ->
 def _cluster(model: ClusterFile, draft: Draft) -> Cluster:
     networks = {name: Network(name, section.cidr, section.switch or "", section.gateway)
                 for name, section in model.networks.items()}
-    vips = {name: Vip(name, address, next(each.name for each in networks.values() if address in each.cidr))
-            for name, address in (model.vips or {}).items()}
+    vips = {name: Vip(name, vip.address, next(key for key in networks if vip.address in networks[key].cidr),
+                      vip.fqdn or "") for name, vip in (model.vips or {}).items()}
     return Cluster(
         name=model.cluster, release=model.release, distro=model.distro or distros_with(model.release)[0].name,
         recovery=Recovery(model.recovery.recover_within, model.recovery.lose_acknowledged_writes),

@@ -15,6 +15,7 @@ ADDRESS_PATTERN = r"^[0-9]{1,3}(\.[0-9]{1,3}){3}$"
 NETWORK_PATTERN = r"^[0-9]{1,3}(\.[0-9]{1,3}){3}/[0-9]{1,2}$"
 DOMAIN_VALUE_PATTERN = r"^[A-Za-z0-9]([A-Za-z0-9 ._/+-]{0,61}[A-Za-z0-9])?$"
 HOST_PATTERN = r"^[A-Za-z0-9]([A-Za-z0-9._-]{0,251}[A-Za-z0-9])?$"
+FQDN_PATTERN = r"^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z]([a-z0-9-]{0,61}[a-z0-9])?$"
 USER_PATTERN = r"^[a-z_][a-z0-9_-]{0,31}$"
 RULE_PATTERN = r"^[A-Z]{3}[0-9]{3}$"
 REASON_PATTERN = r"\S"
@@ -199,6 +200,17 @@ def parse_login_host(value: object) -> str:
     if isinstance(value, str) and re.fullmatch(HOST_PATTERN, value):
         return value
     raise Wrong(f"is {shown(value)}, which is not a host name", "write a host name or an IPv4 address")
+
+
+def parse_fqdn(value: object) -> str:
+    """A fully qualified DNS name in lower case, without a trailing dot."""
+    text = value if isinstance(value, str) and len(value) <= 253 else ""
+    if re.fullmatch(FQDN_PATTERN, text):
+        return text
+    better = re.sub(r"^\w+://|[:/].*", "", text).lower().removesuffix(".")
+    raise Wrong(f"is {shown(value)}, which is not a fully qualified DNS name",
+                f"write {better}" if re.fullmatch(FQDN_PATTERN, better)
+                else "write a name with its domain, such as cloud.example.org")
 
 
 def parse_login_user(value: object) -> str:

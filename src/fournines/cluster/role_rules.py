@@ -15,6 +15,9 @@ def needs_address(draft: Draft, node: DraftNode, network: str) -> bool:
     """Whether a node must have an address in a network."""
     if network == "management":
         return True
+    cidr = draft.networks.get(network)
+    if cidr and node.has(CONTROLLER) and any(vip in cidr for vip in draft.vips.values() if vip):
+        return True   # Keepalived finds the VIP's interface by the node's own address
     ovn = draft.layers.get("ovn")
     if network == getattr(ovn, "external_network", None):
         return node.has(GATEWAY)

@@ -18,11 +18,13 @@ from fournines.cluster.member_rules import membership
 from fournines.cluster.platform_rules import platform
 from fournines.cluster.role_rules import needs_address, roles
 from fournines.cluster.topology import Cluster
+from fournines.cluster.usage_rules import usage_warnings
 from fournines.cluster.wording import proposal
 from fournines.findings import Finding, Severity
 
 QUORUM_LAYERS = ("database", "messaging")
 _MOST_CONTROLLERS = 9   # HAProxy tells who is cut off by every majority of them
+_MOST_VIPS = 255   # each needs a VRRP router id
 _GALERA_NAME = 32   # characters
 
 
@@ -151,6 +153,12 @@ def _vips(draft: Draft) -> Iterator[Problem]:
                           f"write an address of {' or '.join(map(str, networks))}")
 
 
+def _too_many_vips(draft: Draft) -> Iterator[Problem]:
+    if "loadbalancer" in draft.layers and len(draft.vips) > _MOST_VIPS:
+        yield Problem(("vips",), f"there are {len(draft.vips)} VIPs, and VRRP has {_MOST_VIPS} router ids",
+                      "remove some: most clouds need only internal and public", at_key=True)
+
+
 def _missing_vips(draft: Draft) -> Iterator[Problem]:
     """What moves between nodes is found by an address that moves along."""
     for layer, settings in draft.layers.items() if not draft.vips else ():
@@ -244,8 +252,8 @@ def _references(draft: Draft) -> Iterator[Problem]:
 
 RULES: tuple[Callable[[Draft], Iterator[Problem]], ...] = (
     _networks, _gateways, _every_network, _addresses_in_networks, _node_names, _logins, _unique_addresses,
-    _vips, _missing_vips, _shared_vips, _quorum, _too_many, _group_name, _domains, _references, membership,
-    platform, roles,
+    _vips, _too_many_vips, _missing_vips, _shared_vips, _quorum, _too_many, _group_name, _domains,
+    _references, membership, platform, roles,
 )
 
 
@@ -257,7 +265,8 @@ def broken_rules(draft: Draft) -> Iterator[Problem]:
 
 def advice(cluster: Cluster) -> tuple[Finding, ...]:
     """Warnings about a valid cluster: failures of one thing that would take a majority or both networks."""
-    return (*_shared_domains(cluster), *_beside_a_voter(cluster), *_shared_switch(cluster))
+    return (*_shared_domains(cluster), *_beside_a_voter(cluster), *_shared_switch(cluster),
+            *usage_warnings(cluster))
 
 
 def _shared_domains(cluster: Cluster) -> Iterator[Finding]:

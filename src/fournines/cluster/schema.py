@@ -14,6 +14,7 @@ from typing import Annotated, Any, Literal, Self
 
 from pydantic import (
     BaseModel,
+    BeforeValidator,
     ConfigDict,
     Field,
     PlainValidator,
@@ -46,6 +47,7 @@ DomainValue = Annotated[str, PlainValidator(notation.parse_domain_value),
 RecoveryTarget = Annotated[float, PlainValidator(notation.parse_recovery_target),
                            _written(notation.DURATION_PATTERN)]
 LoginHost = Annotated[str, PlainValidator(notation.parse_login_host), _written(notation.HOST_PATTERN)]
+Fqdn = Annotated[str, PlainValidator(notation.parse_fqdn), _written(notation.FQDN_PATTERN)]
 LoginUser = Annotated[str, PlainValidator(notation.parse_login_user), _written(notation.USER_PATTERN)]
 Override = Annotated[str, PlainValidator(notation.parse_override),
                      WithJsonSchema({"type": ["string", "integer"], "pattern": notation.OVERRIDE_PATTERN})]
@@ -85,6 +87,24 @@ class NetworkSection(Section):
         default=None, description="A router of the network management that answers pings: whom two members "
                                   "without an arbitrator ask whose cable is lost.",
         examples=["192.168.42.1"])
+
+
+class VipSection(Section):
+    """A virtual IP address. NAME: ADDRESS is short for NAME: {address: ADDRESS}."""
+
+    address: Address = Field(description="An address of one of the networks that no node has.",
+                             examples=["203.0.113.10"])
+    fqdn: Fqdn | None = Field(
+        default=None, examples=["cloud.example.org"],
+        description="For the VIP named public: the DNS name in the public endpoints. Fournines writes it to "
+                    "/etc/hosts on the nodes. The DNS record for clients is yours to create.")
+
+
+def _long_form(value: object) -> object:
+    return value if isinstance(value, dict) else {"address": value}
+
+
+VipEntry = Annotated[VipSection, BeforeValidator(_long_form, json_schema_input_type=VipSection | Address)]
 
 
 class ReachSection(Section):
@@ -166,10 +186,12 @@ class ClusterFile(Section):
                     "between members uses replication where there is one.",
         examples=[{"management": {"cidr": "192.168.42.0/24", "switch": "sw-a"}}],
         json_schema_extra={"required": ["management"]})
-    vips: dict[Label, Address] | None = Field(
+    vips: dict[Label, VipEntry] | None = Field(
         default=None,
-        description="Addresses that move between nodes, by name. Clients inside the cloud use internal.",
-        examples=[{"internal": "192.168.42.101"}])
+        description="Virtual IP addresses by name. Services use internal. public serves the public API "
+                    "endpoints and nothing else, and may be in a network of its own.",
+        examples=[{"internal": "192.168.42.101",
+                   "public": {"address": "203.0.113.10", "fqdn": "cloud.example.org"}}])
     nodes: Annotated[tuple[NodeSection, ...], Field(min_length=1)] = Field(
         description="The machines.",
         examples=[[{"name": "ctl1", "management": "192.168.42.11", "rack": "r1", "power": "pdu-a"}]])

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from functools import cached_property
 from ipaddress import IPv4Address, IPv4Network
 from typing import TypeVar
 
 LayerSpec = TypeVar("LayerSpec")
 
 CONTROLLER, COMPUTE, STORAGE, GATEWAY = ROLES = ("controller", "compute", "storage", "gateway")
+INTERNAL, PUBLIC = "internal", "public"   # the VIP names that have a meaning
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,11 +27,19 @@ class Network:
 
 @dataclass(frozen=True, slots=True)
 class Vip:
-    """An address that moves between nodes; ``network`` is the network that contains it."""
+    """A virtual IP address, which moves between controllers."""
 
     name: str
     address: IPv4Address
     network: str
+    """The name of the network that contains it."""
+    fqdn: str = ""
+    """Its DNS name, or empty."""
+
+    @property
+    def host(self) -> str:
+        """What URLs use for it: the DNS name if it has one, else the address."""
+        return self.fqdn or str(self.address)
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,7 +93,7 @@ class DrillRules:
     allow: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)   # no slots: cached_property needs a __dict__
 class Cluster:
     """One cluster file, validated. ``layers`` maps layer name to its settings object (``layers/*/spec.py``);
     ``overrides`` maps a timer's name to the value the operator insists on, as written; ``accepted`` a rule of
@@ -103,12 +113,13 @@ class Cluster:
 
     def node(self, name: str) -> Node:
         """The node of that name; KeyError when there is none."""
-        for node in self.nodes:
-            if node.name == name:
-                return node
-        raise KeyError(name)
+        return self._by_name[name]
 
-    @property
+    @cached_property
+    def _by_name(self) -> Mapping[str, Node]:
+        return {node.name: node for node in self.nodes}
+
+    @cached_property
     def controllers(self) -> tuple[Node, ...]:
         """The nodes that run the control plane, in the order of the file."""
         return self.with_role(CONTROLLER)
@@ -117,12 +128,12 @@ class Cluster:
         """The nodes that have any of these roles, in the order of the file."""
         return tuple(node for node in self.nodes if any(map(node.has, roles)))
 
-    @property
+    @cached_property
     def voters(self) -> tuple[Node, ...]:
         """Controllers and arbitrators: the nodes that the control plane's quorum depends on."""
         return tuple(node for node in self.nodes if node.arbitrator or node.has(CONTROLLER))
 
-    @property
+    @cached_property
     def arbitrators(self) -> tuple[Node, ...]:
         """The nodes that run no service and only vote, where something lets them."""
         return tuple(node for node in self.nodes if node.arbitrator)
@@ -173,5 +184,21 @@ class Cluster:
 
     @property
     def service_vip(self) -> Vip:
-        """The address that clients inside the cloud use: the one named ``internal``, else the first."""
-        return self.vips.get("internal") or next(iter(self.vips.values()))
+        """The VIP that services use: the one named ``internal``, else the first.
+
+        ``usage_rules`` reports a file in which that would be ``public`` although there is another VIP."""
+        return self.vips.get(INTERNAL) or next(iter(self.vips.values()))
+
+    @property
+    def public_vip(self) -> Vip | None:
+        """The VIP that serves only the public endpoints, through the load balancer.
+
+        None if there is no VIP named ``public``, if that is the service VIP, if an active-passive layer has
+        it as its own, or if the APIs are not behind a load balancer."""
+        vip = self.vips.get(PUBLIC)
+        if vip is None or vip is self.service_vip or "loadbalancer" not in self.layers:
+            return None
+        passive = {layer: settings for layer, settings in self.layers.items()
+                   if self.pattern(layer) == "active-passive"}
+        taken = any(getattr(settings, "vip", "") == PUBLIC for settings in passive.values())
+        return None if taken or "api" in passive else vip

@@ -64,6 +64,8 @@ def problem_of(error: ErrorDetails, data: Data, schema: Described) -> Problem:
     """One error as a problem at its path."""
     path: Path = tuple(part for part in error["loc"] if not _KIND.match(str(part)))
     kind = error["type"]
+    if path[:1] == ("vips",) and path[2:] == ("address",) and kind not in _MISSING_SETTING:
+        path = path if _is_group(data, path[:2]) else path[:2]   # the short form has no key "address"
     if path[-1:] == ("[key]",):
         path = path[:-1]
         wrong = _cause(error) or Wrong("is not a valid name", "write another one")
@@ -78,6 +80,12 @@ def problem_of(error: ErrorDetails, data: Data, schema: Described) -> Problem:
         return Problem(path, f"{thing(path[:-1], data)} needs {path[-1]}", f"write {_written(path, schema)}")
     wrong = _cause(error) or _wrong(error, at_path(schema, path))
     return Problem(path, f"{thing(path, data)} {wrong.what}", wrong.instead)
+
+
+def _is_group(data: Data, path: Path) -> bool:
+    for key in path:
+        data = data.get(str(key)) if isinstance(data, dict) else None
+    return isinstance(data, dict)
 
 
 def _cause(error: ErrorDetails) -> Wrong | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from ipaddress import IPv4Address
 
@@ -10,6 +11,7 @@ import pytest
 from fournines.artifacts import hosts, sysctl, systemd
 from fournines.blueprint.snapshot import Absent, Snapshot, Unreadable
 from fournines.cluster.notation import Wrong
+from fournines.cluster.topology import Node, Vip
 from fournines.findings import Severity
 from fournines.layers.host import LAYER, artifacts, health
 from fournines.layers.host.spec import HostSpec
@@ -115,3 +117,30 @@ def test_a_node_without_any_source_is_told(site: Site, told: tuple[str | None, .
     assert judged.truth is truth
     assert why in judged.because
     assert invariant.severity is Severity.WARNING
+
+
+def with_computes(site: Site, count: int) -> Site:
+    first = IPv4Address("192.168.48.1")
+    computes = (Node(f"cmp{n}", {"management": first + n}, roles=("compute",)) for n in range(count))
+    return replace(site, cluster=replace(site.cluster, nodes=(*site.cluster.nodes, *computes)))
+
+
+def test_files_of_a_compute_node_do_not_depend_on_the_other_compute_nodes(site: Site) -> None:
+    few, many = (LAYER.contribute(with_computes(site, count)).files for count in (1, 1000))
+    assert few["cmp0"] == many["cmp0"]
+    content = {file.path: file.content.decode() for file in many["cmp7"]}
+    assert re.findall(r"\b(?:ctl|cmp)\d+", content[artifacts.HOSTS_FILE]) == ["ctl1", "ctl2", "ctl3", "cmp7"]
+    assert re.findall(r"(?m)^(?:server|pool|local|allow) (\S+)", content[artifacts.CHRONY_FILE]) == [
+        "192.168.42.11", "192.168.42.12", "192.168.42.13"]
+
+
+def test_controllers_resolve_compute_nodes_but_take_no_time_from_them(site: Site) -> None:
+    larger = with_computes(site, 2)
+    assert "192.168.48.2\tcmp1\n" in written(larger, artifacts.HOSTS_FILE)
+    assert written(larger, artifacts.CHRONY_FILE) == written(site, artifacts.CHRONY_FILE)
+
+
+def test_the_public_name_resolves_on_the_nodes(site: Site) -> None:
+    public = Vip("public", IPv4Address("192.168.42.102"), "management", "cloud.example.org")
+    cluster = replace(site.cluster, vips={**site.cluster.vips, "public": public})
+    assert "192.168.42.102\tcloud.example.org\n" in written(replace(site, cluster=cluster), "/etc/hosts")

@@ -68,8 +68,11 @@ class Router(Namespaces):
         self.node, self._vip = node, site.free_vips["internal"].address
         switch.run(f"ip link add {node.name} up master br0 type veth peer name eth0 netns {self.pid}")
         self.run(f"ip link set lo up; ip link set eth0 up; ip address add {node.management}/24 dev eth0;"
-                 f"ip address add {node.replication}/24 dev eth0;"
-                 f"{SCRIPTS}/vip_addresses.py prepare management={node.management}")
+                 f"ip address add {node.replication}/24 dev eth0")
+        if outside := node.addresses.get("outside"):
+            switch.run(f"ip link add {node.name}-out up type veth peer name eth1 netns {self.pid}")
+            self.run(f"ip link set eth1 up; ip address add {outside}/24 dev eth1")
+        self.run(" ".join((f"{SCRIPTS}/vip_addresses.py", *artifacts.prepare_command(site, node)[1:])))
         configuration, settings = self.folder / "keepalived.conf", self.folder / "witness.json"
         configuration.write_text(re.sub(r"/usr/lib/fournines/\w+", "/usr/bin/true",
                                         artifacts.keepalived_text(site, node)))
@@ -86,6 +89,11 @@ class Router(Namespaces):
 
     def holds(self) -> bool:
         return sum(step for _, step in self.changes()) > 0
+
+    def interface_with(self, address: object) -> str | None:
+        """The interface that has the address now."""
+        lines = [line for line in self.said("addresses").splitlines() if f" {address}/" in line]
+        return lines[-1].split()[2] if lines and "Deleted" not in lines[-1] else None
 
     def note(self, name: str) -> str | None:
         """One of its witness."""

@@ -19,15 +19,14 @@ def exchange(cluster: Cluster, timers: Timers) -> Exchange:
 
 
 def contribute(site: Site) -> Contribution:
-    """The same on every node, arbitrators included."""
+    """Files, services and checks for every node, arbitrators included."""
     spec = site.cluster.spec(HostSpec) or HostSpec()
     nodes = tuple(node.name for node in site.cluster.nodes)
     kernel, owner = artifacts.kernel(site.timers), site.secret(artifacts.OWNER_SECRET)
     return Contribution(
         packages=dict.fromkeys(nodes, site.distro.layers["host"]),
         directories=dict.fromkeys(nodes, artifacts.DIRECTORIES),
-        files={node.name: artifacts.files(site.cluster, site.timers, spec, node, owner)
-               for node in site.cluster.nodes},
+        files=artifacts.files_by_node(site.cluster, site.timers, spec, owner),
         services=(Service(artifacts.CHRONY_UNIT, nodes, (artifacts.CHRONY_FILE, artifacts.CHRONY_DROP_IN),
                           ready=Gate(Answers(health.TIMEKEEPER), 30.0)),),
         steps=(Step("host: load the kernel settings", On.EACH,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 from fournines.artifacts import hosts, sysctl, systemd
 from fournines.artifacts.document import notice, writable
@@ -26,15 +26,27 @@ DIRECTORIES = (NodeDirectory("/etc/fournines"), NodeDirectory("/usr/lib/fournine
                NodeDirectory("/var/lib/fournines"))
 
 
+def files_by_node(cluster: Cluster, timers: Timers, spec: HostSpec,
+                  owner: str) -> dict[str, tuple[NodeFile, ...]]:
+    """Everything that the layer writes, by node. ``owner`` is the secret that identifies the deployment."""
+    shared = _shared_files(timers, owner)
+    return {node.name: (*shared, *_own_files(cluster, spec, node)) for node in cluster.nodes}
+
+
 def files(cluster: Cluster, timers: Timers, spec: HostSpec, node: Node, owner: str) -> tuple[NodeFile, ...]:
-    """Everything that the layer writes on one node; ``owner`` is the secret that tells whose it is."""
-    return (
-        NodeFile(OWNER_FILE, _known_by(owner), claims=True),
-        NodeFile(HOSTS_FILE, hosts.emit(names(cluster, spec)).encode()),
-        NodeFile(SYSCTL_FILE, sysctl.emit(sysctl.document(kernel(timers))).encode()),
-        NodeFile(CHRONY_FILE, time(cluster, spec, node).encode()),
-        NodeFile(CHRONY_DROP_IN, systemd.emit(time_drop_in()).encode()),
-    )
+    """Everything that the layer writes on one node."""
+    return (*_shared_files(timers, owner), *_own_files(cluster, spec, node))
+
+
+def _shared_files(timers: Timers, owner: str) -> tuple[NodeFile, ...]:
+    return (NodeFile(OWNER_FILE, _known_by(owner), claims=True),
+            NodeFile(SYSCTL_FILE, sysctl.emit(sysctl.document(kernel(timers))).encode()),
+            NodeFile(CHRONY_DROP_IN, systemd.emit(time_drop_in()).encode()))
+
+
+def _own_files(cluster: Cluster, spec: HostSpec, node: Node) -> tuple[NodeFile, ...]:
+    return (NodeFile(HOSTS_FILE, hosts.emit(names(cluster, spec, node)).encode()),
+            NodeFile(CHRONY_FILE, time(cluster, spec, node).encode()))
 
 
 def _known_by(owner: str) -> bytes:
@@ -43,9 +55,14 @@ def _known_by(owner: str) -> bytes:
     return hashlib.sha256(owner.encode()).hexdigest().encode() + b"\n"
 
 
-def names(cluster: Cluster, spec: HostSpec) -> hosts.Document:
-    """Every node by its management address: the members find one another without a name server."""
-    return hosts.document([*((node.management, [node.name]) for node in cluster.nodes),
+def names(cluster: Cluster, spec: HostSpec, node: Node | None = None) -> hosts.Document:
+    """/etc/hosts of ``node``, so that the cluster needs no name server.
+
+    Controllers and arbitrators list every node. Other nodes list those and themselves, so adding a compute
+    node changes no other compute node."""
+    known = cluster.nodes if node is None or node in cluster.voters else (*cluster.voters, node)
+    return hosts.document([*((each.management, [each.name]) for each in known),
+                           *((vip.address, [vip.fqdn]) for vip in cluster.vips.values() if vip.fqdn),
                            *((address, [name]) for name, address in spec.hosts.items())])
 
 
@@ -68,18 +85,10 @@ def kernel(timers: Timers) -> Mapping[str, int]:
 
 
 def time(cluster: Cluster, spec: HostSpec, node: Node) -> str:
-    """chrony.conf(5). The nodes are each other's last resort (``local orphan``): cut off from all servers
-    they drift together, not apart."""
-    sources = ([("server", name, "iburst") for name in spec.time_servers]
-               or [("pool", spec.time_pool, "iburst")])
+    """chrony.conf(5). Controllers and arbitrators are time servers. The other nodes follow the
+    controllers."""
     lines: list[tuple[str, ...]] = [
-        *sources,
-        # Asked often until they agree: without a server outside that took two minutes after a boot.
-        *(("server", str(each.management), "iburst", "minpoll", "2", "maxpoll", "6")
-          for each in cluster.nodes if each != node),
-        ("local", "stratum", str(OWN_STRATUM), "orphan"),
-        ("allow", str(cluster.networks["management"].cidr)),
-        ("bindaddress", str(node.management)),
+        *(_time_server(cluster, spec, node) if node in cluster.voters else _sources(cluster.controllers)),
         ("keyfile", "/etc/chrony/chrony.keys"),
         ("driftfile", "/var/lib/chrony/chrony.drift"),
         ("rtcsync",),
@@ -89,6 +98,21 @@ def time(cluster: Cluster, spec: HostSpec, node: Node) -> str:
     ]
     return notice() + "".join(" ".join(writable(word, CHRONY_FILE, refuse=" #!%;") for word in line) + "\n"
                               for line in lines)
+
+
+def _time_server(cluster: Cluster, spec: HostSpec, node: Node) -> Iterator[tuple[str, ...]]:
+    """With ``local orphan`` they elect one of themselves as the source if no external server answers."""
+    yield from ([("server", name, "iburst") for name in spec.time_servers]
+                or [("pool", spec.time_pool, "iburst")])
+    yield from _sources(each for each in cluster.voters if each != node)
+    yield ("local", "stratum", str(OWN_STRATUM), "orphan")
+    yield ("allow", str(cluster.networks["management"].cidr))
+    yield ("bindaddress", str(node.management))
+
+
+def _sources(nodes: Iterable[Node]) -> Iterator[tuple[str, ...]]:
+    """At the default poll interval, nodes without an external server took two minutes to agree."""
+    return (("server", str(each.management), "iburst", "minpoll", "2", "maxpoll", "6") for each in nodes)
 
 
 def time_drop_in() -> systemd.Document:

@@ -120,7 +120,7 @@ def invariants(cluster: Cluster, wanted: Mapping[str, int]) -> tuple[Invariant, 
                   OnEvery(nodes, Fact(CLOCK, "offset_s", Test.LE, OFFSET_LIMIT_S)),
                   "look at `chronyc sources` on the node", Severity.WARNING),
         # No error: clocks that drift apart are wrong only in hours.
-        Invariant("all clocks follow one time", OneTime(nodes),
+        Invariant("all clocks follow one time", OneTime(tuple(node.name for node in cluster.voters)),
                   "look at `chronyc sources` on the node: are the time servers reachable, and UDP port 123 "
                   "of the other nodes? After a boot give it some seconds", Severity.WARNING),
     )

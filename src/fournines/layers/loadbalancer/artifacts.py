@@ -7,7 +7,7 @@ from functools import lru_cache
 
 from fournines.artifacts import haproxy, keepalived, systemd
 from fournines.blueprint.files import NodeFile
-from fournines.cluster.topology import Node
+from fournines.cluster.topology import Node, Vip
 from fournines.layers.layer import Site
 from fournines.layers.loadbalancer import haproxy_config, keepalived_config
 from fournines.layers.shipped_library import script
@@ -58,8 +58,13 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 
 def prepare_command(site: Site, node: Node) -> tuple[str, ...]:
     """Notes on the node the interfaces that keepalived.conf includes."""
-    networks = dict.fromkeys(vip.network for vip in keepalived_config.vips_of(site, node))
+    networks = dict.fromkeys(vip.network for vip in _all_vips(site, node))
     return (ADDRESSES_SCRIPT, "prepare", *(f"{network}={node.addresses[network]}" for network in networks))
+
+
+def _all_vips(site: Site, node: Node) -> tuple[Vip, ...]:
+    return tuple(each for vip in keepalived_config.vips_of(site, node)
+                 for each in (vip, *keepalived_config.followers(site, vip)))
 
 
 def try_keepalived_command(path: str) -> tuple[str, ...]:
@@ -87,9 +92,9 @@ def _keepalived_drop_in(site: Site, node: Node) -> systemd.Document:
     takes the addresses away and starts afresh, where a new child would know nothing of the old one's. Who
     hangs runs no check of HAProxy any more, which is what tells systemd that it lives (``haproxy_alive``).
     """
-    vips = [str(vip.address) for vip in keepalived_config.vips_of(site, node)]
+    vips = [str(vip.address) for vip in _all_vips(site, node)]
     release = systemd.command((ADDRESSES_SCRIPT, "release", *vips))
-    witnessed = len(keepalived_config.witnessed(site, node)) == len(vips)
+    witnessed = keepalived_config.witnessed(site, node) == keepalived_config.vips_of(site, node)
     return systemd.document({
         "Unit": {"StartLimitIntervalSec": 0},
         "Service": {

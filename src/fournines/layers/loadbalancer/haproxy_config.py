@@ -120,10 +120,12 @@ def _running(listener: Listener) -> str:
 def _listener(site: Site, listener: Listener) -> Iterator[Line]:
     spec = site.cluster.spec(LoadbalancerSpec) or LoadbalancerSpec()
     vip = site.cluster.vips[listener.vip]
-    yield ("bind", f"{vip.address}:{listener.port}", "tcp-ut", _ms(site.timers, "tcp.user_timeout"))
+    public = site.cluster.public_vip if listener.public else None
+    for each in (vip, public) if public else (vip,):
+        yield ("bind", f"{each.address}:{listener.port}", "tcp-ut", _ms(site.timers, "tcp.user_timeout"))
     yield ("mode", listener.mode)
     yield ("timeout", "check", _ms(site.timers, f"haproxy.{listener.kind}.check"))
-    yield from _http(listener) if listener.mode == "http" else _tcp(site.timers, listener)
+    yield from _http(site.timers, listener) if listener.mode == "http" else _tcp(site.timers, listener)
     yield from _check(listener)
     yield from _spread(listener, spec)
     if listener.errand_port:
@@ -147,7 +149,8 @@ def _members_running(site: Site, listener: Listener) -> Iterator[Line]:
                "track", f"{listener.name}/{name}")
 
 
-def _http(listener: Listener) -> Iterator[Line]:
+def _http(timers: Timers, listener: Listener) -> Iterator[Line]:
+    yield ("timeout", "tunnel", _ms(timers, "haproxy.tunnel.server"))   # a websocket, such as a console
     yield ("option", "httplog")
     yield ("option", "forwardfor")
     yield from _waiting(listener)

@@ -26,6 +26,7 @@ from fournines.blueprint.snapshot import Gone, Probe, Snapshot, Unreadable
 from fournines.cluster.topology import Vip
 from fournines.layers.layer import Site
 from fournines.layers.loadbalancer import haproxy_config, keepalived_config
+from fournines.layers.loadbalancer.keepalived_config import instance_vips
 
 HAPROXY, VIPS, VRRP = "loadbalancer.haproxy", "loadbalancer.vips", "loadbalancer.vrrp"
 # 9.3 of HAProxy's management guide; of every proxy, only servers.
@@ -123,7 +124,8 @@ def probes(site: Site) -> tuple[Probe, ...]:
         Probe(VIPS, {name: Run(("ip", "-4", "-o", "address", "show"), timeout_s=5.0)
                      for name in site.controllers}, lambda reply: parse_addresses(reply, vips)),
         *(Probe(f"{VRRP}.{vip}", {name: ReadFile(f"{keepalived_config.STATES}/{vip}")
-                                  for name in holders(site, vip)}, parse_vrrp) for vip in vips),
+                                  for name in holders(site, vip)}, parse_vrrp)
+          for vip in instance_vips(site)),
     )
 
 
@@ -233,9 +235,17 @@ def seats(site: Site) -> tuple[Seat, ...]:
 
 def members(site: Site) -> Members:
     """One is enough: each can carry everything."""
-    vips = tuple(site.free_vips)
+    vips = tuple(instance_vips(site))
     well = All((Answers(HAPROXY), takes_part(site, vips)))
     return Members("loadbalancer", well, site.controllers, needs=1)
+
+
+def _together(site: Site) -> tuple[Invariant, ...]:
+    public, service = site.cluster.public_vip, site.cluster.service_vip
+    return (Invariant(
+        f"the VIPs {public.name} and {service.name} are on the same node",
+        OnExactly(1, site.controllers, All((holds(public.name), holds(service.name)))),
+        "restart keepalived on the nodes that hold one of them"),) if public else ()
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
@@ -250,13 +260,13 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
         f"every controller would take the address {name} over",
         OnEvery(holders(site, name), takes_part(site, (name,))),
         "its Keepalived does not run, or HAProxy does not answer there: systemctl status keepalived haproxy")
-        for name in vips)
+        for name in instance_vips(site))
     agreed = (Invariant(
         f"all HAProxies send {each.name} to the same member", Agree(names, HAPROXY, f"active.{each.name}"),
         "check that the HAProxies reach each other's port 10000 on the replication network")
         for each in site.exchange.listeners if each.spread is Spread.ONE_ACTIVE)
     return (
-        *one_holder, *ready,
+        *one_holder, *ready, *_together(site),
         Invariant("every HAProxy sees every member up", OnEvery(names, Fact(HAPROXY, "down", wanted=())),
                   "look at the service that is down, then at the network between it and that HAProxy"),
         Invariant("no listener is without a member", OnEvery(names, Fact(HAPROXY, "empty", wanted=())),

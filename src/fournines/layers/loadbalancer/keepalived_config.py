@@ -1,5 +1,7 @@
 """keepalived.conf of a controller: unicast VRRPv3, one instance for each VIP, no preemption.
 
+The public VIP has no instance of its own. It moves with the service VIP, because a controller that is cut off
+from the management network could accept public requests but not serve them.
 Nobody starts as master and nobody takes a VIP back: a VIP moves only when its holder is gone or cannot serve.
 Source: keepalived.conf(5) of 2.2.7.
 """
@@ -9,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from fournines.artifacts import keepalived
-from fournines.artifacts.keepalived import Block, block
+from fournines.artifacts.keepalived import Block, Item, Line, Parameter, block
 from fournines.cluster.topology import Node, Vip
 from fournines.layers.layer import Site
 
@@ -22,7 +24,7 @@ _SCRIPT = "haproxy"
 
 def document(site: Site, node: Node) -> keepalived.Document:
     """The whole configuration for the Keepalived on ``node``."""
-    routers = router_ids(tuple(site.free_vips.values()))
+    routers = router_ids(tuple(instance_vips(site).values()))
     return keepalived.document(
         block("global_defs", "", [
             ("router_id", node.name), ("vrrp_version", 3),
@@ -43,9 +45,20 @@ def document(site: Site, node: Node) -> keepalived.Document:
         *(_instance(site, node, vip, routers[vip.name]) for vip in vips_of(site, node)))
 
 
+def instance_vips(site: Site) -> dict[str, Vip]:
+    """The VIPs that have a VRRP instance, by name."""
+    return {name: vip for name, vip in site.free_vips.items() if vip is not site.cluster.public_vip}
+
+
+def followers(site: Site, vip: Vip) -> tuple[Vip, ...]:
+    """The VIPs that move with the instance of ``vip``."""
+    public = site.cluster.public_vip
+    return (public,) if public and vip is site.cluster.service_vip else ()
+
+
 def vips_of(site: Site, node: Node) -> tuple[Vip, ...]:
-    """The VIPs that ``node`` can hold: those on networks it is connected to."""
-    return tuple(vip for vip in site.free_vips.values() if vip.network in node.addresses)
+    """The VIPs with an instance on ``node``: those in networks that it is connected to."""
+    return tuple(vip for vip in instance_vips(site).values() if vip.network in node.addresses)
 
 
 def peers_of(site: Site, node: Node, vip: Vip) -> tuple[Node, ...]:
@@ -64,6 +77,11 @@ def interface_file(network: str) -> str:
     return f"/run/fournines/interfaces/{network}.conf"
 
 
+def device_file(network: str) -> str:
+    """Like ``interface_file``, but it defines the parameter DEVICE."""
+    return f"/run/fournines/interfaces/{network}.device.conf"
+
+
 def router_ids(vips: Sequence[Vip]) -> dict[str, int]:
     """VIP name -> VRRP router id (1 to 255): the last byte of the address, or the next that is free."""
     taken: dict[str, int] = {}
@@ -80,9 +98,6 @@ def _instance(site: Site, node: Node, vip: Vip, router_id: int) -> Block:
     priority = site.timers.count("vrrp.first_priority") - turn * site.timers.count("vrrp.priority_step")
     peers = [str(each.addresses[vip.network]) for each in peers_of(site, node, vip)]
     aside = [block("track_file", "", [f"{vip.name}_aside"])] if vip in witnessed(site, node) else []
-    # With the network's prefix it is a secondary address, which the holder's own clients do not send from: no
-    # reset would reach them there once it has moved. Without a route, or it could be the source towards all.
-    address = (f"{vip.address}/{site.cluster.networks[vip.network].cidr.prefixlen}", "noprefixroute")
     return block("vrrp_instance", vip.name, [
         ("include", interface_file(vip.network)),
         ("state", "BACKUP"), "nopreempt",
@@ -90,7 +105,22 @@ def _instance(site: Site, node: Node, vip: Vip, router_id: int) -> Block:
         ("advert_int", site.timers.seconds("vrrp.advert_int")),
         ("unicast_src_ip", node.addresses[vip.network]),
         block("unicast_peer", "", peers),
-        block("virtual_ipaddress", "", [address]),
+        block("virtual_ipaddress", "", [_address(site, vip)]),
+        *(item for follower in followers(site, vip) for item in _follower(site, follower)),
         "promote_secondaries",                 # where it is the primary after all, no other goes with it
         block("track_script", "", [_SCRIPT]), *aside,
         ("notify", STATE_SCRIPT, "root", "root")])
+
+
+def _follower(site: Site, vip: Vip) -> tuple[Item, ...]:
+    """Adverts do not list an excluded address, so peers accept each other's adverts while it is being added.
+    Keepalived tracks its interface: a controller that loses that link gives up both VIPs."""
+    address = Line((*_address(site, vip), "dev", Parameter("${DEVICE}")))
+    return Line(("include", device_file(vip.network))), block("virtual_ipaddress_excluded", "", [address])
+
+
+def _address(site: Site, vip: Vip) -> tuple[str, str]:
+    """With the network's prefix the VIP is a secondary address, so the holder's own clients do not send from
+    it. After a failover no reset would reach them there. Without noprefixroute it could still become their
+    source address."""
+    return f"{vip.address}/{site.cluster.networks[vip.network].cidr.prefixlen}", "noprefixroute"

@@ -18,7 +18,14 @@ from fournines.cluster.timers.vrrp import LEASE_ADVERTS
 from fournines.cluster.topology import Node
 from fournines.layers.layer import Site
 from fournines.layers.loadbalancer.health import noted
-from fournines.layers.loadbalancer.keepalived_config import WITNESS_NOTES, peers_of, router_ids, witnessed
+from fournines.layers.loadbalancer.keepalived_config import (
+    WITNESS_NOTES,
+    followers,
+    instance_vips,
+    peers_of,
+    router_ids,
+    witnessed,
+)
 from fournines.layers.shipped_library import script
 
 UNIT, PORT = "fournines-vip-witness.service", 8406
@@ -39,7 +46,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 def settings_text(site: Site, node: Node) -> str:
     """JSON. Reports go over management and replication, so that one cable silences nobody; ``links`` maps the
     node's address in each to those of its peers, and these to their names."""
-    vips, routers = witnessed(site, node), router_ids(tuple(site.free_vips.values()))
+    vips, routers = witnessed(site, node), router_ids(tuple(instance_vips(site).values()))
     links: dict[str, dict[str, str]] = {}
     for peer in (peer for vip in vips for peer in peers_of(site, node, vip)):
         for own, theirs in ((node.management, peer.management), (node.replication, peer.replication)):
@@ -49,6 +56,7 @@ def settings_text(site: Site, node: Node) -> str:
         "advert_s": site.timers.seconds("vrrp.advert_int"), "lease_adverts": LEASE_ADVERTS,
         "forget_s": site.timers.seconds("vrrp.witness_forget"),
         "adverts_to": sorted({str(node.addresses[vip.network]) for vip in vips}),
+        "followers": {vip.name: [str(each.address) for each in followers(site, vip)] for vip in vips},
         "vips": [{"name": vip.name, "address": str(vip.address), "router_id": routers[vip.name],
                   "peers": {str(peer.addresses[vip.network]): peer.name
                             for peer in peers_of(site, node, vip)}} for vip in vips],

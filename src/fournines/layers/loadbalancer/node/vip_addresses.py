@@ -43,10 +43,11 @@ def prepare(networks: dict[str, str]) -> int:
     for folder in (STATES, INTERFACES, WITNESS_NOTES):
         folder.mkdir(parents=True, exist_ok=True)
     for network, address in networks.items():
-        target = INTERFACES / f"{network}.conf"
-        fresh = target.with_suffix(".new")
-        fresh.write_text(f"interface {known[address][0][0]}\n", encoding="utf-8")
-        fresh.replace(target)
+        interface = known[address][0][0]
+        for suffix, line in (("conf", f"interface {interface}"), ("device.conf", f"$DEVICE={interface}")):
+            fresh = INTERFACES / f"{network}.new"
+            fresh.write_text(f"{line}\n", encoding="utf-8")
+            fresh.replace(INTERFACES / f"{network}.{suffix}")
     return 0
 
 

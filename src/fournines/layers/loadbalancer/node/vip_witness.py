@@ -157,6 +157,7 @@ class Witness:
         self._lease_adverts, self._forget_s = settings["lease_adverts"], settings["forget_s"]
         self._stances = [Stance(**vip, node=settings["node"], advert_s=self._advert_s)
                          for vip in settings["vips"]]
+        self._followers = settings.get("followers", {})   # VIP name -> addresses that move with it
         self._taps = [bound(socket.SOCK_RAW, VRRP, own, 0) for own in settings["adverts_to"]]
         self._links = {bound(socket.SOCK_DGRAM, 0, own, self._port): peers
                        for own, peers in settings["links"].items()}
@@ -227,7 +228,8 @@ class Witness:
             stance.decide(heard, now_s, holds=holds, informed=informed)
             self._note(f"{stance.name}.aside", "1" if stance.aside else "0")
             if stance.aside and holds:   # a Keepalived that hangs reads no file
-                remove(stance.address)
+                for address in (stance.address, *self._followers.get(stance.name, ())):
+                    remove(address)
             if stance.aside != before:
                 what = f"stands aside: {stance.aside}" if stance.aside else "takes part again"
                 news.append(f"{stance.name}: {stance.node} {what}")
