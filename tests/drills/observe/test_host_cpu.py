@@ -11,12 +11,14 @@ import pytest
 
 from fournines.drills.analysis.result import Result
 from fournines.drills.model.schedule import Window
+from fournines.drills.model.settings import SQL_STANDING, TCP
 from fournines.drills.observe import host_cpu
 from fournines.drills.observe.host_cpu import (
     OVERLOADED,
     Reading,
     Shares,
     reading_of,
+    saturated_s,
     shares,
     watching_processors,
 )
@@ -68,7 +70,43 @@ def judged_on(folder: Path, promise_s: float, *, busy: Window) -> Result:
     return judged(copy)
 
 
-def test_a_gap_too_long_on_a_computer_without_a_processor_is_told_and_counts(tmp_path: Path) -> None:
+def test_only_the_saturated_seconds_of_a_window_count() -> None:
+    readings = [Reading(0.0, 0, 0, 0), Reading(1.0, 100, 0, 200), Reading(3.0, 101, 0, 600),
+                Reading(4.0, 201, 0, 800)]
+    assert saturated_s(readings, Window(0.0, 4.0)) == 2.0
+    assert saturated_s(readings, Window(2.5, 9.0)) == 0.5
+    assert saturated_s([], Window(0.0, 4.0)) == 0.0
+
+
+def test_a_long_gap_on_a_saturated_host_is_unknown(tmp_path: Path) -> None:
+    result = judged_on(tmp_path, 1.5, busy=Window(0.0, 40.0))
+    assert result.verdict.truth is None
+    (standing,) = [item for item in result.verdicts if item.question.startswith(f"{SQL_STANDING} recovers")]
+    assert standing.truth is None
+    assert OVERLOADED in standing.because
+
+
+def test_a_lost_write_on_a_saturated_host_is_a_failure(tmp_path: Path) -> None:
+    folder = judged_on(tmp_path, 1.5, busy=Window(-10.0, 60.0)).folder
+    observed = json.loads((folder / OBSERVED).read_text())
+    for member in observed["rows"]:
+        del member["has"][:10]
+    (folder / OBSERVED).write_text(json.dumps(observed))
+    assert judged(folder).verdict.truth is False
+
+
+def test_a_path_that_never_answers_again_on_a_saturated_host_is_a_failure(tmp_path: Path) -> None:
+    folder = judged_on(tmp_path, 1.5, busy=Window(-10.0, 60.0)).folder
+    history, fault_s = RunFolder(folder).history, read_run(KEPT).timeline.injected_s
+    events = [json.loads(line) for line in history.read_text().splitlines()]
+    for event in events:
+        if event["event"] == "ok" and event["path"] == TCP and event["t_intended"] > fault_s:
+            event["event"] = "fail"
+    history.write_text("".join(f"{json.dumps(event)}\n" for event in events))
+    assert [row.path for row in judged(folder).rows if row.truth is False] == [TCP]
+
+
+def test_a_later_gap_with_idle_cpu_still_fails_the_drill(tmp_path: Path) -> None:
     result = judged_on(tmp_path, 1.5, busy=Window(0.0, 10.0))
     assert result.verdict.truth is False
     (finding,) = [item for item in result.findings if item.summary == OVERLOADED]

@@ -8,6 +8,7 @@ import asyncio
 import json
 import os
 import signal
+import time
 from collections.abc import Mapping
 from dataclasses import replace
 from ipaddress import IPv4Address
@@ -25,12 +26,13 @@ from fournines.drills.faults.injection import Intervention
 from fournines.drills.model.drill import Act
 from fournines.drills.model.schedule import Window
 from fournines.drills.model.settings import TCP
+from fournines.drills.observe import host_cpu
 from fournines.drills.observe.environment import Health, Place
 from fournines.drills.run.preflight import heal_left_behind
 from fournines.drills.run.runner import run
 from fournines.drills.store.reader import read_run
 from fournines.drills.store.writer import RunFolder, armed
-from fournines.errors import DrillError, Refused
+from fournines.errors import DrillError, FourninesError, Refused
 from fournines.findings import Finding, Severity
 
 pytestmark = pytest.mark.skipif(os.getuid() != 0, reason="makes network namespaces")
@@ -207,3 +209,20 @@ async def test_nobody_holds_the_address(place: Place, namespaces: dict[str, Name
     namespaces["ctl1"].drop()
     with pytest.raises(DrillError, match="held by nobody"):
         await run(BRIEF, place, tmp_path)
+
+
+@pytest.mark.parametrize(("violated", "exit_code"), [(False, 2), (True, 1)])
+async def test_probes_that_time_out_on_a_saturated_host_make_the_result_unknown(
+        place: Place, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, violated: bool, exit_code: int
+) -> None:
+    async def unhealthy(*, gently: bool = True) -> Health:
+        return Health((Finding(Severity.ERROR, "no answer"),), Snapshot({}, {}), certain=violated)
+
+    monkeypatch.setattr("fournines.drills.run.runner.PATIENCE_S", 0.5)
+    monkeypatch.setattr(host_cpu, "READ_EVERY_S", 0.01)
+    monkeypatch.setattr(host_cpu, "_now",
+                        lambda: host_cpu.Reading(time.monotonic(), 0, 0, time.monotonic_ns()))
+    with pytest.raises(FourninesError) as raised:
+        await run(BRIEF, replace(place, health=unhealthy, made_of={"ctl1": "nspawn"}), tmp_path)
+    assert raised.value.exit_code == exit_code
+    assert (host_cpu.OVERLOADED in raised.value.message) is not violated

@@ -6,6 +6,7 @@ import math
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
+from fournines.drills.analysis import saturation
 from fournines.drills.analysis.evidence import Evidence
 from fournines.drills.analysis.predicted_gap import Foreseen, if_possible, too_slow
 from fournines.drills.analysis.result import Row, row
@@ -108,7 +109,7 @@ def judge(evidence: Evidence, *, recover_within_s: float, slow_s: float,
         nothing_broke(evidence.traces_before, evidence.traces_after,
                       [fault.unit for fault in evidence.faults if fault.unit]))]
     verdicts += _owners(evidence)
-    verdicts += [no_deaf_connection(path, evidence.history.pooled.get(path))
+    verdicts += [saturation.of_timeouts(no_deaf_connection(path, evidence.history.pooled.get(path)), evidence)
                  for path in evidence.history.paths if path in POOLED]
     verdicts += [_of_majority(group, views, APART_S, evidence)
                  for group, views in evidence.majorities.items()]
@@ -125,9 +126,12 @@ def _recovery(evidence: Evidence, path: str, writes: Writes | None, recover_with
               slow_s: float) -> tuple[Verdict, Row]:
     """How long the path was away, against the promise."""
     blocked_until_s = evidence.timeline.healed_s if evidence.blocks else -math.inf
-    measured = measure(evidence.history.of(path), evidence.timeline, in_time_s(path, slow_s))
+    operations = evidence.history.of(path)
+    measured = measure(operations, evidence.timeline, in_time_s(path, slow_s))
+    limit_s = math.inf if evidence.beyond else allowed_s(path, recover_within_s)
     recovery = recovered_by_itself(measured) if evidence.beyond else \
-        recovered_within(measured, allowed_s(path, recover_within_s), blocked_until_s)
+        recovered_within(measured, limit_s, blocked_until_s)
+    recovery = saturation.of_recovery(recovery, measured, operations, evidence, limit_s)
     return recovery, row(measured, writes.acknowledged if writes else None,
                          _lost(evidence, path, writes), recovery.truth)
 
@@ -211,11 +215,12 @@ def _checked(evidence: Evidence) -> list[Verdict]:
     history, found = evidence.history, []
     inserts = [item for path in INSERTS for item in history.of(path)]
     if inserts:
-        found.append(_seen_later(one_writer(inserts, MOST_CHANGES * len(evidence.faults)), inserts, evidence))
+        writers = one_writer(inserts, MOST_CHANGES * len(evidence.faults))
+        found.append(_seen_later(saturation.of_timeouts(writers, evidence), inserts, evidence))
     if evidence.views:   # a database that is one process has none
         found.append(_of_majority(DATABASE, evidence.views, evidence.views_apart_s, evidence))
         if not evidence.beyond:   # members that have lost their majority look for one in many steps
-            found.append(calm(evidence.faults, evidence.views))
+            found.append(saturation.of_timeouts(calm(evidence.faults, evidence.views), evidence))
     if operations := history.of(SQL_REGISTER):
         found.append(_seen_later(register(SQL_REGISTER, operations), operations, evidence))
     if history.of(SQL_BANK):

@@ -14,6 +14,7 @@ from fournines.drills.faults.effects import Sight
 from fournines.drills.model.drill import Fault
 from fournines.drills.model.operation import History
 from fournines.drills.model.schedule import Timeline
+from fournines.drills.observe.host_cpu import Reading
 from fournines.drills.observe.leftovers import Everywhere
 
 
@@ -67,6 +68,7 @@ class Evidence:
     orders: Sequence[Precedence] = ()
     controllers: Sequence[str] = ()
     complete: bool = True
+    processors: Sequence[Reading] = ()
 
     @property
     def target(self) -> str:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
 from fournines.drills.checkers.gaps import Gap, PathMeasure
@@ -11,10 +11,12 @@ from fournines.drills.model.json_fields import Data, items, number, object_, obj
 from fournines.drills.model.redundancy import Redundancy, redundancy_from_data
 from fournines.drills.model.verdict import Verdict, truth_of, word
 from fournines.drills.model.verdict import from_data as verdict_from_data
+from fournines.drills.observe.host_cpu import OVERLOADED
 from fournines.drills.observe.pacemaker_log import TakeoverStep, step_from_data
 from fournines.findings import Finding, Severity, finding_from_data
 
 NEVER = "never"   # null says that there was nothing to wait for
+_OLD_OVERLOADED = "the lab's computer had no processor to spare"
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,7 +100,9 @@ def result_from_data(data: Data, folder: Path) -> Result:
 def _findings(data: Data) -> tuple[Finding, ...]:
     """Runs of before there were any have remarks, or nothing."""
     if "findings" in data:
-        return tuple(map(finding_from_data, objects(data, "findings")))
+        found = map(finding_from_data, objects(data, "findings"))
+        return tuple(replace(item, summary=OVERLOADED) if item.summary == _OLD_OVERLOADED else item
+                     for item in found)
     remarks = items(data, "remarks") if "remarks" in data else []
     return tuple(Finding(Severity.WARNING, str(text)) for text in remarks)
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass, fields
 from ipaddress import IPv4Address, IPv4Network
 
 from fournines.blueprint.constraints import Precedence
-from fournines.cluster.topology import Cluster, Network, Node, Recovery, Vip
+from fournines.cluster.topology import CONTROLLER, Cluster, Network, Node, Recovery, Vip
 from fournines.drills.analysis.predicted_gap import Foreseen, foreseen_from_data
 from fournines.drills.model.drill import Act, Capability, Direction, Drill, Effect, Fault, Target
 from fournines.drills.model.json_fields import Data, items, named_objects, number, object_, objects
@@ -125,14 +125,21 @@ def _cluster(data: Data) -> Cluster:
         networks={name: Network(name, IPv4Network(str(item["cidr"])), str(item["switch"]),
                                 IPv4Address(str(item["gateway"])) if item.get("gateway") else None)
                   for name, item in named_objects(data, "networks").items()},
-        vips={name: Vip(name, IPv4Address(str(item["address"])), str(item["network"]))
-              for name, item in vips.items()},
+        vips={name: _vip(name, item) for name, item in vips.items()},
         nodes=tuple(_node(item) for item in objects(data, "nodes")),
         layers=object_(data, "layers"),
         overrides={name: str(value) for name, value in object_(data, "overrides").items()})
 
 
+def _vip(name: str, data: Data) -> Vip:
+    """Fields that an older run lacks keep their defaults."""
+    given = {item.name: data[item.name] for item in fields(Vip) if item.name in data}
+    return Vip(**{**given, "name": name, "address": IPv4Address(str(data["address"])),  # type: ignore[arg-type]
+                  "network": str(data["network"])})
+
+
 def _node(data: Data) -> Node:
     addresses = {name: IPv4Address(str(value)) for name, value in object_(data, "addresses").items()}
     domains = {name: str(value) for name, value in object_(data, "domains").items()}
-    return Node(str(data["name"]), addresses, domains, data["arbitrator"] is True)
+    roles = tuple(map(str, items(data, "roles"))) if "roles" in data else (CONTROLLER,)
+    return Node(str(data["name"]), addresses, domains, data["arbitrator"] is True, roles=roles)

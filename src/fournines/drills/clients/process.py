@@ -15,7 +15,7 @@ from fournines.drills.clients.history import HistoryWriter
 from fournines.drills.model.settings import ClientSettings
 from fournines.errors import DrillError
 
-READY_TIMEOUT_S = 60.0
+READY_TIMEOUT_S = 120.0
 STOP_TIMEOUT_S = 90.0     # longer than the clients' own limits together
 KILL_GRACE_S = 2.0
 

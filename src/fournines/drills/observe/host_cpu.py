@@ -1,8 +1,6 @@
-"""Processors: how much of the lab's computer was to spare during a drill.
+"""Samples the lab host's idle CPU during a drill, from ``/proc/stat`` (proc(5)).
 
-A lab's machines and its clients share one computer. Where that has no processor left, answers are late
-whatever the cluster does. Such a gap counts against the promise all the same, but whoever reads
-the verdict has to be told. Source: proc(5) on ``/proc/stat``.
+``analysis/saturation.py`` uses the readings to tell a slow cluster from a saturated host.
 """
 
 from __future__ import annotations
@@ -12,17 +10,26 @@ import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
+from itertools import pairwise
 from pathlib import Path
+from typing import ClassVar
 
 from fournines.drills.model.schedule import Timeline, Window
+from fournines.errors import DrillError
 from fournines.findings import Finding, Severity
 
 STAT = Path("/proc/stat")
 READ_EVERY_S = 1.0
 LEAST_IDLE = 0.05   # with less, requests queue
-OVERLOADED = "the lab's computer had no processor to spare"
-REMEDY = ("the verdict holds for this computer only, and machines of their own may be quicker; "
-          "repeat the drill with more processors, or with less beside it")
+SATURATED_SHARE = 0.5   # of a period, to call the whole period saturated
+OVERLOADED = "the lab host had no idle CPU"
+REMEDY = "repeat the drill on a host with more cores or less other load"
+
+
+class HostSaturated(DrillError):
+    """A drill could not start while the lab host had no idle CPU. Its result is unknown, not a failure."""
+
+    exit_code: ClassVar[int] = 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,6 +93,18 @@ def shares(readings: Sequence[Reading], window: Window) -> Shares | None:
         return None
     return Shares((inside[-1].idle_ticks - inside[0].idle_ticks) / ticks,
                   (inside[-1].stolen_ticks - inside[0].stolen_ticks) / ticks)
+
+
+def saturated_s(readings: Sequence[Reading], window: Window) -> float:
+    """The seconds of ``window`` in which the host had no idle CPU."""
+    return sum(max(0.0, min(later.at_s, window.end_s) - max(earlier.at_s, window.start_s))
+               for earlier, later in pairwise(readings)
+               if later.idle_ticks - earlier.idle_ticks < LEAST_IDLE * (later.all_ticks - earlier.all_ticks))
+
+
+def is_saturated(readings: Sequence[Reading], window: Window) -> bool:
+    """Whether the host had no idle CPU for most of ``window``."""
+    return saturated_s(readings, window) > SATURATED_SHARE * max(0.0, window.end_s - window.start_s)
 
 
 def overloaded(readings: Sequence[Reading], too_long: Sequence[tuple[str, Window]],

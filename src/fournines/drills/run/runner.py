@@ -6,7 +6,6 @@ import asyncio
 import time
 from collections.abc import Sequence
 from dataclasses import asdict
-from functools import partial
 from pathlib import Path
 
 from fournines.drills.analysis.expectation import Expectation
@@ -22,9 +21,16 @@ from fournines.drills.faults.injection import injection
 from fournines.drills.model.drill import Drill, Fault, Target
 from fournines.drills.model.extent import Extent
 from fournines.drills.model.groups import DATABASE
-from fournines.drills.model.schedule import Timeline
+from fournines.drills.model.schedule import Timeline, Window
 from fournines.drills.observe.environment import Health, Place
-from fournines.drills.observe.host_cpu import Reading, watching_processors
+from fournines.drills.observe.host_cpu import (
+    OVERLOADED,
+    REMEDY,
+    HostSaturated,
+    Reading,
+    is_saturated,
+    watching_processors,
+)
 from fournines.drills.observe.journals import Told, told_by_pacemaker
 from fournines.drills.observe.leftovers import Traces, traces
 from fournines.drills.observe.liveness import Work
@@ -87,13 +93,21 @@ class _Run:
         self._stamp = folder.name.split("-")[0].lower()
         self._striker = Striker(place, drill, folder, progress, self._stamp)
         self._settings = place.clients(f"run_{self._stamp}_{time.monotonic_ns():x}")
+        self._violated = False
 
     async def run(self, whole: Health | None) -> Result:
-        if whole is None:
-            await self._begin_whole()
-        else:
-            self._folder.write_health(BEFORE, whole)
-        began_s = await self._experiment()
+        with watching_processors(is_lab=bool(self._place.made_of)) as processors:
+            try:
+                if whole is None:
+                    await self._begin_whole()
+                else:
+                    self._folder.write_health(BEFORE, whole)
+                began_s = await self._experiment(processors)
+            except (DrillError, Refused) as problem:
+                if self._starved(processors):
+                    raise HostSaturated(f"the drill could not start while {OVERLOADED}: {problem.message}",
+                                        hint=REMEDY) from None
+                raise
         result = judged(self._folder.path)
         self._folder.write(VERDICT, result.as_data())
         if result.verdict.truth is not True:
@@ -101,19 +115,30 @@ class _Run:
             await keep_journals(self._place.nodes, self._folder, time.monotonic() - began_s)
         return result
 
+    def _starved(self, processors: Sequence[Reading]) -> bool:
+        """Whether a saturated host can explain why no fault was injected. Not if an invariant is violated."""
+        if self._striker.deeds or self._violated or not processors:
+            return False
+        return is_saturated(processors, Window(processors[0].at_s, processors[-1].at_s))
+
     async def _begin_whole(self) -> None:
+        def keep(health: Health) -> None:
+            self._violated = health.certain
+            self._folder.write_health(BEFORE, health)
+
         try:
-            await wait_whole(self._place, PATIENCE_S, self._tell, partial(self._folder.write_health, BEFORE))
+            await wait_whole(self._place, PATIENCE_S, self._tell, keep)
         except GateTimeout as timeout:
             raise Refused(
                 f"the cluster is not whole: {timeout.last_seen}",
                 hint="repair it first ('fournines verify'); a drill would be a second failure") from None
 
-    async def _experiment(self) -> float:
+    async def _experiment(self, processors: Sequence[Reading]) -> float:
         """Everything that is seen of it goes into the folder. When it began."""
-        with (HistoryWriter(self._folder.history) as asked, HistoryWriter(self._folder.samples) as seen,
-              watching_processors(is_lab=bool(self._place.made_of)) as processors):
-            async with sampling(self._place.doors, self._addresses, seen,
+        # Other nodes hold no VIP and belong to no quorum, and there may be hundreds of them.
+        voters = {node.name: self._place.doors[node.name] for node in self._place.cluster.voters}
+        with HistoryWriter(self._folder.history) as asked, HistoryWriter(self._folder.samples) as seen:
+            async with sampling(voters, self._addresses, seen,
                                 self._place.majorities, self._place.mounts) as samples:
                 silent = await samples.first_of_each(START_TIMEOUT_S)
                 if silent:
@@ -127,13 +152,13 @@ class _Run:
                               processors: Sequence[Reading]) -> float:
         self._tell("waiting until every client path is served")
         await clients.ready()
-        at_first = await self._find(samples)
+        at_first = await self._find_patiently(samples)
         work = await self._place.work()
         traces_before = await self._traces(0.0)
         began_s = time.monotonic()
         self._tell(f"watching for {self._drill.baseline_s:g} s with nothing broken")
         await asyncio.sleep(self._drill.baseline_s)
-        targets = self._checked(await self._find(samples), at_first, self._fault)
+        targets = self._checked(await self._find_patiently(samples), at_first, self._fault)
         blows = [await self._blow(name, self._fault, self._role.which) for name in targets]
         beside = await self._beside(samples, targets[0])
         extent = Extent(self._drill, len(targets), len(self._place.cluster.controllers))
@@ -188,11 +213,7 @@ class _Run:
 
     async def _strike_again(self, fault: Fault, samples: Sampling) -> tuple[Sight, float]:
         """The second fault of a cascade. Who is hit by it is only known now."""
-        found: tuple[str, ...] = ()
-        for _ in range(AGAIN_LOOKS):   # who has just moved is nobody's for a moment
-            if len(found := await self._find(samples, fault)) == 1:
-                break
-            await asyncio.sleep(FRESH_S)
+        found = await self._find_patiently(samples, fault)
         (target,) = self._checked(found, found, fault)
         return await self._striker.strike([await self._blow(target, fault, "while the first one heals")])
 
@@ -208,6 +229,15 @@ class _Run:
         """The fault on the node. Raises ``DrillError`` where its unit does not serve there."""
         deed = injection(fault, self._place.cluster, node)
         return Blow(fault, deed, await self._serving_unit(fault, node), which)
+
+    async def _find_patiently(self, samples: Sampling, fault: Fault | None = None) -> tuple[str, ...]:
+        """Retry while the role has no single holder: it may be moving, or a sample may be late."""
+        for _ in range(AGAIN_LOOKS - 1):
+            found = await self._find(samples, fault)
+            if len(found) == 1 or (fault or self._fault).target.is_several:
+                return found
+            await asyncio.sleep(FRESH_S)
+        return await self._find(samples, fault)
 
     async def _find(self, samples: Sampling, fault: Fault | None = None, *, hit: str = "") -> tuple[str, ...]:
         """The nodes that are the target now; without ``fault``, of the drill's first one. ``hit`` is the node

@@ -131,7 +131,8 @@ def _evidence(record: Record, drill: Drill, observed: Observed, said_meanwhile: 
         elsewhere=elsewhere, volumes=[what for what in elsewhere if what not in _vips(record).values()],
         majorities={group: record.sampling.views(group) for group in spec.majorities if group != DATABASE},
         actions=observed.actions, orders=spec.orders,
-        controllers=[node.name for node in spec.cluster.controllers], complete=complete)
+        controllers=[node.name for node in spec.cluster.controllers], complete=complete,
+        processors=observed.processors)
 
 
 def _silent_until_s(record: Record, healed_s: float, *, blocks: bool) -> float:

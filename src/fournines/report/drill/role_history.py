@@ -46,8 +46,8 @@ def _sampled(run: Recorded, what: str, samples: Mapping[str, Sequence[Sample]]) 
     zero_s, watched = run.timeline.injected_s, Window(run.timeline.began_s, run.timeline.ended_s)
     held = (Span(node, item.start_s - zero_s, item.end_s - zero_s) for node, of_node in samples.items()
             for item in holdings(node, of_node) if item.start_s <= item.end_s)
-    unseen = (Span(node.name, item.start_s - zero_s, item.end_s - zero_s) for node in run.spec.cluster.nodes
-              for item in silences(samples.get(node.name, ()), watched))
+    unseen = (Span(node.name, item.start_s - zero_s, item.end_s - zero_s)
+              for node in run.spec.cluster.voters for item in silences(samples.get(node.name, ()), watched))
     return Seat(what, tuple(sorted(held, key=lambda span: span.start_s)), tuple(unseen))
 
 

@@ -92,10 +92,11 @@ def chart(run: Recorded, view: RunView) -> Chart:
     steps_axis = Axis(0.0, max((step.ended_s for step in view.steps), default=0.0))
     top_s = _top_s(run.history.operations)
     windows = _windows(axis, view)
+    sampled = [node.name for node in run.spec.cluster.voters]
     return Chart(axis.ticks(), _events(axis, view),
                  tuple(_path_panel(run, view, number, axis, top_s, windows)
                        for number in range(len(view.paths))),
-                 {seat.name: _holder_panels(seat, view.nodes, axis, windows) for seat in view.seats},
+                 {seat.name: _holder_panels(seat, sampled, axis, windows) for seat in view.seats},
                  tuple(_step_panel(step, steps_axis) for step in view.steps), steps_axis.ticks())
 
 

@@ -1,0 +1,34 @@
+"""A recorded cluster is read back with its roles and VIPs."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import asdict, replace
+from pathlib import Path
+
+from fournines.cluster.file import load
+from fournines.cluster.topology import COMPUTE
+from fournines.drills.analysis.spec import spec_from_data
+from fournines.drills.catalog import DRILLS
+from fournines.drills.store.reader import read_run
+from fournines.drills.store.writer import SPEC, RunFolder
+from fournines.layers import SPECS
+from report.recorded_runs import KEPT
+
+CLUSTER = load(Path(__file__).parents[3] / "examples" / "three-controllers.yaml", SPECS)
+
+
+def test_roles_and_vips_survive_recording(tmp_path: Path) -> None:
+    compute = replace(CLUSTER.nodes[0], name="cmp1", roles=(COMPUTE,))
+    cluster = replace(CLUSTER, nodes=(*CLUSTER.nodes, compute))
+    spec = {"drill": asdict(DRILLS["kill-broker"]), "cluster": cluster, "timers": {}}
+    RunFolder(tmp_path).write(SPEC, spec)
+    read = spec_from_data(json.loads((tmp_path / SPEC).read_text())).cluster
+    assert [node.name for node in read.controllers] == ["ctl1", "ctl2", "ctl3"]
+    assert [node.name for node in read.with_role(COMPUTE)] == ["cmp1"]
+    assert read.vips == cluster.vips
+
+
+def test_every_node_of_a_run_without_roles_is_a_controller() -> None:
+    cluster = read_run(KEPT).spec.cluster
+    assert cluster.controllers == cluster.nodes
