@@ -151,5 +151,15 @@ class Places:
     images: Path = Path("/var/cache/fournines/images")
     labs: Path = Path("/var/lib/fournines/labs")
 
+    @property
+    def guests(self) -> Path:
+        """Guest images, by the hash of their recipe."""
+        return self.images.with_name("guests")
+
+    @property
+    def tools(self) -> Path:
+        """Images of programs that run beside a lab, such as Tempest."""
+        return self.images.with_name("tools")
+
     def lab(self, name: str) -> LabPlaces:
         return LabPlaces(self.labs / name)

@@ -1,7 +1,7 @@
-"""The node image: a tree made with mmdebstrap, kept under the hash of its recipe, shared by all labs.
+"""Builds images with mmdebstrap and caches them under the hash of their recipe, shared by all labs.
 
-It is built under a temporary name and renamed when complete, so what bears a hash is whole. One build at a
-time; who comes second waits and finds it done.
+An image is built under a temporary name and renamed when complete. A cache directory has one build at a time;
+a second process waits, then uses the result.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import os
 import re
 import shutil
 import time
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Sequence
 from pathlib import Path
 
 from fournines.errors import GateTimeout
@@ -29,23 +29,40 @@ PACKAGE_COUNT = re.compile(r"^\d+ upgraded, (\d+) newly installed")
 
 
 def root_of(image: Path) -> Path:
-    """The image's root directory: what a node's overlay lies over."""
+    """The image's root directory, which is the lower layer of a node's overlay."""
     return image / "root"
 
 
 def ensure(images: Path, recipe: Recipe, progress: Progress, in_use: Collection[str] = ()) -> Path:
-    """The image of that recipe, built if it is not there; older ones beyond the newest ``KEEP`` are removed,
-    but none whose key is ``in_use``. Raises ``CommandFailed`` when it cannot be built."""
-    image = image_path(images, recipe)
+    """Return the recipe's image, building it unless it is cached. Raises ``CommandFailed`` if that fails."""
+    return cached(image_path(images, recipe), lambda directory: _build(directory, recipe, progress), progress,
+                  in_use)
+
+
+def cached(image: Path, build: Callable[[Path], None], progress: Progress,
+           in_use: Collection[str] = ()) -> Path:
+    """Return the directory ``image``. If it is missing, ``build`` fills a temporary directory that then
+    takes its name, and older images beside it are pruned, except those named in ``in_use``."""
     if image.is_dir():
         os.utime(image)
         return image
+    images = image.parent
     images.mkdir(parents=True, exist_ok=True)
     with alone(images, progress):
-        if not image.is_dir():
-            _remove_unfinished(images)
-            _build(image, recipe, progress)
-            prune(images, {*in_use, recipe.key})
+        if image.is_dir():
+            return image
+        _remove_unfinished(images)
+        started = time.monotonic()
+        unfinished = images / f"{UNFINISHED}{image.name}"
+        try:
+            unfinished.mkdir()
+            build(unfinished)
+            publish(unfinished, image)
+        except BaseException:
+            shutil.rmtree(unfinished, ignore_errors=True)
+            raise
+        progress(Event("image", f"built in {time.monotonic() - started:.0f} s"))
+        prune(images, {*in_use, image.name})
     return image
 
 
@@ -58,7 +75,7 @@ def prune(images: Path, in_use: Collection[str], keep: int = KEEP) -> tuple[str,
         by_distro.setdefault(_distro_of(entry), []).append(entry)
     old = [entry for entries in by_distro.values() for entry in entries[keep:] if entry.name not in in_use]
     for image in old:
-        # Renamed first: a removal that is killed half-way must not leave something that looks complete.
+        # Rename first: an interrupted removal must not leave a directory that looks complete.
         doomed = image.rename(images / f"{UNFINISHED}{image.name}")
         shutil.rmtree(doomed)
     return tuple(image.name for image in old)
@@ -70,56 +87,51 @@ def _distro_of(image: Path) -> str:
 
 
 def publish(unfinished: Path, made: Path) -> None:
-    """Give what was built its name, once all of it is on the disk: a power loss could leave half of it there,
-    and the databases of the first lab would wait while it is written."""
+    """Flush a finished build to disk, then rename it. Without the flush, a power loss could leave half an
+    image, and the first lab's databases would stall behind the write-back."""
     run(["sync", "--file-system", str(unfinished)], timeout_s=BUILD_TIMEOUT_S)
     unfinished.rename(made)
 
 
-def _build(image: Path, recipe: Recipe, progress: Progress) -> None:
-    started = time.monotonic()
-    progress(Event("image", f"building {image.name}: {recipe.codename} with {len(recipe.packages)} packages "
-                            "and what they depend on"))
-    unfinished = image.with_name(f"{UNFINISHED}{image.name}")
-    try:
-        unfinished.mkdir()
-        access = unfinished / "access.conf"
-        access.touch(0o600)   # it may name a proxy's password
-        access.write_text(access_settings())
-        sources = unfinished / "sources.list"
-        sources.write_text("".join(f"{archive}\n" for archive in recipe.archives))
-        root = root_of(unfinished)
-        run_telling(_contained(_mmdebstrap(recipe, root, sources, access)), _Teller(progress),
-                    timeout_s=BUILD_TIMEOUT_S, env={"DEBIAN_FRONTEND": "noninteractive"})
-        access.unlink()
-        progress(Event("image", "making it a node's"))
-        _finish(root, recipe)
-        (unfinished / "recipe.json").write_text(recipe.as_json())
-        publish(unfinished, image)
-    except BaseException:
-        shutil.rmtree(unfinished, ignore_errors=True)
-        raise
-    progress(Event("image", f"built in {time.monotonic() - started:.0f} s"))
+def bootstrap(directory: Path, codename: str, archives: Sequence[str], progress: Progress,
+              options: Sequence[str]) -> Path:
+    """Run mmdebstrap with ``options`` and the lab host's apt access settings. Returns the new root."""
+    access = directory / "access.conf"
+    access.touch(0o600)   # it may contain a proxy password
+    access.write_text(access_settings())
+    sources = directory / "sources.list"
+    sources.write_text("".join(f"{archive}\n" for archive in archives))
+    root = root_of(directory)
+    argv = ["mmdebstrap", "--mode=root", "--format=directory", "--verbose", *options, f"--aptopt={access}",
+            codename, str(root), str(sources)]
+    run_telling(in_namespaces(argv), _BuildLog(progress), timeout_s=BUILD_TIMEOUT_S,
+                env={"DEBIAN_FRONTEND": "noninteractive"})
+    access.unlink()
+    return root
 
 
-def _contained(argv: list[str]) -> list[str]:
-    """Its mounts and processes in namespaces of their own, which the kernel clears away however it ends, also
-    when this process is killed."""
+def in_namespaces(argv: Sequence[str], root: Path | None = None) -> list[str]:
+    """Wrap a command in mount and PID namespaces, and optionally a chroot. The kernel removes its mounts and
+    processes however it ends, even if this process is killed."""
     return ["setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--propagation", "private", "--pid",
-            "--fork", "--kill-child=KILL", "--mount-proc", "--", *argv]
+            "--fork", "--kill-child=KILL", "--mount-proc", *([f"--root={root}"] if root else []), "--", *argv]
 
 
-def _mmdebstrap(recipe: Recipe, root: Path, sources: Path, access: Path) -> list[str]:
-    options = [f"--aptopt={option}" for option in (*recipe.apt_options, access)]
-    options += [f"--dpkgopt={option}" for option in recipe.dpkg_options]
-    options += [f"--{moment}-hook={command}" for moment, command in recipe.hooks]
-    return ["mmdebstrap", "--mode=root", "--format=directory", "--variant=minbase", "--verbose", *options,
-            f"--include={','.join(recipe.packages)}",
-            recipe.codename, str(root), str(sources)]
+def _build(directory: Path, recipe: Recipe, progress: Progress) -> None:
+    progress(Event("image", f"building {recipe.key}: {recipe.codename} with {len(recipe.packages)} packages "
+                            "and their dependencies"))
+    root = bootstrap(directory, recipe.codename, recipe.archives, progress, [
+        "--variant=minbase", f"--include={','.join(recipe.packages)}",
+        *(f"--aptopt={option}" for option in recipe.apt_options),
+        *(f"--dpkgopt={option}" for option in recipe.dpkg_options),
+        *(f"--{moment}-hook={command}" for moment, command in recipe.hooks)])
+    progress(Event("image", "finishing"))
+    _finish(root, recipe)
+    (directory / "recipe.json").write_text(recipe.as_json())
 
 
-class _Teller:
-    """Makes events of mmdebstrap's many lines: its own few, and a small one for each package."""
+class _BuildLog:
+    """Turns mmdebstrap's output into events: one for each of its stages, and a detail for each package."""
 
     def __init__(self, progress: Progress) -> None:
         self._progress = progress
@@ -138,7 +150,7 @@ class _Teller:
 
 
 def _finish(root: Path, recipe: Recipe) -> None:
-    """Take out what no two nodes may share, and let nothing start by itself but the network and sshd."""
+    """Remove what must be unique to a node, and disable all services except networking and sshd."""
     for pattern in (*recipe.per_node, *recipe.leftovers):
         for path in root.glob(pattern):
             path.unlink()
@@ -148,38 +160,39 @@ def _finish(root: Path, recipe: Recipe) -> None:
         path.unlink(missing_ok=True)
         path.write_text(content)
     run(["systemctl", f"--root={root}", "preset-all"])
-    run(["systemctl", f"--root={root}", "mask", *recipe.unwanted])
+    if recipe.unwanted:
+        run(["systemctl", f"--root={root}", "mask", *recipe.unwanted])
 
 
 @contextlib.contextmanager
 def alone(directory: Path, progress: Progress) -> Iterator[None]:
-    """Hold the directory against other builds, in whichever process."""
+    """Lock the directory against builds by any other process."""
     descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
     try:
-        _lock(descriptor, progress)
+        _lock(directory, descriptor, progress)
         yield
     finally:
         os.close(descriptor)
 
 
-def _lock(descriptor: int, progress: Progress) -> None:
+def _lock(directory: Path, descriptor: int, progress: Progress) -> None:
     end = time.monotonic() + BUILD_TIMEOUT_S
-    told = False
+    announced = False
     while True:
         try:
             fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
             return
         except BlockingIOError:
-            if not told:
-                progress(Event("image", "waiting for another build on this computer"))
-                told = True
+            if not announced:
+                progress(Event("image", "waiting for another build on the lab host"))
+                announced = True
             if time.monotonic() > end:
                 raise GateTimeout("the image directory is free", BUILD_TIMEOUT_S, "another build holds it",
-                                  hint="see which process it is: fuser /var/cache/fournines/images") from None
+                                  hint=f"find the process with: fuser {directory}") from None
             time.sleep(0.5)
 
 
 def _remove_unfinished(images: Path) -> None:
-    """What a killed build left."""
+    """Remove what a killed build left behind."""
     for entry in images.glob(f"{UNFINISHED}*"):
         shutil.rmtree(entry)
