@@ -6,11 +6,12 @@ VENV   := .venv
 BIN    := $(VENV)/bin
 RUN_STAMP := $(VENV)/.installed-run
 DEV_STAMP := $(VENV)/.installed-dev
+CLIENT_STAMP := $(VENV)/.installed-client
 
 # Set in many images; hundreds of processes that tests start would each compile everything anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo demo-active-passive test test-long unit lab-image test-packages check lock clean packages golden reference bench-plan help
+.PHONY: client demo demo-cloud demo-active-passive test test-long unit lab-image test-packages check lock clean packages golden reference bench-plan help
 
 help:
 	@echo "make demo        build a lab, apply examples/three-controllers.yaml, power off the VIP holder, report"
@@ -81,6 +82,15 @@ $(RUN_STAMP): requirements.lock pyproject.toml | $(BIN)/python
 $(DEV_STAMP): requirements-dev.lock $(RUN_STAMP)
 	$(BIN)/python -m pip install --quiet --require-hashes -r requirements-dev.lock
 	@touch $@
+
+$(CLIENT_STAMP): requirements-client.lock | $(RUN_STAMP)
+	$(BIN)/python -m pip install --quiet --require-hashes -r requirements-client.lock
+	@touch $@
+
+client: $(CLIENT_STAMP)
+
+demo-cloud: packages $(RUN_STAMP) $(CLIENT_STAMP)
+	@scripts/demo-cloud
 
 lock: $(DEV_STAMP)
 	scripts/lock

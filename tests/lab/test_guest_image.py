@@ -21,6 +21,8 @@ from fournines.lab.network.bridges import NETNS, fabric_socket
 from fournines.lab.process import run
 from lab.conftest import TIMEOUT_S, eventually
 
+pytestmark = pytest.mark.long
+
 GUEST, ROUTER, METADATA_PORT = "10.9.0.5", "10.9.0.1", "10.9.0.2"
 METADATA = "169.254.169.254"   # an address of the test's own namespace, which has no route out
 # Like OVN's offer: a reduced MTU, and classless routes to the metadata service and the router.
@@ -139,7 +141,7 @@ def test_the_guest_configures_itself_takes_devices_and_survives_a_power_cycle(gu
         assert f"{METADATA} via {METADATA_PORT} " in routes
         assert guest.ssh(f"ping -c1 -w30 {ROUTER} >/dev/null; "
                          f"curl -s http://{METADATA}/2009-04-04/meta-data/instance-id") == "i-1"
-        eventually(lambda: guest.ssh("sudo blkid -L config-2 -o device || true") == "/dev/sr0", "config drive")
+        eventually(lambda: guest.ssh("sudo blkid -L config-2 -o device || true") == "/dev/sr0", "the CD-ROM")
         assert "iso9660" in guest.ssh("cat /proc/filesystems")
 
         run(["truncate", "--size=16M", str(guest.folder / "volume")])

@@ -87,6 +87,22 @@ def image(file: MaybeFile = None) -> int:
     return 0
 
 
+@app.command("guest-image")
+def guest_image(as_json: Json = False) -> int:
+    """Build a small guest image for instances, unless it is cached, and print its path.
+
+    The image is raw and boots in 128 MB. Log in as `guest`, with the instance's key pair.
+
+    Example: `fournines lab run -- openstack image create --file $(fournines lab guest-image) guest`
+    """
+    from fournines.lab import guest
+
+    path = guest.ensure_guest_image(_tell)
+    print(json.dumps({"path": str(path), "disk_format": "raw", "user": guest.USER,
+                      "min_ram_mb": guest.MIN_RAM_MB}, indent=1) if as_json else path)
+    return 0
+
+
 @app.command()
 def up(file: MaybeFile = None,
        machines_only: Annotated[bool, typer.Option("--machines-only", help="Boot, apply nothing.")] = False,
@@ -172,6 +188,28 @@ def execute(node: MachineName, command: Command, cluster: ClusterOption = None) 
     """
     argv = command[1:] if command[0] == "--" else command
     return subprocess.run(_machine(node, cluster).enter_argv(argv), check=False).returncode
+
+
+@app.command("run", context_settings={"ignore_unknown_options": True, "allow_interspersed_args": False})
+def run_client(command: Command, cluster: ClusterOption = None) -> int:
+    """Run a program of the lab host on the lab's client network, with the admin's OpenStack credentials.
+
+    Node names and the public VIP's FQDN resolve. Proxy variables and your own OS_* variables are removed.
+    Standard input and output, signals and the exit code are the program's.
+
+    Examples: `fournines lab run -- openstack image list` · `fournines lab run -- bash`
+    """
+    from fournines.api.credentials import admin_environment, has_keystone
+    from fournines.lab.client import exec_as_client
+
+    opened = open_cluster(cluster)
+    credentials: dict[str, str] = {}
+    if opened.has_lab and has_keystone(opened):
+        try:
+            credentials = admin_environment(opened)
+        except FourninesError as problem:
+            print(f"note: running without credentials: {problem.message}", file=sys.stderr)
+    exec_as_client(opened.cluster, command, credentials)
 
 
 @app.command()

@@ -133,6 +133,11 @@ class LabPlaces:
         return self.directory / "ssh_config"
 
     @property
+    def hosts(self) -> Path:
+        """The /etc/hosts of programs that run as the lab's clients."""
+        return self.directory / "hosts"
+
+    @property
     def bmc(self) -> BmcPlaces:
         return BmcPlaces(self.directory / "bmc")
 

@@ -1,0 +1,1 @@
+"""Runs Tempest, the OpenStack integration test suite, against a lab."""
