@@ -82,10 +82,11 @@ class Opened:
 
     def secrets(self, store: SecretStore) -> Mapping[str, str]:
         """The values of all secrets that the layers need, by name; those not there yet are made."""
-        from fournines.cluster.secrets import given_by
+        from fournines.cluster.secrets import given_by, given_by_files
 
         needs = self._exchange().secrets
-        return store.ensure(needs, {**given_by(os.environ, needs), **self._given_by_lab(needs)})
+        return store.ensure(needs, {**given_by(os.environ, needs), **self._given_by_lab(needs),
+                                    **given_by_files(self.file.resolve().parent, needs)})
 
     def _given_by_lab(self, needs: Iterable[SecretNeed]) -> Mapping[str, str]:
         """What only the lab of this cluster knows: how to log in to the power switches of its machines."""

@@ -173,3 +173,5 @@ class Contribution:
     seats: tuple[Seat, ...] = ()
     members: tuple[Members, ...] = ()
     proofs: tuple[Proof, ...] = ()
+    checks: tuple[Step, ...] = ()
+    """Preconditions that must pass before the layer writes any file."""

@@ -14,6 +14,7 @@ class SecretKind(StrEnum):
     FERNET_KEYS = "fernet-keys"        # several keys as one JSON list: staged first, primary last
     COROSYNC_KEY = "corosync-key"      # random bytes, as base64
     QUORUM_CERTIFICATES = "quorum-certificates"   # of an arbitrator and of the members that it serves
+    CEPH_KEY = "ceph-key"              # a cephx key, as ceph-authtool prints it
     GIVEN = "given"                    # another system's: the operator gives it once, by the environment
 
 
@@ -24,6 +25,10 @@ class SecretNeed:
     name: str
     kind: SecretKind
     subject: str = ""
+    file: str = ""
+    """For a given secret: the file that holds it, relative to the cluster file."""
+    must_contain: str = ""
+    """A text without which that file is refused."""
 
 
 LAB_SWITCHES = SecretNeed("lab.switches", SecretKind.GIVEN)

@@ -13,6 +13,7 @@ import os
 import re
 import secrets
 import string
+import struct
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
@@ -51,6 +52,12 @@ def _corosync_key() -> str:
     return base64.b64encode(secrets.token_bytes(256)).decode()
 
 
+def _ceph_key() -> str:
+    """The type (AES), creation time and length, then 16 random bytes."""
+    header = struct.pack("<HIIH", 1, int(time.time()), 0, 16)
+    return base64.b64encode(header + secrets.token_bytes(16)).decode()
+
+
 def _fernet_key() -> str:
     return base64.urlsafe_b64encode(secrets.token_bytes(32)).decode()
 
@@ -65,6 +72,7 @@ _MAKE: Mapping[SecretKind, Callable[[], str]] = {
     SecretKind.ERLANG_COOKIE: _password,
     SecretKind.FERNET_KEYS: _fernet_keys,
     SecretKind.COROSYNC_KEY: _corosync_key,
+    SecretKind.CEPH_KEY: _ceph_key,
 }
 
 
@@ -158,6 +166,23 @@ def given_by(environment: Mapping[str, str], needs: Iterable[SecretNeed]) -> dic
     """Of other systems' secrets those that the environment holds, by name."""
     return {need.name: environment[variable_of(need.name)] for need in needs
             if need.kind is SecretKind.GIVEN and environment.get(variable_of(need.name))}
+
+
+def given_by_files(directory: Path, needs: Iterable[SecretNeed]) -> dict[str, str]:
+    """The secrets that the cluster file in ``directory`` names by path. Raises ``SecretsError``."""
+    found = {}
+    for need in needs:
+        if not need.file:
+            continue
+        path, hint = directory / need.file, "put the file there, or correct the path in the cluster file"
+        try:
+            found[need.name] = path.read_text(encoding="utf-8")
+        except (OSError, ValueError) as error:
+            reason = getattr(error, "strerror", None) or "it is not a text file"
+            raise SecretsError(f"cannot read {path}: {reason}", hint=hint) from None
+        if need.must_contain not in found[need.name]:
+            raise SecretsError(f"{path} does not contain {need.must_contain}", hint=hint)
+    return found
 
 
 def _refuse_ungiven(names: list[str]) -> None:

@@ -79,7 +79,7 @@ def exchange(cluster: Cluster, timers: Timers, layers: Sequence[Layer]) -> Excha
             findings += wrong.findings
     if findings:
         raise ClusterFileError(findings)
-    return Exchange(
+    merged = Exchange(
         listeners=tuple(item for answer in answers for item in answer.listeners),
         sql_accounts=tuple(item for answer in answers for item in answer.sql_accounts),
         broker_accounts=tuple(item for answer in answers for item in answer.broker_accounts),
@@ -93,6 +93,9 @@ def exchange(cluster: Cluster, timers: Timers, layers: Sequence[Layer]) -> Excha
         hardware=tuple(item for answer in answers for item in answer.hardware),
         before_pacemaker=tuple(name for answer in answers for name in answer.before_pacemaker),
         rbd_clients=tuple(item for answer in answers for item in answer.rbd_clients))
+    more = [need for layer in chosen(cluster, layers) if layer.secrets
+            for need in layer.secrets(cluster, merged)]
+    return replace(merged, secrets=tuple(dict.fromkeys((*merged.secrets, *more))))
 
 
 def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],

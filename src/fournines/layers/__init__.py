@@ -8,6 +8,7 @@ from typing import Final
 from fournines.layers import (
     api,
     cache,
+    ceph,
     database,
     host,
     images,
@@ -23,7 +24,7 @@ from fournines.layers.layer import Layer
 # In the order in which they are started, where `after` leaves a choice.
 LAYERS: Final[tuple[Layer, ...]] = (
     host.LAYER, membership.LAYER, storage.LAYER, san.LAYER, database.LAYER, messaging.LAYER, cache.LAYER,
-    images.LAYER, loadbalancer.LAYER, api.LAYER, network.LAYER)
+    images.LAYER, ceph.LAYER, loadbalancer.LAYER, api.LAYER, network.LAYER)
 
 # What the cluster file may say of each layer.
 SPECS: Final[Mapping[str, type]] = {layer.name: layer.spec for layer in LAYERS}

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
-from fournines.blueprint.contribution import Contribution, Exchange
+from fournines.blueprint.contribution import Contribution, Exchange, SecretNeed
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster, Vip
 from fournines.distros import DISTROS, Distro
@@ -60,3 +60,5 @@ class Layer:
     """Phase one: what it needs from other layers."""
     contribute: Callable[[Site], Contribution]
     """Phase two: what it puts on the nodes. ``site.exchange`` has the requests of all layers."""
+    secrets: Callable[[Cluster, Exchange], tuple[SecretNeed, ...]] | None = None
+    """Between the phases: the secrets that depend on the requests of other layers."""

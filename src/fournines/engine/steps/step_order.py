@@ -70,7 +70,9 @@ def _provision(layer: str, part: Contribution, services: Sequence[ServiceSteps],
                first: tuple[str, ...]) -> list[Step]:
     plain = _write_step(layer, part)
     steps = [*([plain] if plain else []), *(each.configure for each in services)]
-    return [replace(step, needs=first) for step in steps]
+    checked = (*first, *(check.name for check in part.checks))
+    return [*(replace(check, needs=first) for check in part.checks),
+            *(replace(step, needs=checked) for step in steps)]
 
 
 def _acting(part: Contribution, services: Sequence[ServiceSteps], first: Sequence[str]) -> list[Step]:

@@ -1,0 +1,85 @@
+"""Ceph RBD for images, volumes and instance disks: a built-in cluster, or clients of an external one."""
+
+from __future__ import annotations
+
+from fournines.blueprint.contribution import Contribution, Exchange, SecretKind, SecretNeed
+from fournines.blueprint.files import NodeFile
+from fournines.blueprint.preconditions import precondition
+from fournines.cluster.timers import Timers
+from fournines.cluster.topology import Cluster
+from fournines.errors import ClusterFileError
+from fournines.layers.ceph import artifacts, existing_data, external, health, procedures, topology, users
+from fournines.layers.ceph.spec import CephSpec
+from fournines.layers.layer import Layer, Site
+
+
+def _spec(cluster: Cluster) -> CephSpec:
+    return cluster.spec(CephSpec) or CephSpec()
+
+
+def exchange(cluster: Cluster, timers: Timers) -> Exchange:
+    """The users that the cluster file names. Raises ClusterFileError if the nodes do not suit the layer."""
+    spec = _spec(cluster)
+    if problems := list(topology.problems(cluster, spec)):
+        raise ClusterFileError(problems)
+    return Exchange(rbd_clients=spec.clients)
+
+
+def secrets(cluster: Cluster, requests: Exchange) -> tuple[SecretNeed, ...]:
+    """A key for every daemon and for every user that a layer requested."""
+    clients = requests.rbd_clients
+    if given := _spec(cluster).external:
+        return (users.external_config(given), *(users.external_keyring(given, each) for each in clients))
+    every = (users.MONITOR, users.ADMIN, *users.imported(topology.monitors(cluster), clients))
+    return (SecretNeed(topology.FSID_SECRET, SecretKind.PASSWORD), *(user.secret for user in every))
+
+
+def contribute(site: Site) -> Contribution:
+    """Monitors and managers on controllers, OSDs on storage nodes, client files where layers need them."""
+    spec, clients = _spec(site.cluster), site.exchange.rbd_clients
+    if spec.external:
+        return external.contribute(site, spec.external)
+    ceph = topology.topology(site.cluster, spec, site.secret(topology.FSID_SECRET))
+    keyrings = _client_keyrings(site)
+    nodes = [node for node in site.cluster.nodes if node.name in keyrings or node.name in ceph.servers]
+    names = [node.name for node in nodes]
+    imported, pools = users.imported(ceph.monitors, clients), users.pools(clients)
+    has_users = health.HasUsers(tuple(user.digest(site.secrets) for user in imported))
+    keyring = "".join(user.keyring(site.secrets, with_caps=True) for user in imported)
+    return Contribution(
+        packages={name: _packages(ceph, name) for name in names},
+        directories={name: artifacts.directories(ceph, name) for name in names},
+        files={node.name: (*artifacts.files(site, ceph, node), *dict.fromkeys(keyrings.get(node.name, ())))
+               for node in nodes},
+        checks=(precondition("ceph: check for another cluster", names,
+                             existing_data.NoOtherCluster(ceph.fsid),
+                             why="its ceph.conf and keyrings would be replaced",
+                             refusal="to use that cluster, write external: under ceph. Otherwise remove the "
+                                     "node from that cluster and move those paths away"),),
+        services=procedures.services(ceph),
+        steps=(*procedures.monitor_steps(site.cluster, ceph),
+               *procedures.daemon_steps(ceph, keyring, has_users), *procedures.pool_steps(ceph, pools)),
+        probes=(existing_data.probe(names), *health.probes(ceph)),
+        invariants=health.invariants(ceph, pools, has_users),
+        members=health.members(ceph))
+
+
+def _packages(ceph: topology.Topology, node: str) -> tuple[str, ...]:
+    # ceph-base creates the daemons' directories, and Debian's ceph-mon does not depend on it.
+    return (*external.CLIENT_PACKAGES,
+            *(("ceph-base", "ceph-mgr", "ceph-mon") if node in ceph.monitors else ()),
+            *(("ceph-osd",) if node in ceph.osds else ()))
+
+
+def _client_keyrings(site: Site) -> dict[str, list[NodeFile]]:
+    by_name = users.rbd_users(site.exchange.rbd_clients)
+    by_node: dict[str, list[NodeFile]] = {}
+    for client in site.exchange.rbd_clients:
+        content = by_name[client.user].keyring(site.secrets).encode()
+        for node in client.nodes:
+            by_node.setdefault(node, []).append(
+                NodeFile(client.keyring, content, 0o640, group=client.group, secret=True))
+    return by_node
+
+
+LAYER = Layer("ceph", CephSpec, after=("host",), exchange=exchange, contribute=contribute, secrets=secrets)

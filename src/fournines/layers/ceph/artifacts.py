@@ -1,0 +1,131 @@
+"""The files of a built-in Ceph cluster: ceph.conf, keyrings and drop-ins for the stock units."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Mapping
+from dataclasses import asdict
+
+from fournines.artifacts import systemd
+from fournines.artifacts.document import Scalar, notice, text_of, writable
+from fournines.blueprint.files import NodeDirectory, NodeFile
+from fournines.cluster.topology import Cluster, Node
+from fournines.layers.ceph import users
+from fournines.layers.ceph.timers import detection
+from fournines.layers.ceph.topology import MIN_SIZE, REPLICAS, Topology
+from fournines.layers.layer import Site
+from fournines.layers.shipped_library import library, script
+
+CONFIG = "/etc/ceph/ceph.conf"
+SETUP, QUERY = "/usr/lib/fournines/ceph_setup.py", "/usr/lib/fournines/ceph_query.py"
+BOOTSTRAP_KEYRING = "/etc/fournines/ceph.mon.keyring"
+OSD_FILE = "/srv/fournines/ceph/block"
+RESTART_DELAY_S = 3
+
+Options = Mapping[str, Scalar]
+
+# For file-backed OSDs, where several nodes share one small host.
+_LAB: Options = {
+    "osd_memory_target": 896 << 20,   # the smallest that Ceph accepts
+    "mon_memory_target": 512 << 20,
+    "osd_pool_default_pg_autoscale_mode": "off",
+    # mClock would benchmark the shared disk at each first start and throttle to the result.
+    "osd_op_queue": "wpq",
+    "osd_mclock_skip_benchmark": True,
+    "osd_op_num_shards": 1,
+    "osd_op_num_threads_per_shard": 2,
+    "osd_recovery_sleep_hdd": 0,
+    "ms_async_op_threads": 1,
+    # A manager imports every installed module, even a disabled one, unless it is listed here.
+    "mgr_disabled_modules": "alerts influx insights localpool mirroring nfs osd_perf_query osd_support "
+                            "prometheus restful selftest snap_schedule stats telegraf "
+                            "test_orchestrator zabbix",
+}
+
+
+def monitor_addresses(node: Node) -> str:
+    """A monitor's address vector."""
+    return f"[v2:{node.management}:3300,v1:{node.management}:6789]"
+
+
+def config(cluster: Cluster, ceph: Topology, node: Node) -> str:
+    """ceph.conf. Addresses are explicit, because a daemon that chose by network could pick a VIP."""
+    timers: dict[str, Scalar] = asdict(detection(cluster.recovery.recover_within_s))
+    shared: dict[str, Scalar] = {
+        "fsid": ceph.fsid,
+        "mon_host": " ".join(monitor_addresses(cluster.node(name)) for name in ceph.monitors),
+        **dict.fromkeys(("auth_cluster_required", "auth_service_required", "auth_client_required"), "cephx"),
+        **{name: value for name, value in timers.items() if name.startswith("mon_client_")}}
+    sections: dict[str, Options] = {"global": shared}
+    public = {"public_addr": str(node.management)}
+    if node.name in ceph.servers:
+        shared |= {"public_network": str(cluster.networks["management"].cidr), **timers,
+                   "osd_pool_default_size": REPLICAS, "osd_pool_default_min_size": MIN_SIZE,
+                   **(_LAB if ceph.spec.file_size else {"osd_pool_default_flag_bulk": True})}
+    if node.name in ceph.monitors:
+        sections["mon"] = {
+            **public, "auth_allow_insecure_global_id_reclaim": False,
+            # Otherwise each past failure of an OSD lengthens its grace, beyond the recovery target.
+            "mon_osd_adjust_heartbeat_grace": False,
+            "mon_cluster_log_file_level": "info", "mgr_initial_modules": "iostat",
+            "osd_crush_chooseleaf_type": 3 if ceph.racks else 1}
+        sections["mgr"] = public
+    if node.name in ceph.osds:
+        replication: Options = {"cluster_addr": str(node.replication)}
+        if "replication" in node.addresses:
+            replication = {**replication, "cluster_network": str(cluster.networks["replication"].cidr)}
+        sections["osd"] = {**public, **replication,
+                           "crush_location": " ".join((*crush_parents(ceph, node.name), f"host={node.name}"))}
+    return notice() + "".join(
+        f"\n[{name}]\n" + "".join(f"{key} = {writable(text_of(value), CONFIG, refuse='#;')}\n"
+                                  for key, value in options.items())
+        for name, options in sections.items())
+
+
+def crush_parents(ceph: Topology, node: str) -> tuple[str, ...]:
+    """The CRUSH buckets above a storage node."""
+    return ("root=default", *([f"rack={ceph.racks[node]}"] if ceph.racks else []))
+
+
+def drop_in_path(daemon: str) -> str:
+    """``daemon`` is mon, mgr or osd."""
+    return f"/etc/systemd/system/ceph-{daemon}@.service.d/fournines.conf"
+
+
+def _drop_in(daemon: str, config_text: str) -> NodeFile:
+    """The stock units give up after a few starts in half an hour. The digest makes a change of ceph.conf,
+    which clients and all daemons share, a change of this daemon's files."""
+    unit = systemd.emit(systemd.document({
+        "Unit": {"StartLimitIntervalSec": 0},
+        "Service": {"Restart": "always", "RestartSec": RESTART_DELAY_S}}))
+    digest = hashlib.sha256(config_text.encode()).hexdigest()[:16]
+    return NodeFile(drop_in_path(daemon), f"{unit}\n# Digest of {CONFIG}: {digest}\n".encode())
+
+
+def directories(ceph: Topology, node: str) -> tuple[NodeDirectory, ...]:
+    """The directories of one node that no package creates."""
+    if node not in ceph.monitors:
+        return ()
+    return (NodeDirectory(f"/var/lib/ceph/mgr/ceph-{node}", 0o750, "ceph", "ceph"),)
+
+
+def files(site: Site, ceph: Topology, node: Node) -> tuple[NodeFile, ...]:
+    """Everything that the layer writes on one node."""
+    def keyring(path: str, *entities: users.User, owner: str = "root", with_caps: bool = False) -> NodeFile:
+        text = "".join(user.keyring(site.secrets, with_caps=with_caps) for user in entities)
+        return NodeFile(path, text.encode(), 0o600, owner, owner, secret=True)
+
+    text = config(site.cluster, ceph, node)
+    made = [NodeFile(CONFIG, text.encode())]
+    if node.name in ceph.servers:
+        made += [script("ceph", SETUP), script("ceph", QUERY), *library("disk_content")]
+    if node.name in ceph.monitors:
+        made += [_drop_in("mon", text), _drop_in("mgr", text),
+                 keyring(BOOTSTRAP_KEYRING, users.MONITOR, users.ADMIN, with_caps=True),
+                 keyring("/etc/ceph/ceph.client.admin.keyring", users.ADMIN),
+                 keyring(f"/var/lib/ceph/mgr/ceph-{node.name}/keyring", users.manager(node.name),
+                         owner="ceph")]
+    if node.name in ceph.osds:
+        made += [_drop_in("osd", text), keyring("/etc/ceph/ceph.client.fournines.keyring", users.READER),
+                 keyring("/var/lib/ceph/bootstrap-osd/ceph.keyring", users.BOOTSTRAP_OSD)]
+    return tuple(made)

@@ -1,0 +1,77 @@
+"""Finds Ceph data on a node before the layer replaces its ceph.conf and keyrings."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+
+DATA = "ceph.data"
+CONFIG, MONITOR, OSD, CEPHADM = "configuration", "monitor", "OSD", "cephadm"
+
+# Prints KIND PATH [FSID] for each find. A shell script, because the layer's own are not installed yet.
+# $1 is the root directory.
+_LIST = rf"""
+sed -n "s|^[[:blank:]]*fsid[[:blank:]]*=[[:blank:]]*\([0-9a-fA-F-]*\).*|{CONFIG} /etc/ceph/ceph.conf \1|p" \
+    "$1/etc/ceph/ceph.conf" 2>/dev/null
+for each in "$1"/var/lib/ceph/mon/*; do
+    [ ! -d "$each/store.db" ] || echo "{MONITOR} ${{each#"$1"}} $(cat "$each/ceph_fsid" 2>/dev/null)"
+done
+for each in "$1"/var/lib/ceph/osd/*; do
+    [ ! -f "$each/ceph_fsid" ] || echo "{OSD} ${{each#"$1"}} $(cat "$each/ceph_fsid")"
+done
+for each in "$1"/var/lib/ceph/????????-????-????-????-????????????; do
+    [ ! -d "$each" ] || echo "{CEPHADM} ${{each#"$1"}} ${{each##*/}}"
+done
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class CephData:
+    """What a node holds of any Ceph cluster."""
+
+    found: tuple[tuple[str, str, str], ...] = ()
+    """The kind, path and fsid of each find. The fsid is empty if it is unknown."""
+
+    @property
+    def has_monitor_store(self) -> bool:
+        return any(kind == MONITOR for kind, _, _ in self.found)
+
+
+def parse_data(reply: JsonValue) -> CephData:
+    """Ceph records no fsid beside a monitor's store. Unless Fournines did, that of ceph.conf applies."""
+    printed = reply.get("stdout") if isinstance(reply, dict) else None
+    if not isinstance(printed, str):
+        raise Unreadable("not a list of Ceph data")
+    rows = [(*line.split(), "", "")[:3] for line in printed.splitlines() if line.strip()]
+    configured = next((row[2] for row in rows if row[0] == CONFIG), "")
+    return CephData(tuple((row[0], row[1], (row[2] or configured).lower()) for row in rows))
+
+
+def probe(nodes: Iterable[str], root: str = "") -> Probe:
+    """Its value is a ``CephData``."""
+    return Probe(DATA, dict.fromkeys(nodes, Run(("sh", "-c", _LIST, "sh", root))), parse_data)
+
+
+@dataclass(frozen=True, slots=True)
+class NoOtherCluster:
+    """The node has nothing of a Ceph cluster other than ``fsid``."""
+
+    fsid: str | None
+    """None for clients of an external cluster, where only daemons that read /etc/ceph/ceph.conf object."""
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        data = snapshot.value(node, DATA)
+        consulted = ((node, DATA, str(data)),)
+        if not isinstance(data, CephData):
+            return Judgement(None, f"{node}: {DATA}: {data}", consulted)
+        foreign = [f"{path} belongs to " + (f"Ceph cluster {fsid}" if fsid else "an unknown Ceph cluster")
+                   for kind, path, fsid in data.found
+                   if fsid != self.fsid and (self.fsid is not None or kind in (MONITOR, OSD))]
+        return Judgement(not foreign, f"{node}: {'; '.join(foreign) or self}", consulted)
+
+    def __str__(self) -> str:
+        return "the node holds no data of another Ceph cluster"

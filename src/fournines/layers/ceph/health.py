@@ -1,0 +1,251 @@
+"""Probes and invariants of a built-in Ceph cluster."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from typing import Any, TypeVar
+
+from fournines.blueprint.contribution import Invariant, Members
+from fournines.blueprint.predicate import All, Answers, Either, Fact, Judgement, OnEvery, Predicate, Test
+from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, UnixAsk
+from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.layers.ceph.artifacts import OSD_FILE, QUERY, SETUP
+from fournines.layers.ceph.topology import MIN_SIZE, REPLICAS, Topology
+
+MONITOR, MANAGER, OSDS, DISKS = "ceph.monitor", "ceph.manager", "ceph.osds", "ceph.disks"
+CLUSTER, STOP = "ceph.cluster", "ceph.ok-to-stop"
+QUERY_TIMEOUT_S = 20.0   # ceph_query.py gives up sooner if there is no quorum
+Value = TypeVar("Value")
+
+
+@dataclass(frozen=True, slots=True)
+class Monitor:
+    """A monitor's ``mon_status``."""
+
+    state: str
+    """leader, peon, probing, electing or synchronizing."""
+    members: str
+    """The names in its monitor map, sorted and separated by commas."""
+
+
+@dataclass(frozen=True, slots=True)
+class LocalOsds:
+    """The OSDs of one node, from their admin sockets."""
+
+    active: int
+    """The number of OSDs in state active."""
+    all_active: bool
+    """Whether that is at least as many as the cluster file gives the node."""
+
+
+@dataclass(frozen=True, slots=True)
+class Disks:
+    """The devices, or the file, that are to hold a node's OSDs."""
+
+    prepared: bool
+    """Each holds an OSD of this cluster that is set up on this node."""
+    blank: bool
+    """None holds anything."""
+    usable: bool
+    """Each is blank or holds an OSD of this cluster."""
+    problem: str
+    """Why they are not usable."""
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterState:
+    """The cluster as the monitors report it."""
+
+    manager_active: bool
+    osds_up_and_in: bool
+    osds: str
+    """The OSD counts, in words."""
+    clean: bool
+    """All placement groups are active and clean."""
+    placement_groups: str
+    """Their states, in words."""
+    pools: Mapping[str, str]
+    """The replication of each initialised RBD pool, as ``replication`` words it."""
+    rules: tuple[str, ...]
+    parents: Mapping[str, str]
+    """The CRUSH bucket above each host."""
+    users: tuple[str, ...]
+    """``User.digest`` of each user."""
+
+
+@dataclass(frozen=True, slots=True)
+class Permission:
+    """The answer to a yes-or-no query, such as ``ceph osd ok-to-stop``."""
+
+    ok: bool
+    reason: str
+
+
+def from_json(kind: type[Value], reply: JsonValue) -> Value:
+    """A node script's JSON output as a dataclass."""
+    try:
+        printed = json.loads(str(reply.get("stdout") if isinstance(reply, dict) else None))
+        return kind(**{name: tuple(value) if isinstance(value, list) else value
+                       for name, value in printed.items()})
+    except (ValueError, TypeError, AttributeError) as error:
+        raise Unreadable(f"unexpected output: {error}") from None
+
+
+def _admin_socket(daemon: str, command: str) -> UnixAsk:
+    return UnixAsk(f"/run/ceph/ceph-{daemon}.asok", json.dumps({"prefix": command}).encode() + b"\0",
+                   timeout_s=5.0)
+
+
+def _admin_reply(reply: JsonValue) -> Any:
+    return json.loads(UnixAsk.answer(reply)[4:])   # after its length
+
+
+def parse_monitor(reply: JsonValue) -> Monitor:
+    """From the monitor's admin socket."""
+    try:
+        status = _admin_reply(reply)
+        return Monitor(status["state"], ", ".join(sorted(each["name"] for each in status["monmap"]["mons"])))
+    except (ValueError, KeyError, TypeError):
+        raise Unreadable("not a monitor's status") from None
+
+
+def parse_manager(reply: JsonValue) -> str:
+    """The version, from the manager's admin socket."""
+    try:
+        return str(_admin_reply(reply)["version"])
+    except (ValueError, KeyError, TypeError):
+        raise Unreadable("not a manager's version") from None
+
+
+def query(*words: str) -> Run:
+    """Run ceph_query.py, which needs python3-rados from the system's packages."""
+    return Run(("python3", "-I", QUERY, *words), timeout_s=QUERY_TIMEOUT_S)
+
+
+def osd_arguments(ceph: Topology, node: str) -> tuple[str, ...]:
+    """The arguments of ceph_setup.py that describe a node's OSDs."""
+    if ceph.spec.file_size:
+        return (ceph.fsid, "--file-size", str(ceph.spec.file_bytes), OSD_FILE)
+    return (ceph.fsid, *ceph.spec.devices_of(node))
+
+
+def parse_osds(reply: JsonValue) -> LocalOsds:
+    """From ``ceph_setup.py osds``."""
+    return from_json(LocalOsds, reply)
+
+
+def parse_disks(reply: JsonValue) -> Disks:
+    """From ``ceph_setup.py disks``."""
+    return from_json(Disks, reply)
+
+
+def parse_cluster(reply: JsonValue) -> ClusterState:
+    """From ``ceph_query.py cluster``."""
+    return from_json(ClusterState, reply)
+
+
+def parse_permission(reply: JsonValue) -> Permission:
+    """From ``ceph_query.py ok-to-stop`` and ``access``."""
+    return from_json(Permission, reply)
+
+
+def probes(ceph: Topology) -> tuple[Probe, ...]:
+    """The first three read admin sockets, so they are cheap and answer without a quorum."""
+    return (
+        Probe(MONITOR, {name: _admin_socket(f"mon.{name}", "mon_status") for name in ceph.monitors},
+              parse_monitor),
+        Probe(MANAGER, {name: _admin_socket(f"mgr.{name}", "version") for name in ceph.monitors},
+              parse_manager),
+        Probe(OSDS, {name: Run((*NODE_PYTHON, SETUP, "osds", str(count)))
+                     for name, count in ceph.osds.items()}, parse_osds),
+        Probe(DISKS, {name: Run((*NODE_PYTHON, SETUP, "disks", *osd_arguments(ceph, name)), timeout_s=120.0)
+                      for name in ceph.storage}, parse_disks, costly=True),
+        Probe(CLUSTER, dict.fromkeys(ceph.monitors, query("cluster")), parse_cluster, costly=True),
+        Probe(STOP, dict.fromkeys(ceph.storage, query("ok-to-stop")), parse_permission, costly=True),
+    )
+
+
+IN_QUORUM = Fact(MONITOR, "state", Test.IN, ("leader", "peon"))
+OSDS_ACTIVE = Fact(OSDS, "all_active")
+MANAGER_ACTIVE = Fact(CLUSTER, "manager_active")
+MAY_STOP_OSDS = Either((Fact(OSDS, "active", Test.EQ, 0), Fact(STOP, "ok", reason="reason")))
+
+
+@dataclass(frozen=True, slots=True)
+class Reported:
+    """A fact about the whole cluster, from the first monitor node that can tell."""
+
+    monitors: tuple[str, ...]
+    part: Predicate
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        judged = [self.part.judge(snapshot, each) for each in self.monitors]
+        return next((each for each in judged if each.truth is not None), judged[0])
+
+    def __str__(self) -> str:
+        return str(self.part)
+
+
+def pool_ready(ceph: Topology, pool: str) -> Fact:
+    """The pool exists, is initialised for RBD, and is replicated as it should be."""
+    return Fact(CLUSTER, f"pools.{pool}", Test.EQ, f"size {REPLICAS}, min_size {MIN_SIZE}, rule {ceph.rule}")
+
+
+def placed(ceph: Topology, node: str) -> Fact:
+    """The storage node is in its rack in the CRUSH map."""
+    return Fact(CLUSTER, f"parents.{node}", Test.EQ, ceph.racks[node])
+
+
+@dataclass(frozen=True, slots=True)
+class HasUsers:
+    """The cluster has these users with their keys and capabilities."""
+
+    digests: tuple[str, ...]
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        state = snapshot.value(node, CLUSTER)
+        if not isinstance(state, ClusterState):
+            return Judgement(None, f"{node}: {CLUSTER}: {state}", ((node, CLUSTER, str(state)),))
+        wrong = ", ".join(digest.split()[0] for digest in self.digests if digest not in state.users)
+        because = f"missing, or with another key or other capabilities: {wrong}" if wrong else str(self)
+        return Judgement(not wrong, f"{node}: {because}", ((node, f"{CLUSTER}.users", because),))
+
+    def __str__(self) -> str:
+        return "every Ceph user has its key and capabilities"
+
+
+def invariants(ceph: Topology, pools: Iterable[str], has_users: HasUsers) -> tuple[Invariant, ...]:
+    """What ``verify`` checks."""
+    def reported(*parts: Predicate) -> Reported:
+        return Reported(ceph.monitors, All(parts))
+
+    logs = "see `ceph health detail` on a controller, and /var/log/ceph on the node"
+    members = ", ".join(sorted(ceph.monitors))
+    replicated = [*(pool_ready(ceph, pool) for pool in pools), *(placed(ceph, node) for node in ceph.racks)]
+    return (
+        Invariant("every Ceph monitor is in the quorum", OnEvery(ceph.monitors, IN_QUORUM), logs),
+        Invariant(f"the Ceph monitor map has exactly {members}",
+                  reported(Fact(MONITOR, "members", Test.EQ, members)),
+                  "remove former monitors with `ceph mon remove NAME`, then run fournines apply"),
+        Invariant("every Ceph manager runs, and one is active",
+                  All((OnEvery(ceph.monitors, Answers(MANAGER)), reported(MANAGER_ACTIVE))), logs),
+        Invariant("every Ceph OSD is up and in",
+                  All((OnEvery(ceph.storage, OSDS_ACTIVE),
+                       reported(Fact(CLUSTER, "osds_up_and_in", reason="osds")))),
+                  "see `ceph osd tree`; remove an OSD that is gone for good with `ceph osd purge ID`"),
+        Invariant("every Ceph placement group is active and clean",
+                  reported(Fact(CLUSTER, "clean", reason="placement_groups")),
+                  "recovery is automatic while enough OSDs are up; follow it with `ceph status`"),
+        *([Invariant(f"every Ceph pool has {REPLICAS} replicas on different {ceph.failure_domain}s",
+                     reported(*replicated), "run fournines apply")] if replicated else []),
+        Invariant(str(has_users), reported(has_users), "run fournines apply"),
+    )
+
+
+def members(ceph: Topology) -> tuple[Members, ...]:
+    """The rows of ``status``. Any two storage nodes may share placement groups, so only one may fail."""
+    return (Members("ceph monitors", IN_QUORUM, ceph.monitors, len(ceph.monitors) // 2 + 1),
+            Members("ceph managers", Answers(MANAGER), ceph.monitors, 1),
+            Members("ceph OSDs", OSDS_ACTIVE, ceph.storage, len(ceph.storage) - (REPLICAS - MIN_SIZE)))

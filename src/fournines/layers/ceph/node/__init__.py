@@ -1,0 +1,1 @@
+"""Scripts that the ceph layer installs on nodes."""

@@ -1,0 +1,138 @@
+"""The steps that build a Ceph cluster: monitors, users, managers, OSDs, pools.
+
+Each kind of daemon is managed through its stock systemd target, which has the same name on every node.
+"""
+
+from __future__ import annotations
+
+from fournines.blueprint.predicate import (
+    All,
+    Answers,
+    Either,
+    Fact,
+    Not,
+    OnAny,
+    OnEvery,
+    OnOthers,
+    Predicate,
+    Surely,
+    Test,
+)
+from fournines.blueprint.requests import NODE_PYTHON, Request, Run, RunInUnit, Unit
+from fournines.blueprint.steps import Gate, On, Service, Step
+from fournines.cluster.topology import Cluster
+from fournines.layers.ceph import artifacts, health
+from fournines.layers.ceph.existing_data import DATA
+from fournines.layers.ceph.topology import MIN_SIZE, REPLICAS, Topology
+
+MONITORS, MANAGERS, OSDS = "ceph-mon.target", "ceph-mgr.target", "ceph-osd.target"
+BOOTSTRAP, RESUME, JOIN = ("ceph: create the first monitor", "ceph: start the existing monitors",
+                           "ceph: add monitors to the quorum")
+USERS, ENABLE_MANAGERS = "ceph: create the users", "ceph: enable the managers"
+CREATE_OSDS, RULE = "ceph: create OSDs", "ceph: create the CRUSH rule"
+START_S, COMMAND_S = 300.0, 120.0
+RECOVERY_S = 900.0   # also the time that restarted OSDs get to catch up before the next node's turn
+
+HAS_STORE = Fact(DATA, "has_monitor_store")
+
+
+def _ceph(*words: str, stdin: str = "") -> Run:
+    return Run(("ceph", *words), stdin=stdin, timeout_s=COMMAND_S)
+
+
+def _start(daemon: str, node: str) -> tuple[Request, ...]:
+    unit = f"ceph-{daemon}@{node}.service"
+    return (Unit("enable", unit), Unit("daemon-reload"), Unit("start", unit))
+
+
+def services(ceph: Topology) -> tuple[Service, ...]:
+    """Managers restart last, because a new manager cannot answer ``ok-to-stop`` for a while. A daemon that
+    does not serve may always be restarted."""
+    return (
+        Service(MONITORS, ceph.monitors, (artifacts.drop_in_path("mon"),), Gate(health.IN_QUORUM, START_S),
+                others_ok=Either((Not(Surely(health.IN_QUORUM)), OnOthers(ceph.monitors, health.IN_QUORUM))),
+                needs=(JOIN,)),
+        Service(OSDS, ceph.storage, (artifacts.drop_in_path("osd"),), Gate(health.OSDS_ACTIVE, RECOVERY_S),
+                others_ok=health.MAY_STOP_OSDS, refusal="`ceph status` shows the recovery",
+                needs=(CREATE_OSDS,), before_change=(f"ceph: restart {MONITORS}", f"ceph: start {MANAGERS}")),
+        Service(MANAGERS, ceph.monitors, (artifacts.drop_in_path("mgr"),),
+                Gate(All((Answers(health.MANAGER), health.MANAGER_ACTIVE)), START_S),
+                needs=(ENABLE_MANAGERS,), before_change=(f"ceph: restart {OSDS}",)),
+    )
+
+
+def monitor_steps(cluster: Cluster, ceph: Topology) -> tuple[Step, ...]:
+    """One monitor founds the cluster and the others join its quorum, so there can never be two quorums."""
+    def create(node: str, *words: str) -> tuple[Request, ...]:
+        return (Run((*NODE_PYTHON, artifacts.SETUP, "monitor", ceph.fsid, node, *words), timeout_s=COMMAND_S),
+                *_start("mon", node))
+
+    first, in_quorum = ceph.monitors[0], Gate(health.IN_QUORUM, START_S)
+    disks_blank = All((Fact(health.DISKS, "usable", reason="problem"), Fact(health.DISKS, "blank")))
+    recovery = "restore the monitors as docs/layers/ceph.md describes under Lost monitors"
+    return (
+        Step(BOOTSTRAP, On.FIRST,
+             {first: create(first, "--new", artifacts.monitor_addresses(cluster.node(first)))},
+             "no node has a monitor store or an OSD, so this is a new cluster",
+             unless=OnAny(ceph.monitors, HAS_STORE),
+             only_if=All((OnEvery(ceph.servers, Not(HAS_STORE)), OnEvery(ceph.storage, disks_blank))),
+             refusal="a new cluster needs blank devices: name others, or wipe these yourself. If they hold "
+                     f"this cluster's OSDs, {recovery}", until=in_quorum),
+        Step(RESUME, On.EACH, {node: _start("mon", node) for node in ceph.monitors},
+             "a new monitor can only join a running quorum",
+             unless=Either((Not(HAS_STORE), Answers(health.MONITOR))), until=in_quorum, needs=(BOOTSTRAP,)),
+        Step(JOIN, On.ROLLING, {node: create(node) for node in ceph.monitors},
+             "each copies its store from the quorum", unless=HAS_STORE,
+             only_if=OnAny(ceph.monitors, health.IN_QUORUM),
+             refusal=f"bring back a majority of the monitors. If their stores are lost, {recovery}",
+             until=in_quorum, needs=(RESUME,)),
+    )
+
+
+def daemon_steps(ceph: Topology, keyring: str, has_users: Predicate) -> tuple[Step, ...]:
+    """Users, managers and OSDs. ``keyring`` has every user with its key and capabilities."""
+    prepared = Fact(health.DISKS, "prepared")
+    return (
+        _on_a_monitor(ceph, USERS, "daemons and clients authenticate with cephx", has_users,
+                      (_ceph("auth", "import", "-i", "-", stdin=keyring),), f"ceph: start {MONITORS}"),
+        Step(ENABLE_MANAGERS, On.EACH, {node: _start("mgr", node) for node in ceph.monitors},
+             "one is active and the others stand by", unless=Answers(health.MANAGER), needs=(USERS,)),
+        Step(CREATE_OSDS, On.EACH,
+             {node: (RunInUnit("fournines-ceph-osds.service",
+                               (*NODE_PYTHON, artifacts.SETUP, "create-osds",
+                                *health.osd_arguments(ceph, node)),
+                               timeout_s=START_S * count),) for node, count in ceph.osds.items()},
+             "each blank device becomes an OSD", unless=prepared,
+             only_if=Fact(health.DISKS, "usable", reason="problem"),
+             refusal="Fournines formats only blank devices: name another one, or wipe it yourself",
+             until=Gate(prepared, START_S), needs=(USERS,)),
+    )
+
+
+def pool_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
+    """The CRUSH rule, the racks and the pools."""
+    # An OSD creates its host in the right rack, but never moves a host that exists.
+    racks = [_on_a_monitor(ceph, f"ceph: move {node} to its rack", "replicas go to different racks",
+                           health.placed(ceph, node),
+                           (_ceph("osd", "crush", "move", node, *artifacts.crush_parents(ceph, node)),),
+                           f"ceph: start {OSDS}") for node in ceph.racks]
+    rule = _on_a_monitor(
+        ceph, RULE, f"replicas go to different {ceph.failure_domain}s",
+        Fact(health.CLUSTER, "rules", Test.HAS, ceph.rule),
+        (_ceph("osd", "crush", "rule", "create-replicated", ceph.rule, "default", ceph.failure_domain),),
+        f"ceph: start {OSDS}", *(step.name for step in racks))
+    settings = {"crush_rule": ceph.rule, "size": str(REPLICAS), "min_size": str(MIN_SIZE)}
+    return (*racks, rule, *(
+        _on_a_monitor(ceph, f"ceph: create pool {pool}", "a client stores its RBD images there",
+                      health.pool_ready(ceph, pool),
+                      (_ceph("osd", "pool", "create", pool, str(ceph.placement_groups(len(pools)))),
+                       *(_ceph("osd", "pool", "set", pool, *setting) for setting in settings.items()),
+                       Run(("rbd", "pool", "init", pool), timeout_s=START_S)),
+                      RULE, f"ceph: start {MANAGERS}") for pool in pools))
+
+
+def _on_a_monitor(ceph: Topology, name: str, why: str, done: Predicate, requests: tuple[Request, ...],
+                  *needs: str) -> Step:
+    return Step(name, On.FIRST, dict.fromkeys(ceph.monitors, requests), why, unless=done,
+                only_if=health.IN_QUORUM, refusal="bring back a majority of the monitors, then apply again",
+                until=Gate(done, COMMAND_S), needs=needs)

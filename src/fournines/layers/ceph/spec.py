@@ -1,0 +1,96 @@
+"""The settings of the ceph layer in the cluster file."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from fournines.blueprint.contribution import RbdClient
+from fournines.cluster.notation import USER_PATTERN, Wrong, shown
+
+_SIZE = re.compile(r"([1-9][0-9]{0,5}) ?([GT])(?:iB)?")
+_DEVICE = re.compile(r"/dev/[A-Za-z0-9][A-Za-z0-9_.:+@/-]*")
+_NAME = re.compile(r"[a-z][a-z0-9_-]{0,62}")
+_SMALLEST_FILE = 2 << 30
+RESERVED_USERS = ("admin", "bootstrap-osd", "fournines")
+
+
+@dataclass(frozen=True, slots=True)
+class ExternalCeph:
+    """A Ceph cluster that Fournines does not manage. Paths are relative to the cluster file."""
+
+    config: str
+    """Its ceph.conf."""
+    keyrings: str
+    """A directory with one ceph.client.USER.keyring for each user."""
+
+    def __post_init__(self) -> None:
+        if not (self.config.strip() and self.keyrings.strip()):
+            raise Wrong("has an empty path", "write external: {config: ceph/ceph.conf, keyrings: ceph}")
+
+
+@dataclass(frozen=True, slots=True)
+class CephSpec:
+    """Ceph RBD for images, volumes and instance disks: built on the nodes with role storage, or external.
+
+    devices: blank block devices that become OSDs, the same on every storage node.
+    node_devices: the devices of storage nodes that differ, by node name.
+    file_size: for labs. One OSD on each storage node, on a sparse file of this size, such as 10GiB.
+    external: use an existing cluster, and install only the client files.
+    clients: RBD users besides those of the OpenStack services, such as one for backups.
+    """
+
+    devices: tuple[str, ...] = ()
+    node_devices: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    file_size: str = ""
+    external: ExternalCeph | None = None
+    clients: tuple[RbdClient, ...] = ()
+
+    def __post_init__(self) -> None:
+        stores = {"devices": self.devices or self.node_devices, "file_size": self.file_size,
+                  "external": self.external}
+        given = [name for name, value in stores.items() if value]
+        if len(given) != 1:
+            raise Wrong(f"has both {given[0]} and {given[1]}" if given else "has nowhere to store data",
+                        "write one of devices: [/dev/sdb], file_size: 10GiB (for labs), or "
+                        "external: {config: PATH, keyrings: DIRECTORY}")
+        for devices in (self.devices, *self.node_devices.values()):
+            _check_devices(devices)
+        if self.file_size and self.file_bytes < _SMALLEST_FILE:
+            raise Wrong(f"has file_size {shown(self.file_size)}", "write 2GiB or more, in GiB or TiB")
+        for client in self.clients:
+            _check_client(client)
+
+    @property
+    def file_bytes(self) -> int:
+        """``file_size`` in bytes, or 0."""
+        size = _SIZE.fullmatch(self.file_size)
+        return int(size[1]) << (30 if size[2] == "G" else 40) if size else 0
+
+    def devices_of(self, node: str) -> tuple[str, ...]:
+        """The devices of a storage node."""
+        return self.node_devices.get(node, self.devices)
+
+
+def _check_devices(devices: tuple[str, ...]) -> None:
+    for device in devices:
+        if not _DEVICE.fullmatch(device) or ".." in device:
+            raise Wrong(f"has device {shown(device)}",
+                        "write a path below /dev, such as /dev/disk/by-id/NAME")
+        if devices.count(device) > 1:
+            raise Wrong(f"has device {device} twice", "write it once")
+
+
+def _check_client(client: RbdClient) -> None:
+    for name in (client.user, *client.pools, *client.read_only_pools):
+        if not _NAME.fullmatch(name):
+            raise Wrong(f"has a client with the user or pool {shown(name)}",
+                        "write lower-case letters, digits, - and _, starting with a letter")
+    if client.user in RESERVED_USERS:
+        raise Wrong(f"has a client with the reserved user {client.user}", "choose another name")
+    if not (client.pools or client.read_only_pools):
+        raise Wrong(f"has client {client.user} without a pool", "write pools: [NAME]")
+    if not re.fullmatch(USER_PATTERN, client.group):
+        raise Wrong(f"has client {client.user} with group {shown(client.group)}",
+                    "write the name of a Unix group, such as root")

@@ -1,0 +1,117 @@
+"""Where Ceph's daemons run and how replicas are placed."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+import uuid
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+
+from fournines.cluster.topology import STORAGE, Cluster, Node
+from fournines.cluster.wording import proposal
+from fournines.findings import Finding, Severity
+from fournines.layers.ceph.spec import CephSpec
+
+REPLICAS, MIN_SIZE = 3, 2
+MOST_MONITORS = 5
+FSID_SECRET = "ceph.fsid"   # noqa: S105 - the name of a secret
+
+
+@dataclass(frozen=True, slots=True)
+class Topology:
+    """A built-in Ceph cluster."""
+
+    spec: CephSpec
+    fsid: str
+    monitors: tuple[str, ...]
+    """The nodes that run a monitor and a manager."""
+    osds: Mapping[str, int]
+    """The number of OSDs, by storage node."""
+    racks: Mapping[str, str]
+    """The CRUSH rack of each storage node. Empty if replicas are spread over hosts."""
+
+    @property
+    def storage(self) -> tuple[str, ...]:
+        """The storage nodes."""
+        return tuple(self.osds)
+
+    @property
+    def servers(self) -> tuple[str, ...]:
+        """The nodes that run any Ceph daemon."""
+        return tuple(dict.fromkeys((*self.monitors, *self.osds)))
+
+    @property
+    def failure_domain(self) -> str:
+        """The CRUSH bucket type of which no two replicas share one."""
+        return "rack" if self.racks else "host"
+
+    @property
+    def rule(self) -> str:
+        """The name of the pools' CRUSH rule."""
+        return f"replicated_{self.failure_domain}"
+
+    def placement_groups(self, pools: int) -> int:
+        """``pg_num`` of a new pool: a power of two that gives each OSD up to 100 groups in all. It is not
+        left to the autoscaler, because Debian 13's manager cannot load its Python modules."""
+        if self.spec.file_size:
+            return 8
+        share = 100 * sum(self.osds.values()) // (REPLICAS * max(pools, 3))
+        return 1 << (max(share, 8).bit_length() - 1)
+
+
+def topology(cluster: Cluster, spec: CephSpec, seed: str) -> Topology:
+    """``seed`` is a stored secret, so that two clusters with the same name have different fsids."""
+    storage = cluster.with_role(STORAGE)
+    fsid = uuid.UUID(bytes=hashlib.sha256(seed.encode()).digest()[:16], version=4)
+    return Topology(spec, str(fsid), monitors(cluster),
+                    {node.name: len(spec.devices_of(node.name)) or 1 for node in storage}, _racks(storage))
+
+
+def monitors(cluster: Cluster) -> tuple[str, ...]:
+    """The first three or five controllers. An even number would tolerate no further failure."""
+    names = tuple(node.name for node in cluster.controllers[:MOST_MONITORS])
+    return names if len(names) % 2 else names[:-1]
+
+
+def _racks(storage: tuple[Node, ...]) -> dict[str, str]:
+    # CRUSH allows fewer characters than the cluster file, and a rack must not have the name of a host.
+    racks = {node.name: "rack_" + re.sub(r"[^A-Za-z0-9_.-]", "_", node.domains["rack"])
+             for node in storage if "rack" in node.domains}
+    return racks if len(racks) == len(storage) and len(set(racks.values())) >= REPLICAS else {}
+
+
+def problems(cluster: Cluster, spec: CephSpec) -> Iterator[Finding]:
+    """What in the cluster file keeps this layer from being built."""
+    def error(summary: str, remedy: str, key: str = "") -> Finding:
+        return Finding(Severity.ERROR, summary, remedy, where=f"layers.ceph.{key}".rstrip("."))
+
+    names, storage = [node.name for node in cluster.nodes], [node.name for node in cluster.with_role(STORAGE)]
+    for client in spec.clients:
+        for name in client.nodes:
+            if name not in names:
+                yield error(f"client {client.user} is for node {name}, which does not exist",
+                            proposal(name, names), "clients")
+    if spec.external:
+        if storage:
+            yield error(f"node {storage[0]} has the role storage, but Ceph is external",
+                        "remove the role storage from all nodes", "external")
+        return
+    if len(storage) < REPLICAS:
+        yield error(f"{REPLICAS} replicas need {REPLICAS} nodes with the role storage, and the file has "
+                    f"{len(storage)}", "add storage to the roles of three or more nodes")
+    if len(cluster.controllers) < REPLICAS:
+        yield error(f"a monitor quorum that survives a failure needs 3 controllers, and the file has "
+                    f"{len(cluster.controllers)}", "write three controllers, or use an external cluster")
+    for name in spec.node_devices:
+        if name not in storage:
+            yield error(f"node_devices names {name}, which is not a storage node", proposal(name, storage),
+                        "node_devices")
+    for name in storage:
+        if not spec.file_size and not spec.devices_of(name):
+            yield error(f"storage node {name} has no device",
+                        f"write {name}: [/dev/DEVICE] under node_devices")
+    if (replicating := [name for name in storage if "replication" in cluster.node(name).addresses]) and (
+            missing := [name for name in storage if name not in replicating]):
+        yield error(f"storage node {missing[0]} has no address in network replication, but {replicating[0]} "
+                    "has one", "give all storage nodes an address there: it is Ceph's cluster network")

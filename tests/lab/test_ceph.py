@@ -1,0 +1,91 @@
+"""Ceph on three nodes with file-backed OSDs. One lab serves all tests, in this order."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+
+from lab.conftest import on
+from lab.controlplane import ControlPlane, one_at_a_time, up_and_applied
+
+pytestmark = pytest.mark.long
+
+FILE = """
+cluster: cephtest
+release: 2025.1
+recovery: {recover_within: 30s}
+networks:
+  management:  {cidr: 192.168.42.0/24}
+  replication: {cidr: 10.0.42.0/24}
+nodes:
+  - {name: ctl1, roles: [controller, storage], management: 192.168.42.11, replication: 10.0.42.11, rack: r1}
+  - {name: ctl2, roles: [controller, storage], management: 192.168.42.12, replication: 10.0.42.12, rack: r2}
+  - {name: ctl3, roles: [controller, storage], management: 192.168.42.13, replication: 10.0.42.13, rack: r3}
+layers:
+  host: {}
+  ceph:
+    file_size: 4GiB
+    clients:
+      - {user: tester, pools: [volumes], read_only_pools: [images], nodes: [ctl1, ctl2, ctl3], group: root}
+"""
+ACCESS = ("python3", "/usr/lib/fournines/ceph_query.py", "access")
+
+
+@pytest.fixture(scope="module")
+def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
+    folder = tmp_path_factory.mktemp("ceph")
+    (folder / "template.yaml").write_text(FILE)
+    with up_and_applied(folder, folder / "template.yaml", {}) as made:
+        yield made
+
+
+def write_image(plane: ControlPlane, node: str, name: str) -> str:
+    """Import 16 MiB of random data as an RBD image, and return their digest."""
+    return on(plane.lab, node, "sh", "-ec", "head -c 16M /dev/urandom >/tmp/image; "
+              f"rbd --id tester --no-progress import /tmp/image volumes/{name}; sha256sum </tmp/image")
+
+
+def read_image(plane: ControlPlane, node: str, name: str) -> str:
+    export = f"rbd --id tester --no-progress export volumes/{name} -"
+    return on(plane.lab, node, "sh", "-c", f"{export} | sha256sum")
+
+
+def test_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:
+    plane.become_whole()
+    plane.needs_nothing()
+
+
+def test_a_user_has_only_the_access_that_was_requested(plane: ControlPlane) -> None:
+    assert '"ok": true' in on(plane.lab, "ctl2", *ACCESS, "tester:volumes:write", "tester:images:read")
+    assert "cannot write pool images" in on(plane.lab, "ctl2", *ACCESS, "tester:images:write")
+
+
+def test_a_changed_configuration_restarts_one_node_at_a_time(plane: ControlPlane) -> None:
+    plane.change("recover_within: 30s", "recover_within: 28s")
+    said = plane.say("apply", "--json")
+    assert said.code == 0, said.out + said.err
+    for daemon in ("mon", "osd", "mgr"):
+        assert one_at_a_time(said.events, f"ceph: restart ceph-{daemon}.target")
+    for daemon in ("mon.ctl3", "osd.0"):
+        assert '"14"' in on(plane.lab, "ctl1", "ceph", "tell", daemon, "config", "get", "osd_heartbeat_grace")
+
+
+def test_a_monitor_that_lost_its_store_joins_the_existing_cluster(plane: ControlPlane) -> None:
+    digest = write_image(plane, "ctl2", "before-wipe")
+    on(plane.lab, "ctl1", "sh", "-ec", "systemctl stop ceph-mon@ctl1; rm -r /var/lib/ceph/mon/ceph-ctl1")
+    said = plane.say("apply", "--json")
+    assert said.code == 0, said.out + said.err
+    assert "ceph: create the first monitor" not in {event.get("step") for event in said.events}
+    assert read_image(plane, "ctl1", "before-wipe") == digest
+
+
+def test_io_continues_without_the_leading_monitor_and_data_survive_a_full_outage(plane: ControlPlane) -> None:
+    plane.lab.machine("ctl1").power_off()
+    digest = write_image(plane, "ctl2", "degraded")
+    assert plane.say("verify").code == 1
+    plane.lab.machine("ctl1").power_on()
+    plane.lab.machine("ctl1").wait_up()
+    plane.lose_all_power()
+    assert read_image(plane, "ctl1", "degraded") == digest
+    plane.needs_nothing()
