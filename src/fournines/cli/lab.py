@@ -7,9 +7,11 @@ import contextlib
 import json
 import subprocess
 import sys
+import time
 from dataclasses import asdict
 from enum import StrEnum
 from ipaddress import IPv4Address
+from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -28,6 +30,8 @@ app = typer.Typer(no_args_is_help=True, help="Real machines on this computer, in
 
 MachineName = Annotated[str, typer.Argument(metavar="NODE", help="Name of a node in the cluster file.")]
 Command = Annotated[list[str], typer.Argument(metavar="COMMAND...", help="Put -- before it.")]
+Bare = Annotated[bool, typer.Option("--bare", help=(
+    "Give the nodes only a base system. apply installs the packages from a local repository."))]
 
 
 class Power(StrEnum):
@@ -73,7 +77,7 @@ def check() -> int:
 
 
 @app.command()
-def image(file: MaybeFile = None) -> int:
+def image(file: MaybeFile = None, bare: Bare = False) -> int:
     """Make what the machines of the cluster file boot from, so that the first `lab up` has only to boot them.
 
     It takes about two minutes, fetches packages, and is kept for every lab until what goes into it changes.
@@ -83,7 +87,7 @@ def image(file: MaybeFile = None) -> int:
     from fournines.lab.lab import Lab
 
     opened = open_cluster(file)
-    print(Lab(opened.cluster, progress=_tell).make_image(opened.hardware()))
+    print(Lab(opened.cluster, progress=_tell).make_image(opened.hardware(), bare=bare))
     return 0
 
 
@@ -108,7 +112,7 @@ def up(file: MaybeFile = None,
        machines_only: Annotated[bool, typer.Option("--machines-only", help="Boot, apply nothing.")] = False,
        own_kernel: Annotated[bool, typer.Option("--own-kernel", help=(
            "Give every machine a Linux kernel of its own, also where no layer needs one."))] = False,
-       as_json: Json = False) -> int:
+       as_json: Json = False, bare: Bare = False) -> int:
     """Boot the machines of the cluster file on this computer, and apply the file to them.
 
     What is up already is used; the image is built once. What a first boot began is taken back if it fails.
@@ -119,7 +123,7 @@ def up(file: MaybeFile = None,
     from fournines.lab.lab import Lab
 
     opened = open_cluster(file)
-    state = Lab(opened.cluster, progress=_tell).up(opened.hardware(), own_kernel=own_kernel)
+    state = Lab(opened.cluster, progress=_tell).up(opened.hardware(), own_kernel=own_kernel, bare=bare)
     opened.note_in_lab()
     if machines_only:
         if as_json:
@@ -210,6 +214,42 @@ def run_client(command: Command, cluster: ClusterOption = None) -> int:
         except FourninesError as problem:
             print(f"note: running without credentials: {problem.message}", file=sys.stderr)
     exec_as_client(opened.cluster, command, credentials)
+
+
+@app.command()
+def tempest(
+    file: MaybeFile = None,
+    regex: Annotated[str, typer.Option("--regex", help="Run only tests whose ID matches.")] = "",
+    everything: Annotated[bool, typer.Option("--all", help="Select among all tests, not only smoke.")] = False,
+    concurrency: Annotated[int, typer.Option("--concurrency", min=1, help="Parallel workers.")] = 2,
+    image: Annotated[Path | None, typer.Option(
+        "--guest-image", metavar="FILE", envvar="GUEST_IMAGE", exists=True, dir_okay=False,
+        help="Your own raw or qcow2 guest image. It must fit a disk of 1 GB.")] = None,
+    ram_mb: Annotated[int, typer.Option("--guest-ram", metavar="MB", envvar="GUEST_RAM", min=64,
+                                        help="The memory of the smaller flavor.")] = 128,
+    user: Annotated[str, typer.Option("--guest-user", envvar="GUEST_USER",
+                                      help="The guest image's SSH account.")] = "guest",
+    as_json: Json = False,
+) -> int:
+    """Run Tempest's smoke tests for the deployed services against the lab. Exit code 1 if any fails.
+
+    The first run builds an image with the platform's Tempest package. Two flavors and two images stay in the
+    cloud for later runs. The last line is `N passed, N failed, N skipped`.
+
+    Examples: `fournines lab tempest` · `fournines lab tempest --regex tempest.scenario`
+    """
+    from fournines.api.credentials import admin_environment
+    from fournines.lab.tempest.runner import Options, run_tempest
+
+    opened = open_cluster(file)
+    directory = opened.state / "tempest" / time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
+    results = run_tempest(opened.cluster, admin_environment(opened), directory,
+                          Options(regex, not everything, concurrency, image, user, ram_mb), _tell)
+    if as_json:
+        print(json.dumps({**asdict(results), "directory": str(directory)}, indent=1))
+    else:
+        print(*(f"failed: {name}" for name in results.failed), f"logs: {directory}", results, sep="\n")
+    return 1 if results.failed else 0
 
 
 @app.command()

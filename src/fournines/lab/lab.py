@@ -25,6 +25,7 @@ from fournines.lab.drivers.driver import Machine, Power
 from fournines.lab.events import Event, Progress, silently
 from fournines.lab.image import builder, rootfs
 from fournines.lab.image.apt_sources import archives
+from fournines.lab.image.bare import bare_recipe
 from fournines.lab.image.recipe import recipe_for
 from fournines.lab.layout import Driver, Layout, Made, machines_of, read_layout, write_layout
 from fournines.lab.network.bridges import Fabric, client_address
@@ -119,12 +120,13 @@ class Lab:
         raise LabError(f"lab {self.name} has no machine {name}",
                        hint=f"it has: {', '.join(node.name for node in self._cluster.nodes)}")
 
-    def make_image(self, hardware: Mapping[str, Hardware] = MappingProxyType({})) -> Path:
+    def make_image(self, hardware: Mapping[str, Hardware] = MappingProxyType({}), *,
+                   bare: bool = False) -> Path:
         """What the machines boot from, made if it is not there: then ``up`` has only to boot them."""
-        return self._bootable(self._wanted(hardware))[0]
+        return self._bootable(self._wanted(hardware), bare)[0]
 
     def up(self, hardware: Mapping[str, Hardware] = MappingProxyType({}), *, own_kernel: bool = False,
-           timeout_s: float = BOOT_TIMEOUT_S) -> LabStatus:
+           timeout_s: float = BOOT_TIMEOUT_S, bare: bool = False) -> LabStatus:
         """All machines on and open for logins. What is there already is used: a running machine is left
         alone, one that is off is powered on with its disk. Interrupted, it takes back what it did.
 
@@ -136,9 +138,9 @@ class Lab:
             started: list[Machine] = []
             try:
                 if fresh:
-                    self._prepare(wanted)
+                    self._prepare(wanted, bare)
                 else:
-                    self._refuse_lack(wanted)
+                    self._refuse_lack(wanted, bare)
                 self.fabric.create()
                 self.bmc.start()
                 self._boot(started, timeout_s)
@@ -183,11 +185,13 @@ class Lab:
                shared_disks=any(disk.shared for made in wanted.values() for disk in made.disks))
         return wanted
 
-    def _bootable(self, wanted: Mapping[str, Made]) -> tuple[Path, str]:
+    def _bootable(self, wanted: Mapping[str, Made], bare: bool) -> tuple[Path, str]:
         """The image, and the name of what is made of it for own kernels; empty where no machine has one."""
         distro = DISTROS[self._cluster.distro]
         found = archives(distro.codename)
         recipe = recipe_for(distro, found, self._cluster.layers)
+        if bare:
+            recipe = bare_recipe(recipe, distro)
         made = builder.ensure(self._everywhere.images, recipe, self._progress, self._used())
         kernels = any(machine.driver is Driver.UML for machine in wanted.values())
         if not kernels:
@@ -195,9 +199,9 @@ class Lab:
         mirrors = [archive for archive in found if archive.suite == distro.codename]
         return made, uml_disk.ensure(made, mirrors, self._progress).name
 
-    def _prepare(self, wanted: Mapping[str, Made]) -> None:
+    def _prepare(self, wanted: Mapping[str, Made], bare: bool) -> None:
         """Keys, and the own files of every node; the state file comes last and says that all is there."""
-        made, system = self._bootable(wanted)
+        made, system = self._bootable(wanted, bare)
         shutil.rmtree(self._places.nodes, ignore_errors=True)
         self.bmc.prepare()
         trusted = rootfs.trust(builder.root_of(made), self.bmc.authority.encode())
@@ -218,7 +222,7 @@ class Lab:
         config = keys.ssh_config(self._cluster, self.fabric.path, self._places.key, self._places.known_hosts)
         write_durably(self._places.ssh_config, config.encode(), 0o644)
         write_layout(self._places.state, Layout(self.name, made.name, system, tuple(self._cluster.networks),
-                                                wanted))
+                                                wanted, bare))
 
     def _boot(self, started: list[Machine], timeout_s: float) -> None:
         begun = time.monotonic()
@@ -245,8 +249,11 @@ class Lab:
                            hint="fournines lab down, then up again")
         return layout
 
-    def _refuse_lack(self, wanted: Mapping[str, Made]) -> None:
+    def _refuse_lack(self, wanted: Mapping[str, Made], bare: bool) -> None:
         """A lab that is up may have more than what is needed, not less."""
+        if bare and not self._layout().bare:
+            raise LabError(f"lab {self.name} was created without --bare, so its packages are installed",
+                           hint="fournines lab down, then up again")
         there = self._layout().machines
         lacking = [name for name, made in wanted.items()
                    if (made.driver is Driver.UML and there[name].driver is not Driver.UML)

@@ -49,6 +49,8 @@ class Layout:
     system: str
     networks: tuple[str, ...]
     machines: Mapping[str, Made]
+    bare: bool = False
+    """Whether the nodes started with only a base system."""
 
     def machine(self, name: str, images: Path, places: LabPlaces) -> Machine:
         """KeyError for a name that it does not have."""
@@ -98,7 +100,8 @@ def read_layout(path: Path) -> Layout | None:
         machines = {name: Made(Driver(made["driver"]), made["addresses"], made["interfaces"],
                                tuple(Disk(**disk) for disk in made["disks"]))
                     for name, made in data["machines"].items()}
-        return Layout(data["lab"], data["image"], data["system"], tuple(data["networks"]), machines)
+        return Layout(data["lab"], data["image"], data["system"], tuple(data["networks"]), machines,
+                      data.get("bare", False))
     except FileNotFoundError:
         return None
     except (ValueError, KeyError, TypeError) as problem:

@@ -1,4 +1,4 @@
-"""The one way in which the lab starts a process on this computer: a list of words, a time limit, no shell."""
+"""Starts processes on the lab host: always from an argument list, with a timeout and without a shell."""
 
 from __future__ import annotations
 
@@ -19,20 +19,26 @@ OUT_OF_TIME = 124
 
 @dataclass(frozen=True, slots=True)
 class Finished:
-    """A process that has ended; ``output`` is what it wrote to stdout, ``said`` to stderr."""
+    """A process that has exited."""
 
     returncode: int
     output: str
+    """Its standard output."""
     said: str
+    """Its standard error."""
 
 
 def run(argv: Sequence[str], *, timeout_s: float = 60.0, stdin: str = "",
-        env: Mapping[str, str] | None = None, accept: Sequence[int] | None = (0,)) -> Finished:
-    """Run to the end. ``env`` is added to the environment. ``accept`` lists the exit codes that are no error
-    (None: all). Raises ``CommandFailed``, also when it cannot be started or takes longer."""
+        env: Mapping[str, str] | None = None, accept: Sequence[int] | None = (0,),
+        inherit: bool = True) -> Finished:
+    """Run a command to completion. Raises ``CommandFailed`` if it fails, cannot start or times out.
+
+    ``env`` is added to our environment, or replaces it without ``inherit``. ``accept`` lists the exit codes
+    that are not errors; None accepts all.
+    """
     try:
-        done = subprocess.run(list(argv), input=stdin, env=_environment(env), timeout=timeout_s, check=False,
-                              capture_output=True, text=True, errors="replace")
+        done = subprocess.run(list(argv), input=stdin, env=_environment(env) if inherit else env or {},
+                              timeout=timeout_s, check=False, capture_output=True, text=True, errors="replace")
     except OSError as problem:
         raise _not_started(argv, problem) from None
     except subprocess.TimeoutExpired:

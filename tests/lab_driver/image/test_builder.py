@@ -53,7 +53,7 @@ def test_old_images_are_removed_but_not_the_newest_nor_those_in_use(tmp_path: Pa
         make_image(tmp_path, name, used_s=1000.0 - age)
     (tmp_path / ".building-unfinished").mkdir()
 
-    assert prune(tmp_path, {"oldest"}) == ("older",)
+    assert prune(tmp_path, {"oldest"}, keep=2) == ("older",)
     assert {entry.name for entry in tmp_path.iterdir()} == {
         "newest", "newer", "oldest", ".building-unfinished"}
 
@@ -64,7 +64,7 @@ def test_new_images_of_one_platform_do_not_evict_another_platform(tmp_path: Path
         (image / "recipe.json").write_text(recipe_for(DISTROS[distro], ARCHIVES).as_json())
         os.utime(image, (1000.0 - age, 1000.0 - age))
 
-    assert prune(tmp_path, ()) == ("image2",)
+    assert prune(tmp_path, (), keep=2) == ("image2",)
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda path: path.stem)

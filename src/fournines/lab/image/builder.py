@@ -23,7 +23,7 @@ from fournines.lab.image.recipe import Recipe, image_path
 from fournines.lab.process import run, run_telling
 
 BUILD_TIMEOUT_S = 1800.0
-KEEP = 2
+KEEP = 4   # per platform: a control plane image and a cloud image, each with its predecessor
 UNFINISHED = ".building-"
 PACKAGE_COUNT = re.compile(r"^\d+ upgraded, (\d+) newly installed")
 

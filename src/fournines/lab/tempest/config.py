@@ -1,0 +1,72 @@
+"""Renders tempest.conf from what the cloud says about itself."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+SMOKE = r"\[.*\bsmoke\b.*\]"
+"""Matches the IDs of smoke tests, which end in their tags."""
+# Generous, because guests are emulated on a few shared cores. A timeout is no pass criterion here.
+BUILD = {"build_timeout": 600, "build_interval": 3}
+
+
+@dataclass(frozen=True, slots=True)
+class Cloud:
+    """What ``prepare.py`` found or created."""
+
+    services: Sequence[str]
+    """The service types in the catalog."""
+    images: Sequence[str] = ("", "")
+    """The IDs of two guest images."""
+    flavors: Sequence[str] = ("", "")
+    """The IDs of two flavors."""
+    computes: int = 0
+    """How many compute nodes are up and enabled."""
+    network_extensions: Sequence[str] = ()
+    """Neutron's API extensions. Tempest's default, all, includes some that OVN lacks."""
+    public_network: str = ""
+    """The ID of the network for floating IPs."""
+
+
+def selection(regex: str, *, smoke: bool) -> str:
+    """The regular expression for ``tempest run``: tests that match ``regex``, and are smoke tests if so."""
+    return f"^(?=.*{SMOKE})(?=.*(?:{regex}))" if smoke else regex or "."
+
+
+def tempest_conf(cloud: Cloud, credentials: Mapping[str, str], guest_user: str, directory: str) -> str:
+    """The configuration without the password, which oslo.config reads from ``OS_AUTH__ADMIN_PASSWORD``.
+
+    ``credentials`` are the admin's ``OS_*`` variables. ``directory`` takes the log and the lock files.
+    """
+    volume = next((kind for kind in ("block-storage", "volumev3") if kind in cloud.services), "")
+    sections: dict[str, dict[str, object]] = {
+        "DEFAULT": {"log_dir": directory, "log_file": "tempest.log"},
+        "oslo_concurrency": {"lock_path": f"{directory}/locks"},
+        "auth": {"admin_username": credentials["OS_USERNAME"],
+                 "admin_project_name": credentials["OS_PROJECT_NAME"],
+                 "admin_domain_name": credentials["OS_USER_DOMAIN_NAME"]},
+        "identity": {"uri_v3": credentials["OS_AUTH_URL"], "region": credentials["OS_REGION_NAME"]},
+        "service-clients": {"http_timeout": 180},
+        "service_available": {"nova": "compute" in cloud.services, "neutron": "network" in cloud.services,
+                              "glance": "image" in cloud.services, "cinder": bool(volume),
+                              "swift": "object-store" in cloud.services, "horizon": False},
+        "compute": {"image_ref": cloud.images[0], "image_ref_alt": cloud.images[1],
+                    "flavor_ref": cloud.flavors[0], "flavor_ref_alt": cloud.flavors[1],
+                    "min_compute_nodes": max(cloud.computes, 1), **BUILD},
+        # The default URLs are on the internet. Import tests need only something to download.
+        "image": {"http_image": credentials["OS_AUTH_URL"], "http_qcow2_image": credentials["OS_AUTH_URL"],
+                  "disk_formats": "raw,qcow2", **BUILD},
+        "network": {"public_network_id": cloud.public_network, "floating_network_name": "public", **BUILD},
+        "network-feature-enabled": {"api_extensions": ",".join(cloud.network_extensions),
+                                    "floating_ips": bool(cloud.public_network),
+                                    "port_security": "port-security" in cloud.network_extensions,
+                                    "ipv6_subnet_attributes": True},
+        "volume": {"catalog_type": volume or "block-storage", "storage_protocol": "ceph", **BUILD},
+        "volume-feature-enabled": {"backup": False},
+        "validation": {"run_validation": True, "image_ssh_user": guest_user, "image_alt_ssh_user": guest_user,
+                       "ssh_timeout": 600, "ping_timeout": 600, "connect_timeout": 120},
+    }
+    return "\n".join(f"[{name}]\n" + "".join(f"{key} = {str(value).replace('$', '$$')}\n"
+                                             for key, value in options.items())
+                     for name, options in sections.items())

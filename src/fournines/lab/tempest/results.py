@@ -1,0 +1,32 @@
+"""Reads the outcome of each test from the CSV that ``subunit2csv`` prints."""
+
+from __future__ import annotations
+
+import csv
+from dataclasses import dataclass
+from pathlib import Path
+
+
+@dataclass(frozen=True, slots=True)
+class Results:
+    """Test names by outcome. A class that fails or is skipped in its setup counts once."""
+
+    passed: tuple[str, ...]
+    failed: tuple[str, ...]
+    skipped: tuple[str, ...]
+    directory: Path
+    """Where the configuration, the log and stestr's repository are."""
+
+    def __str__(self) -> str:
+        return f"{len(self.passed)} passed, {len(self.failed)} failed, {len(self.skipped)} skipped"
+
+
+def parse_results(text: str, directory: Path) -> Results:
+    """Any outcome other than a success or a skip is a failure."""
+    passed: list[str] = []
+    failed: list[str] = []
+    skipped: list[str] = []
+    for row in csv.DictReader(text.splitlines()):
+        outcome = {"success": passed, "xfail": passed, "skip": skipped}.get(row["status"], failed)
+        outcome.append(row["test"].partition("[")[0])
+    return Results(tuple(passed), tuple(failed), tuple(skipped), directory)

@@ -1,0 +1,111 @@
+"""One Tempest run: in a read-only chroot of the tool image, on the lab's client network."""
+
+from __future__ import annotations
+
+import json
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+from fournines.cluster.topology import Cluster
+from fournines.distros import DISTROS
+from fournines.durable import make_private_directory
+from fournines.errors import LabError
+from fournines.lab import guest
+from fournines.lab.client import client_argv
+from fournines.lab.events import Event, Progress, silently
+from fournines.lab.image.builder import in_namespaces
+from fournines.lab.paths import Places
+from fournines.lab.process import run
+from fournines.lab.tempest.config import Cloud, selection, tempest_conf
+from fournines.lab.tempest.image import ensure_tempest_image
+from fournines.lab.tempest.results import Results, parse_results
+
+HERE = Path(__file__).parent
+WORK = "/mnt"
+GUEST_IMAGE = "/tmp/guest-image"  # noqa: S108 - on a tmpfs of the run's own
+PREPARE_TIMEOUT_S = 1800.0
+# Arguments: the image's root, the run's directory, the guest image, and the command.
+_CHROOT = f"""set -e
+mount --bind -o ro "$1" "$1"
+mount --bind "$2" "$1{WORK}"
+mount --rbind /dev "$1/dev"
+mount -t proc proc "$1/proc"
+mount -t tmpfs tmp "$1/tmp"
+touch "$1{GUEST_IMAGE}"
+mount --bind -o ro "$3" "$1{GUEST_IMAGE}"
+mount --bind /etc/hosts "$1/etc/hosts"
+mount --bind /dev/null "$1/etc/resolv.conf"
+root=$1; shift 3
+exec unshare --root="$root" --wd={WORK} -- "$@"
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class Options:
+    """Which tests to run, and how."""
+
+    regex: str = ""
+    """Run only tests whose ID matches."""
+    smoke: bool = True
+    """Run only smoke tests."""
+    concurrency: int = 2
+    guest_image: Path | None = None
+    """A raw or qcow2 file, instead of the project's guest image."""
+    guest_user: str = guest.USER
+    """The guest image's SSH account."""
+    guest_ram_mb: int = guest.MIN_RAM_MB
+    """The memory of the smaller flavor."""
+
+
+def run_tempest(cluster: Cluster, credentials: Mapping[str, str], directory: Path, options: Options,
+                progress: Progress = silently) -> Results:
+    """Run Tempest against the cluster's lab. Tempest's own output goes to standard error.
+
+    ``credentials`` are the admin's ``OS_*`` variables. ``directory`` is created for the run's files.
+    Raises ``LabError`` if the lab is not up or no test ran, and ``CommandFailed`` if the preparation fails.
+    """
+    tests = selection(options.regex, smoke=options.smoke)
+    try:
+        re.compile(options.regex)
+        re.compile(tests)
+    except re.error as problem:
+        raise LabError(f"{options.regex!r} is not a usable regular expression: {problem.msg}",
+                       hint="for example: tempest.api.image or 'identity|volume'") from None
+    client = client_argv(cluster, ())
+    root = ensure_tempest_image(DISTROS[cluster.distro], progress, Places())
+    image = options.guest_image or guest.ensure_guest_image(progress)
+    make_private_directory(directory)
+    for name in ("prepare.py", "exclude.txt"):
+        shutil.copy(HERE / name, directory)
+    inside = [*client, *in_namespaces(["sh", "-c", _CHROOT, "tempest", str(root), str(directory.resolve()),
+                                       str(image.resolve())])]
+    plain = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/tmp", "LC_ALL": "C.UTF-8",  # noqa: S108
+             "PYTHONUNBUFFERED": "1", "PYTHONWARNINGS": "ignore"}
+
+    progress(Event("tempest", "creating flavors and images, unless they exist"))
+    facts = run([*inside, "python3", "-I", "prepare.py", GUEST_IMAGE, str(options.guest_ram_mb)],
+                env={**plain, **credentials}, inherit=False, timeout_s=PREPARE_TIMEOUT_S).output
+    (directory / "tempest.conf").write_text(
+        tempest_conf(Cloud(**json.loads(facts)), credentials, options.guest_user, WORK))
+
+    progress(Event("tempest", f"running tests; the log is {directory / 'tempest.log'}"))
+    ended = subprocess.run(
+        [*inside, "tempest", "run", f"--config-file={WORK}/tempest.conf", f"--regex={tests}",
+         "--exclude-list=exclude.txt", f"--concurrency={options.concurrency}"],
+        env={**plain, "OS_AUTH__ADMIN_PASSWORD": credentials["OS_PASSWORD"]}, stdin=subprocess.DEVNULL,
+        stdout=sys.stderr, check=False)
+
+    table = run([*inside, "sh", "-c", "stestr last --subunit | subunit2csv --no-passthrough"], env=plain,
+                inherit=False, accept=None, timeout_s=PREPARE_TIMEOUT_S).output
+    results = parse_results(table, directory)
+    if not (results.passed or results.failed or results.skipped):
+        raise LabError("Tempest ran no test", hint="see its output above; --regex selects among the smoke "
+                                                   "tests unless you add --all")
+    if ended.returncode and results.passed and not results.failed:
+        raise LabError(f"Tempest exited with {ended.returncode} after {results}", hint="see its output above")
+    return results
