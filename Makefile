@@ -1,5 +1,5 @@
-# Everything a newcomer types. The demos and `make test` install what they need: Debian packages through this
-# machine's own apt, Python packages from a hash-pinned lock through its own pip configuration.
+# The demos and tests install what they need: Debian packages with this machine's apt, and Python packages from
+# hash-pinned locks with its pip configuration.
 
 PYTHON ?= python3
 VENV   := .venv
@@ -8,48 +8,62 @@ RUN_STAMP := $(VENV)/.installed-run
 DEV_STAMP := $(VENV)/.installed-dev
 CLIENT_STAMP := $(VENV)/.installed-client
 
-# Set in many images; hundreds of processes that tests start would each compile everything anew.
+# Many container images set this, and the hundreds of processes that tests start would each compile everything.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: client demo demo-cloud demo-active-passive test test-long unit lab-image test-packages check lock clean packages golden reference bench-plan help
+# Succeeds where lab tests can run. Otherwise it prints the reason.
+HAVE_LAB := { grep -qsx ID=debian /etc/os-release || ! echo "no lab here: this is not Debian"; } && $(BIN)/fournines lab check
+
+.PHONY: help demo demo-cloud demo-active-passive tempest client test test-long unit lab-image check golden \
+	reference bench-plan packages test-packages python-packages lock clean
 
 help:
-	@echo "make demo        build a lab, apply examples/three-controllers.yaml, power off the VIP holder, report"
-	@echo "make demo-active-passive   the same with examples/guide-two-node.yaml: MySQL and RabbitMQ on DRBD, fenced"
-	@echo "make test        everything that CI runs, the lab tests included"
-	@echo "make test-long   the lab tests that take longest: the guide's two nodes without any power, sbd, a router that moves ..."
-	@echo "make check       formatting, lint, types, who may import whom"
-	@echo "make golden      write what is recorded of our output anew (look at the diff before committing it)"
-	@echo "make reference   write docs/reference anew from the code"
-	@echo "make bench-plan  the no-op plan beside the same end state in Ansible"
-	@echo "make lock        pin the Python packages anew"
-	@echo "make clean       remove the virtual environment and what was built here; labs: fournines lab down"
+	@echo "make demo        build examples/three-controllers.yaml in a lab, power off the VIP holder, report"
+	@echo "make demo-cloud  build examples/cloud.yaml in a lab, boot an instance, power off a controller, report"
+	@echo "make demo-active-passive   like demo, with examples/guide-two-node.yaml: Pacemaker, DRBD and fencing"
+	@echo "make tempest     run Tempest's smoke tests against the running lab; REGEX=... runs a subset"
+	@echo "make client      install the openstack client into $(BIN)"
+	@echo "make test        what CI runs: checks, unit tests and the quick lab tests"
+	@echo "make test-long   all other tests; AREA=a,b runs some areas, and AREA=list names them"
+	@echo "make unit        checks and unit tests only"
+	@echo "make check       lint, types and import contracts"
+	@echo "make golden      regenerate the expected rendered files; review the diff"
+	@echo "make reference   regenerate docs/reference from the code"
+	@echo "make bench-plan  compare a no-op plan with Ansible on the same end state"
+	@echo "make lock        re-pin the Python packages"
+	@echo "make clean       remove the virtual environment and build output; for labs, use fournines lab down"
 
 demo: packages $(RUN_STAMP)
 	@scripts/demo
 
+demo-cloud: packages $(RUN_STAMP) $(CLIENT_STAMP)
+	@scripts/demo-cloud
+
 demo-active-passive: packages $(RUN_STAMP)
 	@scripts/demo active-passive
 
-# Labs of containers wait more than they work, so two stand side by side. Those that a busy one would make late stand
-# beside each other while they are quiet, and else alone: kernels as processes need both processors, and members of
-# Corosync each in time for its token.
-test:
-	$(MAKE) --jobs 2 test-packages $(DEV_STAMP)
-	$(MAKE) --jobs 2 unit lab-image
-	$(BIN)/pytest -m "lab and not (long or alone or quiet)" --numprocesses 2 --dist loadfile --durations 15
-	$(BIN)/pytest -m "lab and quiet and not long" --numprocesses 2 --dist loadfile --durations 15
-	$(BIN)/pytest -m "lab and alone and not long" --durations 15
+tempest: packages $(RUN_STAMP)
+	@$(BIN)/fournines lab tempest --regex "$$REGEX"
 
-test-long: test-packages $(DEV_STAMP)
-	$(BIN)/pytest -m long --durations 15
+client: $(CLIENT_STAMP)
+
+# One lab at a time: on two cores, a second one makes health checks time out.
+test:
+	$(MAKE) --jobs 2 test-packages python-packages
+	$(MAKE) --jobs 2 unit lab-image
+	@if $(HAVE_LAB); then $(BIN)/pytest -m "lab and not long" --durations 10; \
+	else echo "skipped: all tests in tests/lab"; fi
+
+test-long: test-packages python-packages
+	@scripts/install-packages tests long
+	$(BIN)/pytest -m long --area "$$AREA" --durations 10
 
 unit: check
-	$(BIN)/pytest -m "not lab" --numprocesses 2 --dist worksteal
+	$(BIN)/pytest -m "not lab and not long" --numprocesses 2 --dist worksteal
 
-# With the processor time that the tests leave. Where there can be no lab, the lab's tests say why.
+# Uses the CPU time that the unit tests leave.
 lab-image: $(DEV_STAMP)
-	-nice -n 19 $(BIN)/fournines lab image examples/guide-two-node.yaml
+	@if $(HAVE_LAB); then nice -n 19 $(BIN)/fournines lab image examples/three-controllers.yaml; fi
 
 check: $(DEV_STAMP)
 	$(BIN)/ruff check .
@@ -87,10 +101,8 @@ $(CLIENT_STAMP): requirements-client.lock | $(RUN_STAMP)
 	$(BIN)/python -m pip install --quiet --require-hashes -r requirements-client.lock
 	@touch $@
 
-client: $(CLIENT_STAMP)
-
-demo-cloud: packages $(RUN_STAMP) $(CLIENT_STAMP)
-	@scripts/demo-cloud
+python-packages: $(DEV_STAMP)   # pip runs once at a time
+	$(MAKE) client
 
 lock: $(DEV_STAMP)
 	scripts/lock

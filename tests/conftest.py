@@ -5,14 +5,13 @@ from __future__ import annotations
 
 import shutil
 import signal
-from collections.abc import Callable
+from collections.abc import Callable, Generator
 from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, settings
-from xdist.remote import Producer
-from xdist.scheduler import LoadFileScheduling
 
+import selection
 from store_cluster import World
 
 settings.register_profile("shared machine", deadline=None, suppress_health_check=[HealthCheck.too_slow])
@@ -22,6 +21,7 @@ settings.load_profile("shared machine")
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--golden-update", action="store_true", default=False,
                      help="write the rendered examples anew; look at the diff before committing it")
+    parser.addoption("--area", default="", help="run only these areas, separated by commas; see selection.py")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -33,15 +33,13 @@ def pytest_configure(config: pytest.Config) -> None:
                    "where it is missing, with the Debian package that brings it")
 
 
-class OneProcessForALab(LoadFileScheduling):
-    """``--dist loadfile``, but the files of a folder in ``tests/lab`` share a lab as well."""
-
-    def _split_scope(self, nodeid: str) -> str:
-        return "/".join(super()._split_scope(nodeid).split("/")[:3])
-
-
-def pytest_xdist_make_scheduler(config: pytest.Config, log: Producer) -> LoadFileScheduling | None:
-    return OneProcessForALab(config, log) if config.getvalue("dist") == "loadfile" else None
+@pytest.hookimpl(wrapper=True)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> Generator[None]:
+    items[:] = selection.select(items, config.getoption("--area"))
+    for item in items:
+        selection.mark(item)
+    yield
+    items.sort(key=selection.order)
 
 
 @pytest.fixture

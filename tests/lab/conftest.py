@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import socket
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -20,15 +19,9 @@ from fournines.lab.network.bridges import fabric_socket
 from fournines.lab.process import run
 from fournines.lab.requirements import findings
 from lab_cluster import small_cluster
+from selection import RELEASES
 
 TIMEOUT_S = 120.0   # for what takes a second on an idle computer
-
-
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    here = Path(__file__).parent
-    for item in items:
-        if here in item.path.parents:
-            item.add_marker(pytest.mark.lab)
 
 
 @pytest.fixture(scope="session")
@@ -38,15 +31,10 @@ def can_host() -> None:
         pytest.skip("; ".join(finding.summary for finding in problems))
 
 
-@pytest.fixture(scope="session")
-def lab(can_host: None) -> Iterator[Lab]:
-    """Three machines; tests leave them as they found them."""
-    made = Lab(small_cluster(f"test-{os.getpid()}"))
-    try:
-        made.up()
-        yield made
-    finally:
-        made.down()
+@pytest.fixture(scope="session", params=RELEASES)
+def release(request: pytest.FixtureRequest) -> str:
+    """A lab fixture that depends on this is built once for each OpenStack release."""
+    return request.param
 
 
 @contextmanager

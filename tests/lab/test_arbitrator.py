@@ -17,7 +17,6 @@ import pytest
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, one_at_a_time
 
-pytestmark = pytest.mark.quiet
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "two-node-arbitrator.yaml"
 MEMBERS, ARBITRATOR = ("node1", "node2"), "arbiter"
 OF_NODE = {"node1": "192.168.42.81", "node2": "192.168.42.82"}
@@ -192,7 +191,6 @@ def test_a_watchdog_is_refused_where_there_is_none(plane: ControlPlane) -> None:
     plane.become_whole()
 
 
-@pytest.mark.long
 def test_an_arbitrator_is_taken_out_while_its_vote_is_not_needed(plane: ControlPlane) -> None:
     lab, written = plane.lab, plane.file.read_text().splitlines()
     (line,) = [each for each in written if f"name: {ARBITRATOR}" in each]

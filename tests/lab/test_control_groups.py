@@ -6,10 +6,6 @@ import os
 import subprocess
 import sys
 
-import pytest
-
-pytestmark = pytest.mark.alone   # processes of a lab beside it stand still for seconds
-
 COMES_AND_GOES = """
 import sys
 from fournines.lab.drivers.cgroups import ControlGroup

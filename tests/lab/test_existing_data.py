@@ -11,7 +11,6 @@ from fournines.lab.requirements import findings
 from lab.conftest import on
 from lab.controlplane import ControlPlane
 
-pytestmark = [pytest.mark.alone, pytest.mark.long]
 CLUSTER = """\
 cluster: {name}
 release: zed

@@ -21,8 +21,6 @@ from fournines.lab.network.bridges import NETNS, fabric_socket
 from fournines.lab.process import run
 from lab.conftest import TIMEOUT_S, eventually
 
-pytestmark = pytest.mark.long
-
 GUEST, ROUTER, METADATA_PORT = "10.9.0.5", "10.9.0.1", "10.9.0.2"
 METADATA = "169.254.169.254"   # an address of the test's own namespace, which has no route out
 # Like OVN's offer: a reduced MTU, and classless routes to the metadata service and the router.

@@ -17,7 +17,7 @@ from lab.controlplane import ControlPlane, one_at_a_time, up_and_applied
 
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "guide-two-node.yaml"
 # aio-pika's, of a connection that could not be made.
-pytestmark = [pytest.mark.alone, pytest.mark.filterwarnings(
+pytestmark = [pytest.mark.filterwarnings(
     "ignore:coroutine 'Connection.close' was never awaited:RuntimeWarning")]
 NODES = ("node1", "node2")
 OF_BEFORE = ("CREATE DATABASE cloud;\nCREATE TABLE cloud.images (id INT PRIMARY KEY) ENGINE=InnoDB;\n"
@@ -97,7 +97,6 @@ def test_each_volume_is_primary_where_its_service_runs(plane: ControlPlane) -> N
         assert devices(plane, other)[volume]["role"] == "Secondary"
 
 
-@pytest.mark.long
 def test_an_audit_of_the_running_nodes_sees_a_replica_without_its_disk(plane: ControlPlane) -> None:
     def lost() -> set[str]:
         told = json.loads(plane.say("audit", "--live", plane.file, "--json").out)
@@ -126,7 +125,6 @@ def test_what_is_not_split_is_not_resolved(plane: ControlPlane) -> None:
     assert "not split" in said.err
 
 
-@pytest.mark.long
 def test_the_other_node_is_restarted_when_this_one_could_take_over(plane: ControlPlane) -> None:
     plane.change("cluster: test-guide", "cluster: test-guide\noverrides: {corosync.token: 3500ms}")
     with loads(plane) as both:
@@ -141,7 +139,6 @@ def test_the_other_node_is_restarted_when_this_one_could_take_over(plane: Contro
         assert "ping-timeout    \t17;" in shown, shown
 
 
-@pytest.mark.long
 def test_who_alone_does_not_reach_the_gateway_gives_up_what_clients_ask_for(plane: ControlPlane) -> None:
     """Heartbeats go on over the other cable: nobody is lost, and nobody fenced."""
     active = holder(plane, "database")
@@ -187,7 +184,6 @@ def test_a_drill_in_maintenance_sees_nothing_recovered_and_no_volume_twice(plane
     plane.become_whole()
 
 
-@pytest.mark.long
 def test_nothing_is_taken_over_while_the_password_for_fencing_is_wrong(plane: ControlPlane) -> None:
     said = plane.say("drill", "run", "power-off-with-wrong-fencing-password", "--json")
     assert said.out, said.err
@@ -208,6 +204,5 @@ def test_both_sides_are_the_same_again(plane: ControlPlane) -> None:
         assert first[0] == other[0]
 
 
-@pytest.mark.long
 def test_a_loss_of_all_power_needs_nobody(plane: ControlPlane) -> None:
     lose_all_power(plane, loads(plane), NODES)

@@ -12,6 +12,8 @@ from fournines.errors import LabUnavailable
 from fournines.lab import requirements
 from fournines.lab.requirements import demand, findings
 
+pytestmark = pytest.mark.quick
+
 ASK = "from fournines.lab.requirements import demand; demand()"
 
 

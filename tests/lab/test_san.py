@@ -16,7 +16,7 @@ from lab.controlplane import ControlPlane, up_and_applied
 
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "three-node-shared-disk.yaml"
 # aio-pika's, of a connection that could not be made.
-pytestmark = [pytest.mark.alone, pytest.mark.filterwarnings(
+pytestmark = [pytest.mark.filterwarnings(
     "ignore:coroutine 'Connection.close' was never awaited:RuntimeWarning")]
 NODES = ("node1", "node2", "node3")
 FAILOVER_S = 120.0   # 10 s are usual; what is not timed here must not fail for its time
@@ -124,7 +124,6 @@ def test_what_was_told_to_stop_is_told_and_started_again(plane: ControlPlane) ->
     assert holders(plane, "broker") == [node]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("agent", "seat", "unit"), [("mariadb", "database", "mariadb.service"),
                                                      ("rabbitmq", "broker", "rabbitmq-server.service")])
 def test_an_agent_runs_the_real_service(plane: ControlPlane, agent: str, seat: str, unit: str) -> None:
@@ -136,7 +135,7 @@ def test_an_agent_runs_the_real_service(plane: ControlPlane, agent: str, seat: s
 
 
 # One that is frozen, or whose disk hangs, loses its power too: it is fenced.
-@pytest.mark.parametrize("loss", [pytest.param("power", marks=pytest.mark.long), "freeze", "disk"])
+@pytest.mark.parametrize("loss", ["power", "freeze", "disk"])
 def test_a_lost_node_loses_nothing_and_never_writes_again(plane: ControlPlane, loss: str) -> None:
     (active,) = holders(plane, "database")
     machine, before = plane.lab.machine(active), len(plane.lab.bmc.actions())

@@ -21,7 +21,6 @@ from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, up_and_applied
 from lab.router import make_router
 
-pytestmark = pytest.mark.alone
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "three-node-active-passive.yaml"
 NODES = ("node1", "node2", "node3")
 API = ("p_ip_api", "p_keystone", "p_glance-api", "p_cinder-api", "p_neutron-server",
@@ -31,7 +30,6 @@ AGENTS = {"cinder-api": API, "neutron-server": API, "ceilometer-agent-central": 
           "neutron-linuxbridge-agent": NETWORK, "neutron-agent-l3": NETWORK, "neutron-agent-dhcp": NETWORK,
           "neutron-metadata-agent": NETWORK}
 """Those of Keystone and Glance are tested in three_controllers."""
-IN_CI = ("ceilometer-agent-central",)   # ocf-tester starts each a dozen times
 
 TAKEOVER_S = 300.0
 
@@ -72,8 +70,7 @@ def test_pacemaker_finds_nothing_wrong(plane: ControlPlane) -> None:
     assert on(plane.lab, "node1", "sh", "-c", "crm_verify --live-check --verbose 2>&1") == ""
 
 
-@pytest.mark.parametrize("agent", [
-    pytest.param(agent, marks=[] if agent in IN_CI else [pytest.mark.long]) for agent in AGENTS])
+@pytest.mark.parametrize("agent", AGENTS)
 def test_an_agent_runs_the_real_service(plane: ControlPlane, agent: str) -> None:
     node = where(plane, AGENTS[agent])
     with left_alone(plane, node):
@@ -103,8 +100,8 @@ def test_one_apply_writes_a_file_and_starts_what_runs_with_it_anew(
 
 
 @pytest.mark.parametrize(("agent", "signal", "together"), [
-    ("keystone", "KILL", API), pytest.param("glance-api", "STOP", API, marks=pytest.mark.long),
-    pytest.param("neutron-linuxbridge-agent", "STOP", NETWORK, marks=pytest.mark.long)])
+    ("keystone", "KILL", API), ("glance-api", "STOP", API),
+    ("neutron-linuxbridge-agent", "STOP", NETWORK)])
 def test_a_service_that_hangs_or_dies_is_started_again_alone(
         plane: ControlPlane, agent: str, signal: str, together: tuple[str, ...]) -> None:
     def processes() -> dict[str, str]:
@@ -127,7 +124,7 @@ def test_a_service_that_hangs_or_dies_is_started_again_alone(
 
 
 @pytest.mark.parametrize("together", [pytest.param(API, id="api"),
-                                      pytest.param(NETWORK, id="network", marks=pytest.mark.long)])
+                                      pytest.param(NETWORK, id="network")])
 def test_all_go_on_elsewhere_when_their_node_loses_power(plane: ControlPlane,
                                                          together: tuple[str, ...]) -> None:
     lost = where(plane, together)
@@ -139,7 +136,6 @@ def test_all_go_on_elsewhere_when_their_node_loses_power(plane: ControlPlane,
     plane.needs_nothing()
 
 
-@pytest.mark.long
 def test_other_settings_take_no_router_away(plane: ControlPlane) -> None:
     """All agents are started anew, and the namespaces are still the same ones."""
     def seen(*what: str) -> str:
@@ -160,7 +156,6 @@ def test_other_settings_take_no_router_away(plane: ControlPlane) -> None:
     plane.become_whole()
 
 
-@pytest.mark.long
 def test_a_router_and_its_network_go_on_with_the_network_controller(plane: ControlPlane) -> None:
     """And nothing of it stays where the agents were, which would answer for addresses in use elsewhere."""
     def answers(node: str) -> None:

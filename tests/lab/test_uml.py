@@ -30,9 +30,8 @@ from lab.conftest import (
     on,
     traces,
 )
-from lab.test_leaving import start_up
+from lab.machines.test_teardown import start_up
 
-pytestmark = pytest.mark.alone
 DISK = Disk("/dev/vg0/mysql", 64)
 NAME = f"test-uml-{os.getpid()}"
 

@@ -220,7 +220,7 @@ def run_client(command: Command, cluster: ClusterOption = None) -> int:
 def tempest(
     file: MaybeFile = None,
     regex: Annotated[str, typer.Option("--regex", help="Run only tests whose ID matches.")] = "",
-    everything: Annotated[bool, typer.Option("--all", help="Select among all tests, not only smoke.")] = False,
+    everything: Annotated[bool, typer.Option("--all", help="Do not restrict to smoke tests.")] = False,
     concurrency: Annotated[int, typer.Option("--concurrency", min=1, help="Parallel workers.")] = 2,
     image: Annotated[Path | None, typer.Option(
         "--guest-image", metavar="FILE", envvar="GUEST_IMAGE", exists=True, dir_okay=False,

@@ -38,7 +38,8 @@ def run(argv: Sequence[str], *, timeout_s: float = 60.0, stdin: str = "",
     """
     try:
         done = subprocess.run(list(argv), input=stdin, env=_environment(env) if inherit else env or {},
-                              timeout=timeout_s, check=False, capture_output=True, text=True, errors="replace")
+                              timeout=timeout_s, check=False, capture_output=True, text=True,
+                              errors="replace")
     except OSError as problem:
         raise _not_started(argv, problem) from None
     except subprocess.TimeoutExpired:

@@ -5,8 +5,11 @@ In this order: each test changes what the one before it has left.
 
 from __future__ import annotations
 
+import re
 import shutil
 from pathlib import Path
+
+import pytest
 
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, kill_once, one_at_a_time
@@ -15,6 +18,13 @@ from lab.three_controllers import NODES
 HAPROXY = "loadbalancer: restart haproxy.service"
 
 
+def set_check_interval(plane: ControlPlane, value: str) -> None:
+    """Edit the cluster file in a way that changes only haproxy.cfg."""
+    text = re.sub(r"^overrides: .*\n", "", plane.file.read_text(), flags=re.MULTILINE)
+    plane.file.write_text(f"{text}overrides: {{haproxy.api.inter: {value}}}\n")
+
+
+@pytest.mark.quick
 def test_a_second_apply_changes_nothing(plane: ControlPlane) -> None:
     plane.needs_nothing()
     applied = plane.say("apply", "--json")
@@ -22,6 +32,7 @@ def test_a_second_apply_changes_nothing(plane: ControlPlane) -> None:
     assert [event for event in applied.events if event["event"] == "ActionBegan"] == []
 
 
+@pytest.mark.quick
 def test_a_copy_of_the_file_without_the_secrets_changes_nothing(plane: ControlPlane, tmp_path: Path) -> None:
     copy = ControlPlane(Path(shutil.copy(plane.file, tmp_path)))
     said = copy.say("apply", copy.file)
@@ -30,12 +41,13 @@ def test_a_copy_of_the_file_without_the_secrets_changes_nothing(plane: ControlPl
     plane.needs_nothing()
 
 
+@pytest.mark.quick
 def test_the_same_file_applies_over_ssh(plane: ControlPlane) -> None:
     """The nodes' own sshd, checked host keys, the operator's OpenSSH configuration; a change of a timer
     restarts one member at a time."""
     ssh = ("--via", "ssh", "--ssh-config", plane.lab.ssh_config)
     assert plane.say("plan", *ssh).code == 0
-    plane.change("cluster: controllers", "cluster: controllers\noverrides: {haproxy.api.inter: 1500ms}")
+    set_check_interval(plane, "1500ms")
     plan = plane.say("plan", *ssh)
     assert plan.code == 2, plan.out + plan.err
     assert "+  default-server" in plan.out or "inter 1500" in plan.out, plan.out
@@ -46,6 +58,7 @@ def test_the_same_file_applies_over_ssh(plane: ControlPlane) -> None:
     assert plane.say("plan", *ssh).code == 0
 
 
+@pytest.mark.quick
 def test_a_wrong_host_key_is_refused(plane: ControlPlane, tmp_path: Path) -> None:
     lab = plane.lab
     # The nodes' keys, each under another's name: what a machine in the middle would look like.
@@ -61,8 +74,9 @@ def test_a_wrong_host_key_is_refused(plane: ControlPlane, tmp_path: Path) -> Non
     assert "host key" in said.out + said.err
 
 
+@pytest.mark.quick
 def test_a_saved_plan_is_refused_when_the_world_has_changed(plane: ControlPlane, tmp_path: Path) -> None:
-    plane.change("haproxy.api.inter: 1500ms", "haproxy.api.inter: 1200ms")
+    set_check_interval(plane, "1200ms")
     saved = tmp_path / "plan.json"
     assert plane.say("plan", "--out", saved).code == 2
     on(plane.lab, "ctl2", "systemctl", "stop", "memcached")
@@ -104,8 +118,9 @@ def test_an_apply_with_nothing_to_do_tells_that_the_cluster_is_not_whole(plane: 
     assert again.out == "nothing to do: everything is as the cluster file says\n"
 
 
+@pytest.mark.quick
 def test_a_killed_apply_goes_on(plane: ControlPlane) -> None:
-    plane.change("haproxy.api.inter: 1200ms", "haproxy.api.inter: 1100ms")
+    set_check_interval(plane, "1100ms")
     kill_once(plane.start("apply", "--json"),
               lambda event: event["event"] == "ActionDone" and event["step"] == HAPROXY)
     again = plane.say("apply", "--json")
@@ -122,7 +137,7 @@ def test_a_full_disk_on_a_node_is_an_error_and_nothing_is_half_written(plane: Co
        "cp -a /etc/haproxy /root/kept && mount -t tmpfs -o size=64k none /etc/haproxy && "
        "cp -a /root/kept/. /etc/haproxy/ && { cat /dev/zero > /etc/haproxy/filler; true; } 2>/dev/null")
     there = on(lab, "ctl3", "ls", "-A", "/etc/haproxy")
-    plane.change("haproxy.api.inter: 1100ms", "haproxy.api.inter: 1s")
+    set_check_interval(plane, "1300ms")
     failed = plane.say("apply")
     assert failed.code == 1
     assert "ctl3" in failed.out + failed.err

@@ -25,6 +25,7 @@ def told(plane: ControlPlane) -> str:
     return on(plane.lab, "ctl3", "journalctl", "--unit=fournines-broker-guard", "--no-pager")
 
 
+@pytest.mark.only_on("zed")
 def test_a_broker_s_erlang_has_all_code_before_rabbitmq_starts(plane: ControlPlane) -> None:
     """It starts without, too, only twice as slowly."""
     loaded = on(plane.lab, "ctl1", "sh", "-c", r"""
@@ -110,6 +111,7 @@ def test_a_broker_that_is_short_of_memory_is_restarted_unless_messages_are_only_
     plane.become_whole()
 
 
+@pytest.mark.only_on("zed")
 def test_a_channel_that_began_before_an_election_is_served_after_it(plane: ControlPlane) -> None:
     """RabbitMQ alone nacks all its messages until the broker that led is back."""
     cluster = open_cluster(plane.file).cluster
@@ -160,7 +162,6 @@ async def test_a_replica_that_serves_again_at_once_was_never_silent(plane: Contr
     on(plane.lab, "ctl1", "rabbitmqctl", "delete_queue", "looked at")
 
 
-@pytest.mark.long
 def test_of_two_brokers_that_do_not_hear_each_other_the_senior_goes_on(plane: ControlPlane) -> None:
     """RabbitMQ pauses both. Messages are taken again while they are still apart, which is for longer than a
     broker takes to start."""

@@ -37,7 +37,7 @@ def test_a_fault_ends_though_its_drill_was_killed(plane: ControlPlane) -> None:
 @pytest.mark.parametrize("drill", ["power-off-vip-holder", "cut-management-of-vip-holder",
                                    "cut-replication-of-writer",   # of which the images have to be healed
                                    "kill-brick",                  # which nobody but its guard starts again
-                                   pytest.param("hang-database-writer", marks=pytest.mark.long)])
+                                   "hang-database-writer"])
 def test_a_drill_hits_heals_and_loses_nothing(plane: ControlPlane, drill: str) -> None:
     """Seconds belong to benchmarks/failover; here is judged what no busy computer excuses."""
     said = plane.say("drill", "run", drill, *SHORTER, "--json")
@@ -96,7 +96,6 @@ def test_an_interrupted_drill_heals(plane: ControlPlane) -> None:
     plane.become_whole()
 
 
-@pytest.mark.long
 def test_a_suite_leaves_one_summary_and_stops_in_good_order(plane: ControlPlane) -> None:
     """Interrupted in its second drill: that one heals, and the first is summed up."""
     suite = plane.file.parent / "two.yaml"

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from fournines.layers.database.node.galera_start import NOBODY
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
@@ -22,7 +20,6 @@ def test_everything_comes_back_after_all_lost_their_power(plane: ControlPlane) -
     plane.needs_nothing()
 
 
-@pytest.mark.long
 def test_everything_comes_back_after_all_lost_their_power_within_a_ddl(plane: ControlPlane) -> None:
     """For as long as it lasts Galera's own file says of no member what its data are."""
     lab = plane.lab
@@ -41,7 +38,6 @@ def test_everything_comes_back_after_all_lost_their_power_within_a_ddl(plane: Co
     plane.needs_nothing()
 
 
-@pytest.mark.long
 def test_who_was_absent_when_somebody_made_a_new_cluster_takes_over_its_data(plane: ControlPlane) -> None:
     """It comes with writes that the others gave up, under numbers that theirs have borne since."""
     lab, write = plane.lab, "INSERT INTO fournines_drill.kept VALUES (UUID()); "
@@ -64,7 +60,6 @@ def test_who_was_absent_when_somebody_made_a_new_cluster_takes_over_its_data(pla
     plane.needs_nothing()
 
 
-@pytest.mark.long
 def test_everything_comes_back_after_all_were_shut_down_in_order(plane: ControlPlane) -> None:
     """Nobody has crashed: no view to come back to, and no broker that is known to run."""
     lab = plane.lab

@@ -37,6 +37,7 @@ def test_who_must_not_be_late_runs_ahead_where_the_machine_allows_it(plane: Cont
     assert runs_ahead("ctl3", "mariadbd") is allowed
 
 
+@pytest.mark.only_on("zed")
 def test_what_loads_keystone_for_all_its_processes_gives_them_no_connection_to_share(
         plane: ControlPlane) -> None:
     """Two processes that speak on one connection read each other's answers."""
@@ -49,6 +50,7 @@ def test_what_loads_keystone_for_all_its_processes_gives_them_no_connection_to_s
     assert on(plane.lab, "ctl1", "ls", f"/proc/{master}/task").split() == [master]
 
 
+@pytest.mark.only_on("zed")
 def test_keystone_judges_what_saml_says_by_schemas_that_its_start_left_out(plane: ControlPlane) -> None:
     judge = """if True:
         import runpy
@@ -64,6 +66,7 @@ def test_keystone_judges_what_saml_says_by_schemas_that_its_start_left_out(plane
     assert said.splitlines()[-1].startswith("['_make'] missing required attribute")
 
 
+@pytest.mark.quick
 def test_an_image_is_there_whichever_node_took_it(plane: ControlPlane) -> None:
     lab = plane.lab
     content = "image " * 1000
@@ -120,6 +123,7 @@ def test_a_glance_whose_images_hang_gets_no_requests_and_finishes_those_that_it_
     plane.become_whole()
 
 
+@pytest.mark.quick
 def test_an_image_is_on_every_disk_before_it_is_acknowledged(plane: ControlPlane) -> None:
     """By what the copies were asked to do: a container's loss of power takes nothing from the page cache."""
     plane.become_whole()
@@ -154,6 +158,7 @@ def test_a_service_that_is_restarted_finishes_what_it_was_asked(plane: ControlPl
 
 @pytest.mark.parametrize(("agent", "unit", "port"), [("keystone", "keystone.service", 5000),
                                                       ("glance-api", "glance-api.service", 9292)])
+@pytest.mark.only_on("zed")
 def test_a_resource_agent_runs_the_real_service(plane: ControlPlane, agent: str, unit: str,
                                                 port: int) -> None:
     ship(plane.lab, "ctl1", (agent,))

@@ -6,9 +6,13 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from fournines.lab.lab import Lab
 from fournines.lab.paths import Places
 from lab.conftest import TIMEOUT_S, traces
+
+pytestmark = pytest.mark.only_on("zed")   # the second lab's platform
 
 PROGRAM = """
 import sys, time
@@ -47,7 +51,7 @@ finally:
 
 def test_a_machine_lives_freezes_and_dies_under_cgroup_v2(lab: Lab) -> None:
     name = f"{lab.name}-v2"
-    program = PROGRAM.format(tests=str(Path(__file__).parent.parent), name=name)
+    program = PROGRAM.format(tests=str(Path(__file__).parents[2]), name=name)
 
     done = subprocess.run(["unshare", "--mount", "--propagation", "private", sys.executable, "-c", program],
                           capture_output=True, text=True, timeout=3 * TIMEOUT_S, check=False)

@@ -18,10 +18,12 @@ from lab.controlplane import ControlPlane
 from lab.three_controllers import NODES
 
 
+@pytest.mark.quick
 def test_every_invariant_holds(plane: ControlPlane) -> None:
     assert "invariants hold" in plane.become_whole().out
 
 
+@pytest.mark.quick
 def test_status_says_who_holds_what_and_what_may_fail(plane: ControlPlane) -> None:
     status = plane.say("status", "--json").data
     seats = {seat["name"]: seat["holders"] for seat in status["seats"]}  # type: ignore[attr-defined]
@@ -29,11 +31,13 @@ def test_status_says_who_holds_what_and_what_may_fail(plane: ControlPlane) -> No
     assert {"vip internal", "database writer"} <= set(seats)
 
 
-def test_an_audit_of_the_running_cluster_finds_nothing_above_info(plane: ControlPlane) -> None:
+@pytest.mark.quick
+def test_an_audit_of_the_running_cluster_finds_nothing_above_info(plane: ControlPlane, release: str) -> None:
     said = plane.say("audit", "--live", plane.file, "--json", "--fail-on", "warning")
     assert said.code == 0, said.out
     sleeping = {each["file"] for each in json.loads(said.out) if each["rule"] == "AUD005"}
-    assert "ctl1:/etc/corosync/corosync.conf" in sleeping   # of a package that this cluster does not use
+    if release == "zed":   # its image has Corosync, which this cluster does not use
+        assert "ctl1:/etc/corosync/corosync.conf" in sleeping
 
 
 def test_an_unreachable_node_blocks_the_plan_and_an_audit_says_what_is_used_up(plane: ControlPlane) -> None:
@@ -56,6 +60,7 @@ def test_an_unreachable_node_blocks_the_plan_and_an_audit_says_what_is_used_up(p
     plane.become_whole()
 
 
+@pytest.mark.quick
 def test_the_lab_is_reached_from_this_computer(plane: ControlPlane) -> None:
     """``lab forward`` carries the host's loopback to the address in the lab."""
     process = plane.start("lab", "forward", "5000")
@@ -69,6 +74,7 @@ def test_the_lab_is_reached_from_this_computer(plane: ControlPlane) -> None:
         process.communicate(timeout=30)
 
 
+@pytest.mark.quick
 def test_no_secret_is_in_any_process_list_or_journal(plane: ControlPlane,
                                                      monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HOME", str(plane.file.parent))   # where this cluster's identity is

@@ -12,6 +12,8 @@ from fournines.lab.lab import Lab
 from fournines.lab.process import Finished, run
 from lab.conftest import TIMEOUT_S, on
 
+pytestmark = pytest.mark.only_on("zed")   # only that image has the fence agents
+
 
 def fence(lab: Lab, action: str, *, victim: str = "ctl2", by: str = "ctl1", password: str = "") -> Finished:
     """Its parameters come by standard input, as Pacemaker gives them."""

@@ -14,6 +14,8 @@ from fournines.nodes.pipe import PipeNode
 from fournines.nodes.transport import CommandDoor
 from lab.conftest import eventually, on
 
+pytestmark = pytest.mark.quick
+
 HOSTNAME = [Run(("hostname",))]
 UNIT = "fournines-lasting.service"
 

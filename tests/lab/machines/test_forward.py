@@ -10,6 +10,8 @@ from fournines.errors import LabError
 from fournines.lab.lab import Lab
 from fournines.lab.network.forward import Target, forwarded
 
+pytestmark = pytest.mark.quick
+
 SSH = Target(IPv4Address("192.168.42.11"), 22)
 
 

@@ -13,15 +13,18 @@ from fournines.lab.lab import Lab
 from fournines.lab.process import run
 from lab.conftest import connect, eventually, hears, loses_power_without_a_word, on
 
+pytestmark = pytest.mark.quick
 
-def test_nodes_are_whole_debian_machines_with_names_and_addresses_of_their_own(lab: Lab) -> None:
+
+def test_nodes_boot_debian_with_their_own_names_and_addresses(lab: Lab, release: str) -> None:
     for machine in lab.machines:
         assert on(lab, machine.name, "systemctl", "is-system-running", "--wait") == "running"
         assert on(lab, machine.name, "hostname") == machine.name
     assert len({on(lab, machine.name, "cat", "/etc/machine-id") for machine in lab.machines}) == 3
     assert on(lab, "ctl1", "getent", "hosts", "ctl3").split() == ["192.168.42.13", "ctl3"]
     assert "10.0.42.11/24" in on(lab, "ctl1", "ip", "-brief", "address", "show", "eth1")
-    assert on(lab, "ctl1", "findmnt", "--noheadings", "--output", "TARGET", "--target", "/tmp") == "/"
+    tmp = on(lab, "ctl1", "findmnt", "--noheadings", "--output", "TARGET", "--target", "/tmp")
+    assert tmp == ("/" if release == "zed" else "/tmp")   # as on a real host: Debian 13 mounts a tmpfs there
 
 
 def test_nodes_hear_each_other_on_every_network(lab: Lab) -> None:
@@ -53,6 +56,7 @@ def test_up_leaves_running_machines_alone(lab: Lab) -> None:
     assert [on(lab, machine.name, "stat", "--format=%Y", "/proc/1") for machine in lab.machines] == started
 
 
+@pytest.mark.long
 def test_a_throttled_machine_gets_its_share_and_no_more(lab: Lab) -> None:
     machine = lab.machine("ctl3")
     work = ("python3", "-c", "import time; end = time.monotonic() + 2; started = time.process_time()\n"

@@ -28,6 +28,8 @@ from fournines.nodes.openssh import SshFiles
 from fournines.nodes.pipe import PipeNode
 from fournines.nodes.transport import CommandDoor
 
+pytestmark = pytest.mark.quick
+
 POLICY = "/usr/sbin/policy-rc.d"
 BROKEN = ("[Service]\nType=oneshot\n"
           "ExecStart=/bin/sh -c 'echo the table space is gone; exit 7'\n")
@@ -100,6 +102,7 @@ async def test_packages_are_looked_at_and_an_installation_leaves_nothing_behind(
     assert kept[1] == {"rc": 0, "stdout": "#!/bin/sh\nexit 0\n", "stderr": ""}
 
 
+@pytest.mark.long
 async def test_the_samplers_see_a_machine_lose_its_power_and_come_back(lab: Lab) -> None:
     machine = lab.machine("ctl2")
     address = "192.168.42.12"

@@ -15,6 +15,8 @@ from fournines.lab.lab import Lab
 from lab.conftest import TIMEOUT_S, eventually, on, traces
 from lab_cluster import small_cluster
 
+pytestmark = pytest.mark.only_on("zed")   # the second lab's platform
+
 UP = """
 import sys
 sys.path.insert(0, {tests!r})
@@ -32,7 +34,7 @@ def name(lab: Lab) -> str:
 
 def start_up(name: str, how: str = "") -> subprocess.Popen[str]:
     """``up`` in a process of its own, until it has powered on its first machine."""
-    program = UP.format(tests=str(Path(__file__).parent.parent), name=name, how=how)
+    program = UP.format(tests=str(Path(__file__).parents[2]), name=name, how=how)
     process = subprocess.Popen([sys.executable, "-c", program], stdout=subprocess.PIPE,
                                stderr=subprocess.STDOUT, text=True)
     assert process.stdout is not None

@@ -1,0 +1,50 @@
+"""The first thing that a user does: apply over SSH to hosts that have only a base system."""
+
+from __future__ import annotations
+
+from lab.conftest import on
+from lab.controlplane import ControlPlane
+
+FILE = """
+cluster: test-bare
+release: 2025.1
+recovery: {recover_within: 30s}
+networks:
+  management: {cidr: 192.168.42.0/24}
+vips:
+  internal: 192.168.42.101
+nodes:
+  - {name: ctl1, management: 192.168.42.11}
+  - {name: ctl2, management: 192.168.42.12}
+  - {name: ctl3, management: 192.168.42.13}
+layers:
+  host: {}
+  database: {}
+  cache: {}
+  loadbalancer: {}
+  api: {services: [keystone], workers: 1}
+"""
+PACKAGES = {"haproxy", "keepalived", "keystone", "mariadb-server", "memcached"}
+
+
+def installed(plane, node):
+    return PACKAGES & set(on(plane.lab, node, "dpkg-query", "--show", "--showformat=${Package} ").split())
+
+
+def test_apply_installs_the_packages_and_the_cluster_is_healthy(can_host, tmp_path):
+    plane = ControlPlane(tmp_path / "cluster.yaml")
+    plane.file.write_text(FILE)
+    try:
+        up = plane.say("lab", "up", "--bare", "--machines-only", plane.file)
+        assert up.code == 0, up.out + up.err
+        assert installed(plane, "ctl1") == set()
+        over_ssh = (plane.file, "--via", "ssh", "--ssh-config", plane.lab.ssh_config)
+
+        applied = plane.say("apply", *over_ssh)
+
+        assert applied.code == 0, applied.out + applied.err
+        assert [installed(plane, node) for node in ("ctl1", "ctl2", "ctl3")] == [PACKAGES] * 3
+        plan = plane.say("plan", *over_ssh)
+        assert plan.code == 0, plan.out + plan.err
+    finally:
+        assert plane.say("lab", "down", plane.file).code == 0
