@@ -58,7 +58,6 @@ def chain(texts: Mapping[str, str], fault: str, path: str) -> Chain:
     (NODE, SQL, "node power loss: SQL new connection"),
     (KILL, SQL, "database crash: SQL new connection"),
     (HANG, SQL, "database hang: SQL new connection"),
-    (NODE, "any connection", "node power loss: any other connection"),
 ])
 def test_what_we_render_takes_as_long_as_was_derived(fault: str, path: str, derived: str) -> None:
     opened = open_cluster(EXAMPLES / "three-controllers.yaml")

@@ -23,7 +23,7 @@ from fournines.cluster.timers import (
 )
 from fournines.cluster.timers.formulas import FIRST_SYN_S
 from fournines.cluster.timers.kernel import silent_peer_s, unanswered_syn_s
-from fournines.cluster.timers.waits import marked_down
+from fournines.cluster.timers.waits import found_idle, given_up_by_kernel, marked_down
 from fournines.cluster.topology import Cluster, Network, Node, Recovery, Vip
 from fournines.errors import ClusterFileError
 
@@ -61,7 +61,7 @@ def test_the_default_promise_gives_the_values_that_were_measured() -> None:
     )] == [1500, 3000, 300, 300, 3000]
     assert (timers.ms("haproxy.database.inter"), timers.ms("haproxy.database.check")) == (300, 500)
     assert (timers.ms("haproxy.api.inter"), timers.ms("haproxy.api.check")) == (1000, 1000)
-    assert timers.count("tcp.retries2") == 2
+    assert timers.count("tcp.retries2") == 8
     assert timers.seconds("rabbitmq.net_ticktime") == 3
 
 
@@ -87,7 +87,8 @@ def test_every_single_failure_ends_within_the_promise(promise: float) -> None:
 @settings(max_examples=300, deadline=None)
 def test_a_longer_promise_never_shortens_a_timer_or_a_chain(one: float, other: float) -> None:
     short, long = derive(cluster(min(one, other))), derive(cluster(max(one, other)))
-    assert [name for name in NAMES if long[name].value < short[name].value] == []
+    spans = ("tcp.keepalive_probes", "tcp.sql_keepalive_probes")   # fewer probes span the same time
+    assert [name for name in NAMES if long[name].value < short[name].value and name not in spans] == []
     both = zip(short.chains, long.chains, strict=True)
     assert [one.name for one, other in both if other.upper_s < one.upper_s - 1e-9] == []
 
@@ -132,6 +133,22 @@ def test_who_asks_the_cache_waits_until_the_balancer_has_left_a_hung_one(promise
     assert timers.seconds("oslo.cache.socket_timeout") > marked_down(timers, "cache", "hung").upper_s
 
 
+@given(PROMISES)
+@settings(max_examples=100, deadline=None)
+def test_no_target_cuts_slow_work(promise: float) -> None:
+    timers = derive(cluster(promise))
+    waits = ("haproxy.api.client", "haproxy.api.server", "haproxy.queue", "oslo.db.read_timeout")
+    assert [name for name in waits if timers.seconds(name) < 300] == []
+    assert min(found_idle(timers).upper_s, given_up_by_kernel(timers).upper_s) >= 100
+    assert timers.seconds("oslo.auth.http_timeout") >= 20
+
+
+@given(PROMISES.filter(lambda promise: promise >= 9))
+@settings(max_examples=100, deadline=None)
+def test_the_broker_drops_consumers_of_a_lost_node_within_the_target(promise: float) -> None:
+    assert 3 * derive(cluster(promise)).seconds("oslo.messaging.heartbeat_timeout") <= promise
+
+
 def test_a_relaxed_promise_ends_at_the_vendors_defaults() -> None:
     timers = derive(cluster(600))
     assert timers.seconds("galera.suspect_timeout") == 5
@@ -149,7 +166,7 @@ def test_a_promise_out_of_reach_names_the_limit_and_the_smallest_one() -> None:
     (finding,) = caught.value.findings
     assert finding.where == "recovery.recover_within"
     assert finding.remedy == "write at least 3.4s"
-    assert "tcp.retries2" in finding.detail
+    assert "rabbitmq.net_ticktime" in finding.detail
 
 
 def test_the_smallest_promise_is_kept_and_depends_on_the_layers() -> None:
@@ -162,7 +179,7 @@ def test_the_smallest_promise_is_kept_and_depends_on_the_layers() -> None:
 
 
 def test_layers_that_the_cluster_lacks_have_no_chains() -> None:
-    two = ("database", "host")
+    two = ("database", "cache")
     assert {chain.layer for chain in derive(cluster(layers=two)).chains} == set(two)
 
 
@@ -212,7 +229,10 @@ def test_an_unusable_override_is_refused(overrides: dict[str, str], said: str) -
     ({"haproxy.api.check": "2s"}, "should be below haproxy.api.inter x haproxy.api.fall = 2 s"),
     ({"haproxy.api.fastinter": "2s"}, "should be at most haproxy.api.inter"),
     ({"vrrp.check_timeout": "2s"}, "should be at most vrrp.check_interval"),
-    ({"oslo.db.recycle": "3600s"}, "should be below haproxy.tunnel.server"),
+    ({"oslo.db.recycle": "8h"}, "should be below haproxy.tunnel.server"),
+    ({"tcp.retries2": "2"}, "gives the connection up after 3.36 s"),
+    ({"tcp.keepalive_probes": "3"}, "gives the connection up after 4 s"),
+    ({"oslo.auth.http_timeout": "4s"}, "gives up its request to Keystone after 4 s"),
     ({"galera.silence": "1500ms"}, "should be below galera.suspect_timeout"),
     ({"pacemaker.write_within": "60s"}, "should be below pacemaker.operation_timeout"),
 ])
@@ -227,7 +247,8 @@ def test_all_problems_are_told_at_once() -> None:
 
 
 def test_overrides_may_keep_a_promise_that_the_floors_do_not() -> None:
-    tight = derive(cluster(2.9, layers=("host",), tcp__retries2="1", tcp__keepalive_probes="1"))
+    assert refusal(cluster(3.2, layers=("messaging",)))
+    tight = derive(cluster(3.2, layers=("messaging",), rabbitmq__net_ticktime="1s"))
     assert tight.warnings == ()
 
 

@@ -11,7 +11,7 @@ from lab.controlplane import ControlPlane
 
 SCRIPT = Path(__file__).with_name("ordinary_clients_on_node.py").read_text()
 VIP, MEMBER = "192.168.42.101", "192.168.42.12"
-SLOW_STATEMENT_S = 32   # above the services' oslo.db.read_timeout of 30 s
+SLOW_STATEMENT_S = 32
 
 
 def run_cases(plane: ControlPlane) -> dict[str, dict]:

@@ -18,42 +18,47 @@ from lab.conftest import connect
 PART, PARTS, PAUSE_S = b"part " * 200, 30, 0.2
 
 
-def uploaded_slowly(lab: Lab, address: str, secrets: Mapping[str, str],
-                    meanwhile: Callable[[str], None]) -> str:
-    """The state that its upload leaves an image in; ``meanwhile`` is told its id while that is under way."""
-    domain = {"id": "default"}
-    login: dict[str, object] = {"auth": {"identity": {"methods": ["password"], "password": {"user": {
+def api_request(lab, address, port, method, path, body, headers):
+    """The response's headers and fields. The request must succeed."""
+    client = http.client.HTTPConnection(address, port)
+    with connect(lab, address, port) as client.sock:
+        client.request(method, path, json.dumps(body) if isinstance(body, dict) else body, dict(headers))
+        answer = client.getresponse()
+        said = answer.read()
+    assert answer.status < http.client.BAD_REQUEST, f"{method} {path}: {answer.status} {said!r}"
+    told = {name.lower(): value for name, value in answer.headers.items()}
+    return told | (json.loads(said) if said else {})
+
+
+def new_image(lab, address, secrets):
+    """The path of a new image without data, and the headers that authenticate its owner."""
+    domain, kind = {"id": "default"}, {"Content-Type": "application/json"}
+    login = {"auth": {"identity": {"methods": ["password"], "password": {"user": {
         "name": DRILL_USER, "domain": domain, "password": secrets[DRILL_SECRET]}}},
         "scope": {"project": {"name": DRILL_PROJECT, "domain": domain}}}}
+    token = api_request(lab, address, IDENTITY_PORT, "POST", "/v3/auth/tokens", login, kind)
+    signed = {"X-Auth-Token": token["x-subject-token"]}
+    made = api_request(lab, address, GLANCE, "POST", "/v2/images",
+                       {"name": "slow", "disk_format": "raw", "container_format": "bare"}, {**signed, **kind})
+    return f"/v2/images/{made['id']}", signed
 
-    def ask(port: int, method: str, path: str, body: dict[str, object] | Iterator[bytes] | None,
-            headers: Mapping[str, str]) -> Mapping[str, str]:
-        """The answer's headers and fields; the request has to be served."""
-        client = http.client.HTTPConnection(address, port)
-        with connect(lab, address, port) as client.sock:
-            client.request(method, path, json.dumps(body) if isinstance(body, dict) else body, dict(headers))
-            answer = client.getresponse()
-            said = answer.read()
-        assert answer.status < http.client.BAD_REQUEST, f"{method} {path}: {answer.status} {said!r}"
-        told = {name.lower(): value for name, value in answer.headers.items()}
-        return told | (json.loads(said) if said else {})
 
-    def parts(image: str) -> Iterator[bytes]:
+def uploaded_slowly(lab: Lab, address: str, secrets: Mapping[str, str],
+                    meanwhile: Callable[[str], None]) -> str:
+    """The status of an image after a slow upload. ``meanwhile`` is called with its id during the upload."""
+    image, signed = new_image(lab, address, secrets)
+
+    def parts() -> Iterator[bytes]:
         yield PART
-        meanwhile(image)
+        meanwhile(image.rpartition("/")[2])
         for _ in range(PARTS):
             yield PART
             time.sleep(PAUSE_S)
 
-    kind = {"Content-Type": "application/json"}
-    signed = {"X-Auth-Token": ask(IDENTITY_PORT, "POST", "/v3/auth/tokens", login, kind)["x-subject-token"]}
-    made = ask(GLANCE, "POST", "/v2/images",
-               {"name": "slow", "disk_format": "raw", "container_format": "bare"}, {**signed, **kind})
-    image = f"/v2/images/{made['id']}"
-    ask(GLANCE, "PUT", f"{image}/file", parts(made["id"]),
-        {**signed, "Content-Type": "application/octet-stream"})
-    state = ask(GLANCE, "GET", image, None, signed)["status"]
-    ask(GLANCE, "DELETE", image, None, signed)
+    api_request(lab, address, GLANCE, "PUT", f"{image}/file", parts(),
+                {**signed, "Content-Type": "application/octet-stream"})
+    state = api_request(lab, address, GLANCE, "GET", image, None, signed)["status"]
+    api_request(lab, address, GLANCE, "DELETE", image, None, signed)
     return state
 
 

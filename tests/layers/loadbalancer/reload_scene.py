@@ -28,14 +28,15 @@ def ask() -> str:
         return b"".join(iter(lambda: asked.recv(65536), b"")).decode()
 
 
-def wait_until(words: str) -> None:
-    """It says so; in vain where it does not in time, which what it says then shows."""
-    end = time.monotonic() + STARTED_S
+def wait_until(words: str, within_s: float = STARTED_S) -> bool:
+    """Whether the stats socket reports these words in time."""
+    end = time.monotonic() + within_s
     while time.monotonic() < end:
         with contextlib.suppress(OSError):   # the one does not listen any more, or the other not yet
             if words in ask():
-                return
+                return True
         time.sleep(0.1)
+    return False
 
 
 def alive() -> bool:
@@ -46,6 +47,16 @@ def alive() -> bool:
         return True
     finally:
         asked.close()
+
+
+def wait_until_listening() -> None:
+    """The old worker pauses its listeners while the new one tries to bind."""
+    end = time.monotonic() + STARTED_S
+    while time.monotonic() < end:
+        with contextlib.suppress(OSError):
+            alive()
+            return
+        time.sleep(0.1)
 
 
 def main() -> None:
@@ -62,9 +73,12 @@ def main() -> None:
             subprocess.run(["haproxy", "-c", "-q", "-f", CONFIGURATION], check=True)
             haproxy.send_signal(signal.SIGUSR2)
             time.sleep(2.5)
+            wait_until_listening()
             told["failed"], served = ask(), alive()
-        haproxy.send_signal(signal.SIGUSR2)
-        wait_until("configuration 1234")
+        for _ in range(6):   # on a busy host the failed reload may not be over, and the signal is ignored
+            haproxy.send_signal(signal.SIGUSR2)
+            if wait_until("configuration 1234", 5.0):
+                break
         told["done"] = ask()
     finally:
         haproxy.terminate()

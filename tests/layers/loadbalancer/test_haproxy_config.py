@@ -11,8 +11,10 @@ import real_haproxy
 
 from fournines.artifacts import haproxy
 from fournines.cluster.notation import Wrong
+from fournines.cluster.timers import derive
 from fournines.layers.layer import Site
 from fournines.layers.loadbalancer import alive, artifacts
+from fournines.layers.loadbalancer.source_address import checked_by
 from fournines.layers.loadbalancer.spec import LoadbalancerSpec
 
 Lines = list[tuple[str, ...]]
@@ -49,7 +51,7 @@ def test_a_node_is_cut_off_when_no_majority_is_left_to_it(site: Site) -> None:
     assert [line[2:] for line in lines if line[:2] == ("monitor", "fail")] == [
         ("if", "!own_database", "!reaches_ctl2", "!reaches_ctl3")]
     acls = [line[1:] for line in lines if line[0] == "acl"]
-    assert acls[0] == ("own_database", "srv_is_up(database/ctl1)")
+    assert acls[0] == ("own_database", "srv_is_up(database_checks/ctl1)")
     assert ("reaches_ctl3", "srv_is_up(keystone/ctl3)") in acls
     five = replace(site.cluster, nodes=(*site.cluster.nodes, *(
         replace(site.cluster.nodes[0], name=name) for name in ("ctl4", "ctl5"))))
@@ -98,12 +100,38 @@ def test_sessions_to_a_dead_member_are_cut_everywhere(site: Site) -> None:
     for listener in site.exchange.listeners:
         member = next(line for line in lines_of(site, "listen", listener.name) if line[0] == "default-server")
         assert after(member, "on-marked-down") == "shutdown-sessions"
-        assert after(member, "tcp-ut") == f"{site.timers.ms('tcp.user_timeout')}ms"
+
+
+def test_a_paused_reader_is_cut_only_where_the_operator_sets_a_user_timeout(site: Site) -> None:
+    def user_timeouts(site):
+        return [after(line, "tcp-ut") for line in lines_of(site, "listen", "database") if "tcp-ut" in line]
+
+    assert user_timeouts(site) == []
+    cluster = replace(site.cluster, overrides={"tcp.user_timeout": "30s"})
+    assert user_timeouts(replace(site, cluster=cluster, timers=derive(cluster))) == ["30000ms"] * 2
+
+
+@pytest.mark.parametrize("name", ["database", "messaging"])
+def test_stateful_connections_come_from_the_vip_and_checks_do_not(site: Site, name: str) -> None:
+    traffic, checks = lines_of(site, "listen", name), lines_of(site, "backend", f"{name}_checks")
+    assert ("source", "192.168.42.101") in traffic
+    assert not any("check" in line for line in traffic)
+    assert not any("source" in line for line in checks)
+    assert [after(line, "track") for line in traffic if line[0] == "server"] == [
+        f"{name}_checks/{line[1]}" for line in checks if line[0] == "server"]
+
+
+def test_a_vip_outside_the_management_network_is_no_source_address(site: Site) -> None:
+    """SQL accounts would refuse it."""
+    vip = replace(site.cluster.service_vip, network="replication")
+    site = replace(site, cluster=replace(site.cluster, vips={"internal": vip}))
+    assert "source" not in [line[0] for line in lines_of(site, "listen", "database")]
 
 
 def test_checks_follow_the_timers_of_their_kind(site: Site) -> None:
     for listener in site.exchange.listeners:
-        lines = lines_of(site, "listen", listener.name)
+        name = checked_by(site, listener)
+        lines = lines_of(site, "listen" if name == listener.name else "backend", name)
         member = next(line for line in lines if line[0] == "default-server")
         for option in ("inter", "fastinter", "downinter"):
             assert after(member, option) == f"{site.timers.ms(f'haproxy.{listener.kind}.{option}')}ms"
@@ -114,13 +142,13 @@ def test_checks_follow_the_timers_of_their_kind(site: Site) -> None:
 
 
 def test_the_database_is_asked_on_its_health_port(site: Site) -> None:
-    lines = lines_of(site, "listen", "database")
+    lines = lines_of(site, "backend", "database_checks")
     assert after(next(line for line in lines if line[0] == "default-server"), "port") == "9200"
     assert ("http-check", "expect", "status", "200") in lines
 
 
 def test_a_broker_has_to_speak(site: Site) -> None:
-    lines = lines_of(site, "listen", "messaging")
+    lines = lines_of(site, "backend", "messaging_checks")
     checks = options(lines, "tcp-check")
     assert bytes.fromhex(checks["send-binary"][0]) == b"AMQP\x00\x00\x09\x01"
     assert checks["expect"] == ("rbinary", "^0100")
@@ -143,7 +171,8 @@ def test_only_requests_that_change_nothing_are_sent_twice(site: Site, example_si
 def test_long_connections_are_not_cut_for_being_idle(site: Site) -> None:
     for name in ("database", "messaging", "cache"):
         timeouts = options(lines_of(site, "listen", name), "timeout")
-        assert timeouts["client"] == timeouts["server"] == ("3600000ms",)
+        assert timeouts["client"] == timeouts["server"] == ("28800000ms",)
+    assert options(lines_of(site, "listen", "keystone"), "timeout")["tunnel"] == ("28800000ms",)
 
 
 def test_the_peers_meet_on_the_replication_network(site: Site) -> None:

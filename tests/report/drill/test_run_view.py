@@ -80,7 +80,7 @@ def test_what_was_not_tested_is_everything_else(view: RunView) -> None:
     assert "node power loss" not in faults
     assert {"silent drop", "database crash", "API hang"} <= set(faults)
     assert view.untested.elsewhere == (Elsewhere("power off", ("ctl2", "ctl3")),)
-    assert view.untested.unwatched == ("image data", "any other connection")
+    assert view.untested.unwatched == ("image data",)
 
 
 def test_of_several_faults_each_is_told_and_none_was_not_tested() -> None:

@@ -168,7 +168,8 @@ def two_servers(cloud: Cloud) -> Hits:
 def several_writers(cloud: Cloud) -> Hits:
     writers: dict[str, tuple[Balancer, tuple[str, ...]]] = {}
     for balancer, proxy in balanced(cloud):
-        if balancer.service(proxy) != "mysql" or re.search(r"read|slave|replica|[_-]ro$", proxy.name):
+        if (balancer.service(proxy) != "mysql" or balancer.is_unused(proxy)
+                or re.search(r"read|slave|replica|[_-]ro$", proxy.name)):
             continue
         active = tuple(server.address for server in proxy.servers if not server.backup)
         if len(active) > 1 and proxy.setting("stick", "on") is None and proxy.setting(
@@ -190,10 +191,11 @@ def several_writers(cloud: Cloud) -> Hits:
 def sessions_survive(cloud: Cloud) -> Hits:
     for balancer, proxy in balanced(cloud):
         service = balancer.service(proxy)
-        if service not in STATEFUL or len(proxy.servers) < 2:
+        if service not in STATEFUL or len(proxy.servers) < 2 or balancer.is_unused(proxy):
             continue
         kept = [server.name for server in proxy.servers
-                if server.checked and server.options.get("on-marked-down") != "shutdown-sessions"]
+                if (server.checked or "track" in server.options)
+                and server.options.get("on-marked-down") != "shutdown-sessions"]
         if kept:
             yield Hit(proxy.at, f"{proxy.name} ({service}) keeps connections to a server marked down: "
                                 f"{_several(kept)}",

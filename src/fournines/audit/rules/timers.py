@@ -26,7 +26,7 @@ MYSQL_PORT = 3306
 def recycled_too_late(cloud: Cloud) -> Hits:
     using = services(cloud)
     for balancer, proxy in balanced(cloud):
-        if balancer.service(proxy) != "mysql":
+        if balancer.service(proxy) != "mysql" or balancer.is_unused(proxy):
             continue
         listened = {(bind.address, bind.port) for front in balancer.fronts(proxy) for bind in front.binds}
         clients = [service for service in using for _, endpoint in databases_of(service)

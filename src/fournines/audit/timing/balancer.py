@@ -111,7 +111,8 @@ def _settings(proxy: Proxy) -> tuple[object, ...]:
 def _by_service(cloud: Cloud) -> Mapping[str, Sequence[Proxy]]:
     found: dict[str, list[Proxy]] = {}
     for balancer, proxy in balanced(cloud):
-        found.setdefault(balancer.service(proxy), []).append(proxy)
+        if not balancer.is_unused(proxy):   # such a backend may only run checks that others track
+            found.setdefault(balancer.service(proxy), []).append(proxy)
     return found
 
 
@@ -218,7 +219,8 @@ def _under_way(cloud: Cloud, services: Collection[str]) -> tuple[Route, ...]:
     """Requests whose answer died with the server: cut when it is marked down, else by timeout server."""
     waits: list[Found] = []
     for proxy in _proxies(cloud, services):
-        kept = any(server.checked and server.options.get("on-marked-down") != "shutdown-sessions"
+        kept = any((server.checked or "track" in server.options)
+                   and server.options.get("on-marked-down") != "shutdown-sessions"
                    for server in proxy.servers)
         limit = timeout(proxy, "server")
         if kept and limit is not None:

@@ -14,6 +14,7 @@ from fournines.findings import Place
 
 _DEFAULTS = {"tcp_retries2": 15, "tcp_syn_retries": 6, "tcp_keepalive_time": 7200, "tcp_keepalive_intvl": 75,
              "tcp_keepalive_probes": 9}
+_RFC_1122_RETRIES = 8
 _COUNTS = ("tcp_retries2", "tcp_syn_retries", "tcp_keepalive_probes")
 
 
@@ -29,13 +30,18 @@ def _found(cloud: Cloud, name: str) -> Found:
 
 
 def kernel_chains(cloud: Cloud) -> tuple[Chain, ...]:
-    """What is left where neither end has a limit of its own. None without a file of kernel settings."""
+    """What is left where neither end has a limit of its own.
+
+    There is no chain without a file of kernel settings, or if they are as short as RFC 1122 allows: a lower
+    value would end SSH and iSCSI sessions at a brief outage."""
     if not kernel_settings(cloud):
         return ()
     retries = _found(cloud, "tcp_retries2")
     first, interval, probes = (_found(cloud, f"tcp_keepalive_{name}") for name in ("time", "intvl", "probes"))
     given_up_s = silent_peer_s(min(int(retries.value), 255))
     idle_s = keepalives_s(first.value, interval.value, int(probes.value))
+    if retries.value == _RFC_1122_RETRIES and idle_s <= given_up_s:
+        return ()
     return (Chain(NODE, "any connection without a limit of its own", (
         (Step("the kernel gives data up that nobody acknowledges",
               f"{RTO_S:g} s, then {RTO_S:g} s doubling up to 120 s, {int(retries.value) + 2} times",

@@ -68,8 +68,7 @@ def _node_gone(fault: str, timers: Timers) -> tuple[Chain, ...]:
             Branch((*vip_moves, waits.connect_in_vain(timers)), certain=True),
             # A request that only reads does not wait for the group, see api.settings.database.
             Branch(writer), Branch(cache), Branch(waits.given_up(timers)),
-            Branch(standing),   # a question to the cache
-            Branch((waits.token_asked_again(timers),))), ACTIVE_ACTIVE),
+            Branch(standing)), ACTIVE_ACTIVE),   # the last is a cache lookup
         Chain(fault, AMQP, "messaging", (
             Branch(waits.elected(timers)), Branch((waits.broker_lost(timers), *waits.unconfirmed(timers))),
             Branch(waits.publisher_leaves(timers)),
@@ -79,8 +78,6 @@ def _node_gone(fault: str, timers: Timers) -> tuple[Chain, ...]:
             Branch((waits.left_out(timers), *waits.arbitrated(timers), waits.fenced(timers),
                     waits.address_started(timers)), certain=True),)),
         Chain(fault, IMAGE, "images", (Branch((waits.replica_dropped(timers),)),)),
-        Chain(fault, OTHER, "host", (
-            Branch((waits.given_up_by_kernel(timers),)), Branch((waits.found_idle(timers),)))),
     )
 
 

@@ -2,21 +2,29 @@
 
 from __future__ import annotations
 
-from fournines.cluster.timers.definition import Definition, Fixed, Share
-from fournines.cluster.timers.timer import Unit
+from fournines.cluster.timers.definition import Calculated, Definition, Fixed, Given, Share, to_grain
+from fournines.cluster.timers.timer import Unit, shown
 
 _DB = "oslo.db 12.1 configuration options"
 _RABBIT = "oslo.messaging 14.0 configuration options"
 _CACHE = "oslo.cache 3.2 configuration options"
 
+
+def _heartbeat(given: Given) -> tuple[float, str]:
+    """Three timeouts fit into the target. The floor is 3 s, or 2 s where the target has no room for that."""
+    floor_s = 3 if given.target_s >= 5 else 2
+    value = min(max(to_grain(0.3 * given.target_s, 1), floor_s), 60)
+    return value, f"0.3 x recover_within = 0.3 x {shown(given.target_s)}, in whole seconds, {floor_s} to 60 s"
+
+
 DEFINITIONS: tuple[Definition, ...] = (
     Share("oslo.db.connect_timeout", 0.4, at_least=2, at_most=10, grain=1,
           source="PyMySQL connect(connect_timeout), default 10, whole seconds in SQLAlchemy's URL",
           because="A first SYN lost while the VIP moves is sent again after 1 s, which has to fit in."),
-    Share("oslo.db.read_timeout", 6, at_least=30, at_most=60, grain=1,
+    Fixed("oslo.db.read_timeout", 300,
           source="PyMySQL connect(read_timeout, write_timeout), default none, whole seconds in "
                  "SQLAlchemy's URL",
-          because="The last net under a statement: slow ones may take it, recovery does not rely on it."),
+          because="A last resort, far above InnoDB's lock wait of 50 s. Failover does not depend on it."),
     Fixed("oslo.db.recycle", 300, source=f"{_DB}, connection_recycle_time (default 3600)",
           because="Pools must renew their connections well before the balancer's idle limit cuts them."),
     Fixed("oslo.db.max_retries", -1, unit=Unit.COUNT, least=-1, source=f"{_DB}, max_retries (-1: for ever)",
@@ -24,9 +32,10 @@ DEFINITIONS: tuple[Definition, ...] = (
                   "comes."),
     Share("oslo.db.retry_interval", 1 / 5, at_least=1, at_most=10, grain=1, source=f"{_DB}, retry_interval",
           because="How late a starting service notices that its database is there."),
-    Share("oslo.messaging.heartbeat_timeout", 0.6, at_least=2, at_most=60, grain=1,
-          source=f"{_RABBIT}, heartbeat_timeout_threshold; it is the connection's TCP_USER_TIMEOUT too",
-          because="How long a publisher clings to a broker that has gone silent."),
+    Calculated("oslo.messaging.heartbeat_timeout", _heartbeat, unit=Unit.SECONDS,
+               source=f"{_RABBIT}, heartbeat_timeout_threshold; also the connection's TCP_USER_TIMEOUT",
+               because="A publisher leaves a silent broker after one timeout. The broker drops the consumers "
+                       "of a lost node after two to three, and then redelivers their messages."),
     Fixed("oslo.messaging.heartbeat_rate", 3, unit=Unit.COUNT,
           source=f"{_RABBIT}, heartbeat_rate (default 3)",
           because="Three looks in each heartbeat timeout, so that one late thread is no failure."),
@@ -59,11 +68,11 @@ DEFINITIONS: tuple[Definition, ...] = (
     Share("oslo.cache.pool_connection_get_timeout", 1 / 5, at_least=1, at_most=10, grain=1,
           source=f"{_CACHE}, memcache_pool_connection_get_timeout (default 10, whole seconds)",
           because="When others hold every cache connection, going on without the cache is faster."),
-    Share("oslo.auth.http_timeout", 0.8, at_least=2, at_most=30, grain=1,
+    Share("oslo.auth.http_timeout", 0.8, at_least=20, at_most=60, grain=1,
           source="keystonemiddleware 10.1 configuration options, http_connect_timeout (default none, whole "
                  "seconds)",
-          because="Glance asks Keystone again when the answer died with a node; a first token costs a "
-                  "password hash, which took over 2 s on a starved machine."),
+          because="A service's login costs a password hash and may wait in HAProxy's queue. A token "
+                  "validation that was in flight when the VIP's holder died is retried after this time."),
     Share("images.ping_timeout", 0.4, at_least=1, at_most=42, grain=1,
           source="Gluster administrator guide, network.ping-timeout (default 42, whole seconds)",
           because="Reads and writes of images wait so long for a silent replica, up to twice as it began."),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fournines.cluster.timers.definition import Definition, Fixed, Share, Steps
-from fournines.cluster.timers.timer import RECOVER_WITHIN, Unit
+from fournines.cluster.timers.timer import Unit
 
 _CHECKS = "HAProxy 2.6 configuration manual, 5.2 inter, fastinter, downinter, fall, rise"
 _GUIDE = "guide lines 1918-1930"
@@ -55,27 +55,27 @@ DEFINITIONS: tuple[Definition, ...] = (
           source=f"HAProxy 2.6 configuration manual, 4.2 timeout connect; {_GUIDE}",
           because="Every request that still meets a silent member waits this long before another one is "
                   "tried; a machine that only stalled is tried again, up to haproxy.retries times."),
-    Fixed("haproxy.queue", 60,
+    Fixed("haproxy.queue", 600,
           source=f"HAProxy 2.6 configuration manual, 4.2 timeout queue; {_GUIDE}",
           because="Many requests at once are no failure: they wait for a free member as long as an answer "
                   "may take."),
     Share("haproxy.http_request", 2, at_least=5.0, at_most=10.0,
           source=f"HAProxy 2.6 configuration manual, 4.2 timeout http-request; {_GUIDE}",
           because="Clients send their headers at once; who does not is holding a place."),
-    Fixed("haproxy.api.client", 60, source=f"HAProxy 2.6 configuration manual, 4.2 timeout client; {_GUIDE}",
-          because="A slow upload may pause; no failure is detected by it, so it need not be short."),
-    Fixed("haproxy.api.server", 60, source=f"HAProxy 2.6 configuration manual, 4.2 timeout server; {_GUIDE}",
-          because="One slow answer is no failure; hung members are found by checks, and their sessions "
-                  "are cut."),
-    Fixed("haproxy.tunnel.client", 3600, source="HAProxy 2.6 configuration manual, 4.2 timeout client",
-          because="Pooled SQL and AMQP connections idle; dead peers are found by keepalive, not by this."),
-    Fixed("haproxy.tunnel.server", 3600, source="HAProxy 2.6 configuration manual, 4.2 timeout server, "
-                                                "timeout tunnel",
-          because="It has to outlast what clients keep in their pools, or the balancer itself cuts them."),
+    Fixed("haproxy.api.client", 600, source=f"HAProxy 2.6 configuration manual, 4.2 timeout client; {_GUIDE}",
+          because="An upload or download may pause. No failure is detected by this, so it can be long."),
+    Fixed("haproxy.api.server", 600, source=f"HAProxy 2.6 configuration manual, 4.2 timeout server; {_GUIDE}",
+          because="Storing a large image takes minutes. Health checks find a hung member and end its "
+                  "sessions."),
+    Fixed("haproxy.tunnel.client", 28800, source="HAProxy 2.6 configuration manual, 4.2 timeout client",
+          because="Pooled SQL and AMQP connections are idle for long; this is MariaDB's own wait_timeout."),
+    Fixed("haproxy.tunnel.server", 28800, source="HAProxy 2.6 configuration manual, 4.2 timeout server, "
+                                                 "timeout tunnel",
+          because="It must outlast what clients keep in their pools, and a schema change on a large table."),
     Fixed("haproxy.retries", 3, unit=Unit.COUNT,
           source="HAProxy 2.6 configuration manual, 4.2 retries, option redispatch; guide line 1917",
           because="Each retry goes to another member, so three reach every one of a usual cluster."),
-    Share("haproxy.client_fin", 1, of=RECOVER_WITHIN, at_least=1.0, at_most=30.0,
+    Fixed("haproxy.client_fin", 60, grain=0.01, least=0.01,
           source="HAProxy 2.6 configuration manual, 4.2 timeout client-fin",
-          because="Half-closed connections of clients that vanished with a node are forgotten soon."),
+          because="A client may still be reading the end of a response that the server has finished."),
 )

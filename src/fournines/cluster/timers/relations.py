@@ -9,9 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from fournines.cluster.timers.chains import OTHER
 from fournines.cluster.timers.corosync import CONSENSUS_FACTOR
 from fournines.cluster.timers.galera import JOIN_RETRANS_S
 from fournines.cluster.timers.timer import Timers, shown
+from fournines.cluster.timers.waits import found_idle, given_up_by_kernel, token_asked_again
 from fournines.findings import Finding, Severity
 
 _NOISE = 1e-9
@@ -80,11 +82,22 @@ _RULES = (
 )
 _LONGEST_ADVERT_S = 40.95   # VRRPv3 carries it as 12 bits of centiseconds
 _OWNER_PRIORITY = 255
+_BRIEF_OUTAGE_S = 15.0      # a bond or a spanning tree that reconverges
 
 
 def broken_relations(timers: Timers, controllers: int) -> tuple[Finding, ...]:
     """A finding for each rule that does not hold."""
-    return (*_broken_limits(timers, controllers), *_broken_vrrp(timers, controllers))
+    return (*_broken_limits(timers, controllers), *_broken_vrrp(timers, controllers),
+            *_harms_slow_work(timers))
+
+
+def _harms_slow_work(timers: Timers) -> Iterator[Finding]:
+    outage = f"a brief network outage ends SSH and {OTHER} of the node"
+    for wait, harm in ((given_up_by_kernel(timers), outage), (found_idle(timers), outage),
+                       (token_asked_again(timers), "requests fail while Keystone is merely busy")):
+        if wait.upper_s < _BRIEF_OUTAGE_S:
+            yield _finding(timers, wait.timers, f"{wait.what} after {shown(wait.upper_s)} of silence", harm,
+                           Severity.WARNING)
 
 
 def _broken_limits(timers: Timers, controllers: int) -> Iterator[Finding]:

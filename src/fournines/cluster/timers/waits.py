@@ -142,8 +142,8 @@ def connect_in_vain(timers: Timers) -> Term:
 
 
 def token_asked_again(timers: Timers) -> Term:
-    """A service whose question about a token went to a member that died before it answered."""
-    return Term("a service asks about a token in vain", ("oslo.auth.http_timeout",), 0.0,
+    """A token validation that gets no response. It is in no chain, because it delays only that request."""
+    return Term("a service gives up its request to Keystone", ("oslo.auth.http_timeout",), 0.0,
                 timers.seconds("oslo.auth.http_timeout"))
 
 

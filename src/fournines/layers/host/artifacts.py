@@ -71,11 +71,10 @@ def kernel(timers: Timers) -> Mapping[str, int]:
     return {
         # HAProxy listens on the VIP also where the VIP is not, and members bind addresses before they are up.
         "net.ipv4.ip_nonlocal_bind": 1,
-        # Data on the way to a dead peer are given up in seconds; the default is a quarter of an hour.
+        # See cluster/timers/kernel.py: none of these is short enough to end an SSH session at a brief outage.
         "net.ipv4.tcp_retries2": timers.count("tcp.retries2"),
-        # Likewise one that is being opened; the default is two minutes.
         "net.ipv4.tcp_syn_retries": timers.count("tcp.syn_retries"),
-        # Idle connections to a dead peer are found too, where a program asks for it; default: two hours.
+        # Frequent probes, so that a waiting client gets its reset soon after a VIP has moved.
         "net.ipv4.tcp_keepalive_time": round(timers.seconds("tcp.keepalive_time")),
         "net.ipv4.tcp_keepalive_intvl": round(timers.seconds("tcp.keepalive_interval")),
         "net.ipv4.tcp_keepalive_probes": timers.count("tcp.keepalive_probes"),

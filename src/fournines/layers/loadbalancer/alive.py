@@ -15,6 +15,7 @@ from fournines.artifacts import haproxy
 from fournines.artifacts.document import Scalar
 from fournines.cluster.topology import Node
 from fournines.layers.layer import Site
+from fournines.layers.loadbalancer.source_address import checked_by
 
 ALIVE_PORT, REACH_PORT = 8404, 8405
 ALIVE_PATH = "/alive"
@@ -39,7 +40,7 @@ def sections(site: Site, node: Node) -> Iterator[haproxy.Section]:
 def _alive(site: Site, node: Node) -> Iterator[Line]:
     yield ("bind", f"127.0.0.1:{ALIVE_PORT}")
     yield ("monitor-uri", ALIVE_PATH)
-    database = next((each.name for each in site.exchange.listeners
+    database = next((checked_by(site, each) for each in site.exchange.listeners
                      if each.kind == "database" and node.name in each.members), "")
     if _can_compare(site) and (database or _seniors(site, node)):
         if database:
@@ -56,7 +57,7 @@ def _reaches(site: Site, node: Node) -> Iterator[Line]:
     for other in _others(site, node):   # lines of one name are alternatives
         for listener in site.exchange.listeners:
             if other in listener.members:
-                yield ("acl", f"reaches_{other}", f"srv_is_up({listener.name}/{other})")
+                yield ("acl", f"reaches_{other}", f"srv_is_up({checked_by(site, listener)}/{other})")
 
 
 def _cut_off(others: Sequence[str]) -> Iterator[Line]:

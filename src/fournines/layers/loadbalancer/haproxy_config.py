@@ -17,6 +17,7 @@ from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Node
 from fournines.layers.layer import Site
 from fournines.layers.loadbalancer import alive
+from fournines.layers.loadbalancer.source_address import checked_by, connects_from_vip
 from fournines.layers.loadbalancer.spec import LoadbalancerSpec
 from fournines.layers.shipped_library import script
 
@@ -108,34 +109,48 @@ def _defaults(site: Site) -> Iterator[Line]:
 
 def _sections(site: Site, listener: Listener) -> Iterator[haproxy.Section]:
     yield haproxy.section("listen", listener.name, _listener(site, listener))
+    if connects_from_vip(site, listener):
+        yield haproxy.section("backend", checked_by(site, listener), _checking_backend(site, listener))
     if listener.errand_port:
         yield haproxy.section("backend", _running(listener), _members_running(site, listener))
 
 
 def _running(listener: Listener) -> str:
-    """The backend of those that answer their health page, whatever becomes of errands there."""
+    """The backend of the servers that pass their health check, whatever their synthetic check says."""
     return f"{listener.name}_running"
 
 
 def _listener(site: Site, listener: Listener) -> Iterator[Line]:
-    spec = site.cluster.spec(LoadbalancerSpec) or LoadbalancerSpec()
-    vip = site.cluster.vips[listener.vip]
+    timers, vip = site.timers, site.cluster.vips[listener.vip]
     public = site.cluster.public_vip if listener.public else None
     for each in (vip, public) if public else (vip,):
-        yield ("bind", f"{each.address}:{listener.port}", "tcp-ut", _ms(site.timers, "tcp.user_timeout"))
+        yield ("bind", f"{each.address}:{listener.port}", *_user_timeout(timers))
     yield ("mode", listener.mode)
-    yield ("timeout", "check", _ms(site.timers, f"haproxy.{listener.kind}.check"))
-    yield from _http(site.timers, listener) if listener.mode == "http" else _tcp(site.timers, listener)
-    yield from _check(listener)
-    yield from _spread(listener, spec)
+    yield from _http(timers, listener) if listener.mode == "http" else _tcp(timers, listener)
+    yield from _spread(listener, site.cluster.spec(LoadbalancerSpec) or LoadbalancerSpec())
     if listener.errand_port:
-        # None serves: the fault is in what all of them stand on, and to refuse everybody would prolong it.
+        # If no server passes its synthetic check, the fault is in something that all depend on, and refusing
+        # every request would only prolong it.
         yield ("use_backend", _running(listener), "if", "{", f"nbsrv({listener.name})", "eq", 0, "}")
-    yield ("default-server", *_member_options(site.timers, listener))
+    from_vip = connects_from_vip(site, listener)
+    yield from [("source", str(vip.address))] if from_vip else _check(timers, listener)
+    checks = () if from_vip else _check_options(timers, listener)
+    yield ("default-server", *checks, *_at_once(listener), *_when_gone(timers))
     for number, name in enumerate(listener.members):
-        address = site.cluster.node(name).management
         spare = ("backup",) if listener.spread is Spread.ONE_ACTIVE and number else ()
-        yield ("server", name, f"{address}:{listener.port}", *spare)
+        track = ("track", f"{checked_by(site, listener)}/{name}") if from_vip else ()
+        yield (*_server(site, listener, name), *spare, *track)
+
+
+def _server(site: Site, listener: Listener, name: str) -> Line:
+    return ("server", name, f"{site.cluster.node(name).management}:{listener.port}")
+
+
+def _checking_backend(site: Site, listener: Listener) -> Iterator[Line]:
+    yield ("mode", listener.mode)
+    yield from _check(site.timers, listener)
+    yield ("default-server", *_check_options(site.timers, listener))
+    yield from (_server(site, listener, name) for name in listener.members)
 
 
 def _members_running(site: Site, listener: Listener) -> Iterator[Line]:
@@ -145,8 +160,7 @@ def _members_running(site: Site, listener: Listener) -> Iterator[Line]:
     yield from _spread(listener, site.cluster.spec(LoadbalancerSpec) or LoadbalancerSpec())
     yield ("default-server", *_at_once(listener), *_when_gone(site.timers))
     for name in listener.members:
-        yield ("server", name, f"{site.cluster.node(name).management}:{listener.port}",
-               "track", f"{listener.name}/{name}")
+        yield (*_server(site, listener, name), "track", f"{listener.name}/{name}")
 
 
 def _http(timers: Timers, listener: Listener) -> Iterator[Line]:
@@ -176,9 +190,12 @@ def _tcp(timers: Timers, listener: Listener) -> Iterator[Line]:
     yield ("option", "tcplog")
     yield ("timeout", "client", _ms(timers, "haproxy.tunnel.client"))
     yield ("timeout", "server", _ms(timers, "haproxy.tunnel.server"))
+    if listener.kind == "database":
+        yield ("clitcpka-cnt", timers.count("tcp.sql_keepalive_probes"))
 
 
-def _check(listener: Listener) -> Iterator[Line]:
+def _check(timers: Timers, listener: Listener) -> Iterator[Line]:
+    yield ("timeout", "check", _ms(timers, f"haproxy.{listener.kind}.check"))
     if listener.check_path:
         # For every answer in plain text oslo.middleware compiles a template: half of what a check costs.
         accept = "application/json" if listener.kind == "api" else ""
@@ -206,14 +223,13 @@ def _spread(listener: Listener, spec: LoadbalancerSpec) -> Iterator[Line]:
     yield ("stick", "on", "int(1)")
 
 
-def _member_options(timers: Timers, listener: Listener) -> Line:
+def _check_options(timers: Timers, listener: Listener) -> Line:
     kind = f"haproxy.{listener.kind}"
     port: Line = ("port", listener.check_port) if listener.check_port else ()
     return ("check", *port,
             "inter", _ms(timers, f"{kind}.inter"), "fastinter", _ms(timers, f"{kind}.fastinter"),
             "downinter", _ms(timers, f"{kind}.downinter"), "fall", timers.count(f"{kind}.fall"),
-            "rise", timers.count(f"{kind}.rise"), *_errand_options(timers, listener), *_at_once(listener),
-            *_when_gone(timers))
+            "rise", timers.count(f"{kind}.rise"), *_errand_options(timers, listener))
 
 
 def _errand_options(timers: Timers, listener: Listener) -> Line:
@@ -231,7 +247,11 @@ def _at_once(listener: Listener) -> Line:
 
 
 def _when_gone(timers: Timers) -> Line:
-    return ("on-marked-down", "shutdown-sessions", "tcp-ut", _ms(timers, "tcp.user_timeout"))
+    return ("on-marked-down", "shutdown-sessions", *_user_timeout(timers))
+
+
+def _user_timeout(timers: Timers) -> Line:
+    return ("tcp-ut", _ms(timers, "tcp.user_timeout")) if timers.seconds("tcp.user_timeout") else ()
 
 
 def _ms(timers: Timers, name: str) -> str:

@@ -1,0 +1,26 @@
+# Two nodes and an arbitrator: a third machine that runs nothing and gives its vote to one side when the two
+# lose each other. So one alone has a majority, and may go on or begin without the other; the lost one is fenced
+# all the same. Try it on this machine:  fournines lab up examples/two-node-arbitrator.yaml
+cluster: arbitrated
+release: zed
+
+recovery:
+  recover_within: 15s            # detection, vote, fencing and a start elsewhere; see: fournines render --explain
+
+networks:
+  management:  {cidr: 192.168.42.0/24, switch: sw-a}
+  replication: {cidr: 10.0.42.0/24,    switch: sw-b}    # the second link of the heartbeats
+
+vips:
+  internal: 192.168.42.101
+
+nodes:
+  - {name: node1, management: 192.168.42.81, replication: 10.0.42.101, rack: r1, power: pdu-a}
+  - {name: node2, management: 192.168.42.82, replication: 10.0.42.102, rack: r2, power: pdu-b}
+  - {name: arbiter, management: 192.168.42.83, arbitrator: true, rack: r3, power: pdu-c}    # small; another room is best
+
+layers:
+  host: {}
+  membership:
+    fencing: lab                 # on your machines name their BMCs: docs/layers/membership.md
+    # arbitrator: 192.0.2.10     # instead of a node: a corosync-qnetd that others run

@@ -1,0 +1,40 @@
+"""A public VIP is added to a running cluster, and removed again."""
+
+from __future__ import annotations
+
+import pytest
+
+from lab.conftest import connect, on
+from lab.stalls import NODES, VIP
+
+PUBLIC = "192.168.42.102"
+
+
+def served(plane, port):
+    try:
+        connect(plane.lab, PUBLIC, port).close()
+    except ConnectionRefusedError:
+        return False
+    return True
+
+
+def add_and_check_public_vip(plane):
+    plane.change(f"internal: {VIP}",
+                 f"internal: {VIP}\n  public: {{address: {PUBLIC}, fqdn: cloud.example.org}}")
+    applied = plane.say("apply", plane.file)
+    assert applied.code == 0, applied.out + applied.err
+    plane.become_whole()
+    assert plane.owners(PUBLIC, NODES) == plane.owners(VIP, NODES)
+    assert [port for port in (3306, 5000, 5672, 9292, 11211) if served(plane, port)] == [5000, 9292]
+    assert on(plane.lab, "ctl2", "getent", "hosts", "cloud.example.org").split()[0] == PUBLIC
+
+
+@pytest.mark.long
+def test_the_public_vip_serves_the_apis_and_nothing_else(plane):
+    before = plane.file.read_text()
+    try:
+        add_and_check_public_vip(plane)
+    finally:
+        plane.file.write_text(before)
+        assert plane.say("apply", plane.file).code == 0
+    assert plane.owners(PUBLIC, NODES) == []
