@@ -1,5 +1,4 @@
-"""For every test: the small cluster of fake nodes that ``store_cluster.py`` makes, programs where found,
-golden files written anew on request, and no deadlines for hypothesis (the processor is shared)."""
+"""Fixtures and hooks for all tests. Hypothesis has no deadlines, because the CPU is shared."""
 
 from __future__ import annotations
 
@@ -20,17 +19,17 @@ settings.load_profile("shared machine")
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--golden-update", action="store_true", default=False,
-                     help="write the rendered examples anew; look at the diff before committing it")
+                     help="regenerate the golden files; review the diff before committing")
     parser.addoption("--area", default="", help="run only these areas, separated by commas; see selection.py")
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    # Tests started in the background of a shell have SIGINT ignored, and children inherit that; those
-    # that test Ctrl-C need what a terminal gives.
+    # Tests started in a shell's background ignore SIGINT, and their children inherit that. The tests of
+    # Ctrl-C need the default handler.
     signal.signal(signal.SIGINT, signal.default_int_handler)
     config.addinivalue_line(
-        "markers", "tool(program, package): asks a program, a name on PATH or a path with wildcards; skipped "
-                   "where it is missing, with the Debian package that brings it")
+        "markers", "tool(program, package): runs a program, a name on PATH or a path with wildcards; skipped "
+                   "where it is missing, naming its Debian package")
 
 
 @pytest.hookimpl(wrapper=True)
@@ -49,11 +48,11 @@ def world() -> World:
 
 @pytest.fixture
 def as_recorded(pytestconfig: pytest.Config) -> Callable[[Path, str], None]:
-    """Fails where the text is not what the file holds; with --golden-update the file is written anew."""
+    """Compare a text with a golden file. With --golden-update, write the file first."""
     def compare(recorded: Path, text: str) -> None:
         if pytestconfig.getoption("--golden-update"):
             recorded.write_text(text, encoding="utf-8")
-        assert text == recorded.read_text(encoding="utf-8"), "if this is meant, run make golden"
+        assert text == recorded.read_text(encoding="utf-8"), "if this is intended, run make golden"
 
     return compare
 

@@ -1,4 +1,4 @@
-"""A cluster of values for tests of the lab: the one of examples/three-controllers.yaml, by any name."""
+"""A ``Cluster`` value for lab tests, with the nodes and networks of examples/three-controllers.yaml."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The resource agents on a booted node, asked as Pacemaker asks them."""
+"""Calls the resource agents on a booted node, as Pacemaker does."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ TIMEOUT_S = 600.0
 
 
 def ship(lab: Lab, node: str, agents: Iterable[str]) -> None:
-    """Put the agents onto a node as a layer would."""
+    """Install the agents on a node, as a layer would."""
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w") as archive:
         for item in shipped(agents):
@@ -35,15 +35,15 @@ def ship(lab: Lab, node: str, agents: Iterable[str]) -> None:
 
 
 def ocf_tester(lab: Lab, node: str, agent: str, resource: str = "", **parameters: str) -> Finished:
-    """The resource-agents package's own test of an agent; it starts and stops the service. ``resource`` is
-    its name where it must not be taken for the cluster's."""
+    """Run ocf-tester, which starts and stops the service. ``resource`` names the instance if it must differ
+    from the cluster's."""
     options = [word for name, value in parameters.items() for word in ("-o", f"{name}={value}")]
     command = ("ocf-tester", "-n", resource or f"p_{agent}", *options, f"{AGENTS}/{agent}")
     return run(lab.machine(node).enter_argv(command), accept=None, timeout_s=TIMEOUT_S)
 
 
 def ask(lab: Lab, node: str, agent: str, action: str, **parameters: str) -> Finished:
-    """One action; its exit code is OCF's."""
+    """Run one action and return its OCF exit code."""
     given = [f"OCF_RESKEY_{name}={value}" for name, value in
              {"CRM_meta_timeout": "120000", "CRM_meta_interval": "10000", **parameters}.items()]
     return run(lab.machine(node).enter_argv(("env", "OCF_ROOT=/usr/lib/ocf", *given, f"{AGENTS}/{agent}",
@@ -51,8 +51,7 @@ def ask(lab: Lab, node: str, agent: str, action: str, **parameters: str) -> Fini
 
 
 def runs_the_real_service(lab: Lab, node: str, agent: str, parameters: Mapping[str, str]) -> None:
-    """ocf-tester's verdict with these parameters, and what a monitor says of a service that hangs; in the end
-    it runs."""
+    """Check that ocf-tester passes and that the monitor detects a hung service. Leaves it running."""
     tested = ocf_tester(lab, node, agent, **parameters)
     assert tested.returncode == 0, tested.output + tested.said
     assert f"{agent} passed all tests" in tested.output
@@ -77,7 +76,7 @@ def given(plane: ControlPlane, agent: str) -> dict[str, str]:
 
 @contextmanager
 def left_alone(plane: ControlPlane, node: str) -> Iterator[None]:
-    """Pacemaker does nothing about what it runs; afterwards it looks at everything anew."""
+    """Suspend Pacemaker's management, and re-probe all resources afterwards."""
     on(plane.lab, node, "crm_attribute", "--name", "maintenance-mode", "--update", "true")
     try:
         yield

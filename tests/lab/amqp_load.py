@@ -1,4 +1,4 @@
-"""A client that publishes through an address of the lab, and remembers what was confirmed."""
+"""A client that publishes to a broker in the lab and records what was confirmed."""
 
 from __future__ import annotations
 
@@ -24,9 +24,8 @@ LOST = (TimeoutError, OSError, RuntimeError, aiormq.exceptions.AMQPError)
 
 
 class AmqpLoad:
-    """Publishes one persistent message after the other to a durable queue of its own while it is open,
-    whatever becomes of each. ``confirmed`` are the values that the broker put there, with the time of its
-    answer; one that failed may be there or not."""
+    """While open, publishes persistent messages to its own durable queue, one after another. ``confirmed``
+    has the confirmed values with their times. A failed publish may or may not have arrived."""
 
     def __init__(self, lab: Lab, address: str, user: str, password: str, vhost: str) -> None:
         self._lab, self._name = lab, f"load-{uuid.uuid4()}"
@@ -46,11 +45,11 @@ class AmqpLoad:
         self._thread.join()
 
     def longest_gap_s(self) -> float:
-        """Between two confirms that follow one another."""
+        """The longest time between two consecutive confirms."""
         return max((later - earlier for (_, earlier), (_, later) in pairwise(self.confirmed)), default=0.0)
 
     def messages(self) -> set[int]:
-        """What is in the queue now, which is gone afterwards."""
+        """Drain and delete the queue, and return its messages."""
         found: set[int] = set()
         taking = threading.Thread(target=lambda: self._inside(self._take(found)))
         taking.start()
@@ -58,7 +57,7 @@ class AmqpLoad:
         return found
 
     def _inside(self, work: Coroutine[None, None, None]) -> None:
-        """In a thread of its own, which stays in the lab's network."""
+        """Runs in its own thread, which stays in the lab's network namespace."""
         enter_network(self._lab.fabric.path)
         asyncio.run(work)
 
@@ -67,7 +66,7 @@ class AmqpLoad:
         connection = await aio_pika.connect(**self._login, timeout=REPLY_S)
         try:
             async with asyncio.timeout(REPLY_S):
-                # Else what comes back, since there is no queue, counts as confirmed.
+                # Otherwise a message returned for lack of a queue counts as confirmed.
                 channel = await connection.channel(publisher_confirms=True, on_return_raises=True)
                 queue = await channel.declare_queue(self._name, durable=True)
             yield channel, queue

@@ -1,4 +1,4 @@
-"""Clients of the one database and the one broker of a cluster, at their addresses, at the same time."""
+"""Simultaneous database and broker clients, at their VIPs."""
 
 from __future__ import annotations
 
@@ -18,8 +18,7 @@ SOME = 20
 
 
 class BothLoads:
-    """As the accounts of the drills. While it is open, rows are inserted and messages published; it is open
-    when some of each are acknowledged."""
+    """Inserts rows and publishes messages with the drills' accounts. Entering waits for some of each."""
 
     def __init__(self, plane: ControlPlane, sql: str, amqp: str) -> None:
         secrets = plane.secrets()
@@ -40,13 +39,13 @@ class BothLoads:
         self._open.close()
 
     def wait_for_more(self, within_s: float) -> None:
-        """Some of each are acknowledged from now on."""
+        """Wait for further acknowledgements of both kinds."""
         rows, messages = len(self.sql.acknowledged), len(self.amqp.confirmed)
         eventually(lambda: len(self.sql.acknowledged) > rows + SOME, "writes are acknowledged", within_s)
         eventually(lambda: len(self.amqp.confirmed) > messages + SOME, "messages are confirmed", within_s)
 
     def lose_nothing(self) -> None:
-        """Everything acknowledged is there."""
+        """Assert that everything acknowledged is stored."""
         rows = {value for value, _ in self.sql.acknowledged}
         messages = {message for message, _ in self.amqp.confirmed}
         lost, vanished = rows - self.sql.rows(), messages - self.amqp.messages()
@@ -57,7 +56,7 @@ class BothLoads:
 
 
 def lose_all_power(plane: ControlPlane, both: BothLoads, nodes: Iterable[str]) -> None:
-    """Under load; nobody does anything but to give the power back."""
+    """Power-cycle all nodes under load, without any other intervention."""
     machines = [plane.lab.machine(node) for node in nodes]
     with both:
         for machine in machines:

@@ -1,4 +1,4 @@
-"""Real machines: one lab for the session, and what a test needs to look at a computer that has hosted one."""
+"""Fixtures and helpers for tests that boot lab nodes."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ from fournines.lab.requirements import findings
 from lab_cluster import small_cluster
 from selection import RELEASES
 
-TIMEOUT_S = 120.0   # for what takes a second on an idle computer
+TIMEOUT_S = 120.0   # for operations that take a second on an idle host
 
 
 @pytest.fixture(scope="session")
 def can_host() -> None:
-    """Skips, with the reason, where this computer cannot host a lab."""
+    """Skips, with the reason, if this host cannot run a lab."""
     if problems := findings():
         pytest.skip("; ".join(finding.summary for finding in problems))
 
@@ -39,8 +39,8 @@ def release(request: pytest.FixtureRequest) -> str:
 
 @contextmanager
 def lab_with(name: str, hardware: Mapping[str, Hardware], problems: Sequence[Finding]) -> Iterator[Lab]:
-    """Three machines, some with more to them than others; skips where there are ``problems``, and leaves no
-    trace."""
+    """A three-node lab with extra hardware. Skips if there are ``problems``; checks that teardown is
+    clean."""
     if problems:
         pytest.skip("; ".join(problem.summary for problem in problems))
     made = Lab(small_cluster(name))
@@ -53,7 +53,7 @@ def lab_with(name: str, hardware: Mapping[str, Hardware], problems: Sequence[Fin
 
 
 def on(lab: Lab, node: str, *argv: str) -> str:
-    """What a command on a node prints."""
+    """Run a command on a node and return its output."""
     return run(lab.machine(node).enter_argv(argv), timeout_s=TIMEOUT_S).output.strip()
 
 
@@ -76,7 +76,7 @@ def connect(lab: Lab, address: str, port: int = 22, timeout_s: float = TIMEOUT_S
 
 
 def loses_power_without_a_word(lab: Lab, name: str, address: str) -> None:
-    """Power it off while a client is connected, who must be told nothing; then nobody gets in."""
+    """Power a node off. A connected client must see neither FIN nor RST, and the node cannot be entered."""
     machine = lab.machine(name)
     with connect(lab, address) as peer:
         assert peer.recv(100).startswith(b"SSH-2.0")
@@ -92,8 +92,8 @@ def loses_power_without_a_word(lab: Lab, name: str, address: str) -> None:
 
 
 def eventually(holds: Callable[[], bool], what: str, timeout_s: float = TIMEOUT_S) -> None:
-    """Waits until it does; fails when it has not in time. A look that takes long leaves as long in between to
-    what is looked at."""
+    """Poll until ``holds`` is true, or fail. Pauses as long as each poll took, to leave CPU time to the
+    lab."""
     end = time.monotonic() + timeout_s
     while True:
         asked = time.monotonic()
@@ -104,7 +104,7 @@ def eventually(holds: Callable[[], bool], what: str, timeout_s: float = TIMEOUT_
 
 
 def traces(name: str) -> set[str]:
-    """All that a lab of that name has on this computer now, but for its image."""
+    """Everything that the named lab has on this host, except its image."""
     mounts = {line.split()[1] for line in Path("/proc/self/mounts").read_text().splitlines() if name in line}
     groups = {str(found) for found in Path("/sys/fs/cgroup").glob(f"**/fournines/{name}")}
     files = {str(found) for found in Path("/var/lib/fournines/labs").glob(f"{name}*")}
@@ -121,7 +121,7 @@ def _processes(name: str) -> set[str]:
 
 
 def command_lines() -> dict[int, str]:
-    """What every process here was started with, by its pid; one that ends meanwhile is left out."""
+    """The command line of every process, by PID. Processes that exit meanwhile are left out."""
     found = {}
     for path in Path("/proc").glob("[0-9]*/cmdline"):
         try:

@@ -1,4 +1,4 @@
-"""A control plane on real machines, and the command line as its operator uses it."""
+"""A cluster in a lab, operated through the command line."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ Event = dict[str, object]
 
 @dataclass(frozen=True, slots=True)
 class Said:
-    """How a command ended and what it said."""
+    """The exit code and output of a command."""
 
     code: int
     out: str
@@ -41,13 +41,13 @@ class Said:
 
     @property
     def events(self) -> list[Event]:
-        """The events of an apply, a JSON object a line."""
+        """The events of an apply, one JSON object per line."""
         return [json.loads(line) for line in self.out.splitlines() if line.startswith("{")]
 
 
 @dataclass(frozen=True, slots=True)
 class ControlPlane:
-    """The example under a name of its own, in a folder of its own."""
+    """A copy of a cluster file in its own folder, which is also the commands' home directory."""
 
     file: Path
 
@@ -56,26 +56,25 @@ class ControlPlane:
         return Lab(open_cluster(self.file).cluster)
 
     def secrets(self) -> Mapping[str, str]:
-        """As the commands know them, whose home is the cluster's folder."""
+        """The cluster's secrets, by name."""
         opened = open_cluster(self.file)
         return opened.secrets(open_store(opened.state / "secrets.age", identity_file({}, self.file.parent)))
 
     def start(self, *argv: str | Path, within: Sequence[str] = ()) -> subprocess.Popen[str]:
-        """The command, under way; stopped by whoever started it. ``within`` is put before it."""
+        """Start a command, which the caller must stop. ``within`` is a command prefix."""
         command = Path(sys.executable).with_name("fournines")
         return subprocess.Popen([*within, command, *map(str, argv)], cwd=self.file.parent,
                                 stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
                                 env={**os.environ, "HOME": str(self.file.parent)})
 
     def say(self, *argv: str | Path, within: Sequence[str] = (), timeout_s: float = 1200.0) -> Said:
-        """The command, to its end."""
+        """Run a command to completion."""
         process = self.start(*argv, within=within)
         out, err = process.communicate(timeout=timeout_s)
         return Said(process.returncode, out, err)
 
     def owners(self, address: str, nodes: Iterable[str]) -> list[str]:
-        """Those of the nodes that run and have the address on an interface, by their kernels and nobody's
-        opinion."""
+        """The running nodes that have the address on an interface, according to their kernels."""
         found = []
         for name in nodes:
             with suppress(CommandFailed):   # it is being fenced at this very moment
@@ -91,7 +90,7 @@ class ControlPlane:
         self.file.write_text(text.replace(old, new))
 
     def lose_all_power(self) -> None:
-        """Of all machines at once; then it is back, and they have to come back by themselves."""
+        """Power-cycle all nodes at once, and wait until the cluster has recovered by itself."""
         for machine in self.lab.machines:
             machine.power_off()
         for machine in self.lab.machines:
@@ -107,7 +106,7 @@ class ControlPlane:
         return said
 
     def needs_nothing(self) -> None:
-        """Fails with the plan where there is one."""
+        """Fail, showing the plan, unless it is empty."""
         plan = self.say("plan")
         assert plan.code == 0, plan.out + plan.err
 
@@ -115,8 +114,8 @@ class ControlPlane:
 @contextmanager
 def up_and_applied(folder: Path, example: Path, changes: Mapping[str, str],
                    before: Callable[[Lab], None] | None = None) -> Iterator[ControlPlane]:
-    """The example with these lines changed, its name at least; taken down at the end. ``before`` is done to
-    the machines when nothing has been applied to them yet."""
+    """Boot and apply the example with ``changes``, which must include its name, and remove it afterwards.
+    ``before`` runs on the booted nodes before the first apply."""
     text = example.read_text()
     for old, new in changes.items():
         assert old in text
@@ -153,7 +152,7 @@ def one_at_a_time(events: list[Event], step: str) -> bool:
 
 
 def kill_once(process: subprocess.Popen[str], seen: Callable[[Event], bool]) -> None:
-    """Kill a running ``apply --json`` as soon as it tells an event like that."""
+    """Kill a running ``apply --json`` at the first event for which ``seen`` is true."""
     assert process.stdout is not None
     for line in process.stdout:
         if line.startswith("{") and seen(json.loads(line)):

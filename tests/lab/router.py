@@ -1,4 +1,4 @@
-"""A project's network with a router, made through the APIs of a lab's cluster as its user would."""
+"""A tenant network with a router, created through the cluster's APIs."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ CIDR, GATEWAY = "10.77.0.0/24", "10.77.0.1"
 
 @dataclass(frozen=True, slots=True)
 class Router:
-    """Neutron's ids; ``gateway`` is its address in the network."""
+    """Neutron's IDs, and in ``gateway`` the router's address on the network."""
 
     id: str
     network: str
     gateway: str = GATEWAY
 
     def answers(self, lab: Lab, node: str) -> bool:
-        """Whether it does from within the network, as the DHCP server's port on that node sees it."""
+        """Whether it answers a ping from the DHCP server's port on that node."""
         try:
             on(lab, node, "ip", "netns", "exec", f"qdhcp-{self.network}", "ping", "-c", "1", "-W", "1",
                self.gateway)
@@ -36,13 +36,13 @@ class Router:
         return True
 
     def namespaces(self, lab: Lab, node: str) -> set[str]:
-        """Those of its that the node has."""
+        """Its network namespaces on that node."""
         there = {line.split()[0] for line in on(lab, node, "ip", "netns", "list").splitlines()}
         return there & {f"qrouter-{self.id}", f"qdhcp-{self.network}"}
 
 
 def make_router(plane: ControlPlane, address: str) -> Router:
-    """One network with a subnet and a router in it; ``address`` is that of the APIs."""
+    """Create a network with a subnet and a router. ``address`` is the APIs' VIP."""
     password = plane.secrets()[ADMIN_SECRET]
     user = {"name": ADMIN, "password": password, "domain": {"name": DOMAIN}}
     scope = {"project": {"name": ADMIN_PROJECT, "domain": {"name": DOMAIN}}}
@@ -64,7 +64,7 @@ def make_router(plane: ControlPlane, address: str) -> Router:
 
 def _ask(lab: Lab, address: str, port: int, method: str, path: str, body: Mapping[str, object],
          token: str = "") -> tuple[Mapping[str, Mapping[str, str]], http.client.HTTPMessage]:
-    """The answer and its headers; fails with what was said where it is no success."""
+    """Return the response and its headers, or fail with the error."""
     connection = http.client.HTTPConnection(address, port)
     connection.sock = connect(lab, address, port)
     try:

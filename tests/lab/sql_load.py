@@ -1,4 +1,4 @@
-"""A client that inserts through an address of the lab, and remembers what was acknowledged."""
+"""A client that inserts rows into a database in the lab and records what was acknowledged."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ from fournines.lab.lab import Lab
 from lab.conftest import connect
 
 PERIOD_S, REPLY_S = 0.05, 3.0
-TABLE_S = 60.0   # a table that is made waits for the disks of slow machines
+TABLE_S = 60.0   # CREATE TABLE waits for the disks of slow machines
 TABLE = "load_of_a_test"
 
 
 class SqlLoad:
-    """Inserts one row after the other while it is open, whatever becomes of each. ``acknowledged`` are the
-    values whose commit was answered, with the time of the answer; one that failed may be there or not."""
+    """While open, inserts rows one after another. ``acknowledged`` has the committed values with their times.
+    A failed insert may or may not have been stored."""
 
     def __init__(self, lab: Lab, address: str, user: str, password: str, database: str) -> None:
         self._lab, self._address = lab, address
@@ -46,13 +46,13 @@ class SqlLoad:
         self._thread.join()
 
     def rows(self) -> set[int]:
-        """What is in the table now."""
+        """The table's current rows."""
         with self._connected() as connection, connection.cursor() as cursor:
             cursor.execute(f"SELECT value FROM {TABLE}")   # noqa: S608 - a constant
             return {int(value) for (value,) in cursor.fetchall()}
 
     def longest_gap_s(self) -> float:
-        """Between two acknowledgements that follow one another."""
+        """The longest time between two consecutive acknowledgements."""
         times = [at_s for _, at_s in self.acknowledged]
         return max((later - earlier for earlier, later in pairwise(times)), default=0.0)
 

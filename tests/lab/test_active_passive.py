@@ -1,8 +1,8 @@
-"""Pacemaker on real machines: only an address of the example, whose holder is lost, fenced and back again.
+"""Pacemaker with a single VIP, whose holder is lost, fenced and returns. test_services_together.py has the
+rest of the example.
 
-What else the example has is in test_services_together.py. Fencing is real: the stock fence_redfish on the
-nodes asks the lab's BMC, over TLS. One cluster for the whole file; a test leaves it whole. Timers are of a
-longer promise than the example's: the machine has other work.
+Fencing uses the stock fence_redfish and the lab's BMC, over TLS. All tests share one cluster and leave it
+healthy. The recovery target is longer than the example's, because the lab host is busy.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ RESTART = "membership: restart corosync.service"
 
 @pytest.fixture(scope="module")
 def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    """What of the example Pacemaker's membership alone needs, up and applied; taken down at the end."""
+    """The example's membership layer alone, booted and applied."""
     example = EXAMPLE.read_text()
     others = example[example.index("  database:"):example.index("  membership:")]
     changes = {"cluster: active-passive": "cluster: actpass", "recover_within: 20s": "recover_within: 30s",
@@ -38,7 +38,7 @@ def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[
 
 
 def holders(plane: ControlPlane) -> list[str]:
-    """Who has the VIP."""
+    """The nodes that have the VIP."""
     return plane.owners(ADDRESS, NODES)
 
 
@@ -51,7 +51,7 @@ def test_a_second_apply_changes_nothing(plane: ControlPlane) -> None:
     plane.needs_nothing()
 
 
-def test_status_says_when_fencing_was_proven(plane: ControlPlane) -> None:
+def test_status_shows_when_fencing_was_last_tested(plane: ControlPlane) -> None:
     status = plane.say("status", "--json").data
     seats = {seat["name"]: seat["holders"] for seat in status["seats"]}  # type: ignore[attr-defined]
     assert seats["vip internal"] == holders(plane)
@@ -69,7 +69,7 @@ def test_the_password_of_the_bmc_is_in_no_configuration_and_no_log(plane: Contro
         assert on(plane.lab, name, "stat", "-c", "%a %U", "/etc/corosync/authkey") == "400 root"
 
 
-async def test_samplers_tell_who_has_quorum_and_leave_nothing_running(plane: ControlPlane) -> None:
+async def test_samplers_report_quorum_and_leave_nothing_running(plane: ControlPlane) -> None:
     leaves = next(name for name in NODES if name not in holders(plane))
     stay = [name for name in NODES if name != leaves]
     doors = doors_of(open_cluster(plane.file), Via.LAB, None)
@@ -97,7 +97,7 @@ def test_the_holder_of_the_vip_loses_power(plane: ControlPlane) -> None:
     before = len(lab.bmc.actions())
     lab.machine(lost).power_off()
     eventually(lambda: holders(plane) not in ([], [lost]), f"another node than {lost} has the VIP")
-    # The agent finds it off, and turns it on: that it is fenced is known before anything starts elsewhere.
+    # The agent finds it off and powers it on. Fencing completes before anything starts elsewhere.
     assert {action.node for action in lab.bmc.actions()[before:]} == {lost}
     (taker,) = [name for name in holders(plane) if name != lost]
     assert f'target="{lost}"' in on(lab, taker, "crm_mon", "--one-shot", "--output-as=xml")
@@ -106,8 +106,8 @@ def test_the_holder_of_the_vip_loses_power(plane: ControlPlane) -> None:
     plane.needs_nothing()
 
 
-def test_nothing_is_taken_over_while_fencing_cannot_be_reached(plane: ControlPlane) -> None:
-    """Blocked, and says so, rather than twice active."""
+def test_nothing_is_taken_over_while_the_bmc_is_unreachable(plane: ControlPlane) -> None:
+    """The cluster blocks and reports it, instead of risking two active nodes."""
     lab, (lost,) = plane.lab, holders(plane)
     (witness, *_) = [name for name in NODES if name != lost]
     lab.bmc.stop()
@@ -124,15 +124,15 @@ def test_nothing_is_taken_over_while_fencing_cannot_be_reached(plane: ControlPla
     finally:
         lab.bmc.start()
     eventually(lambda: len(holders(plane)) == 1, "fencing succeeded, and one node has the VIP")
-    # A cleanup waits a minute for the answer of every member, also of one that is only just joining.
+    # A cleanup waits a minute for every member's reply, including one that is still joining.
     eventually(lambda: f"Online: [ {' '.join(NODES)} ]" in on(lab, witness, "crm_mon", "--one-shot"),
                f"{lost} is back")
     on(lab, witness, "crm_resource", "--cleanup")   # monitors of devices may have failed meanwhile
     plane.become_whole()
 
 
-def test_a_holder_that_clients_do_not_reach_gives_the_address_up(plane: ControlPlane) -> None:
-    """Its heartbeats go on over the other link: nobody is fenced, and it does not come back by itself."""
+def test_a_holder_that_clients_cannot_reach_gives_up_the_vip(plane: ControlPlane) -> None:
+    """Heartbeats continue on the other link, so no node is fenced. The VIP does not fail back."""
     lab, (cut,) = plane.lab, holders(plane)
     before = len(lab.bmc.actions())
     lab.machine(cut).cut("management")
@@ -147,8 +147,8 @@ def test_a_holder_that_clients_do_not_reach_gives_the_address_up(plane: ControlP
     assert holders(plane) == [taker]
 
 
-def test_a_cut_node_is_fenced_and_never_a_second_holder(plane: ControlPlane) -> None:
-    """Alive, on neither network: it may not go on."""
+def test_an_isolated_node_is_fenced_and_never_a_second_holder(plane: ControlPlane) -> None:
+    """It is alive but on neither network."""
     lab, (lost,) = plane.lab, holders(plane)
     before = len(lab.bmc.actions())
     for network in ("management", "replication"):
@@ -161,7 +161,7 @@ def test_a_cut_node_is_fenced_and_never_a_second_holder(plane: ControlPlane) -> 
     assert len(holders(plane)) == 1
 
 
-def test_another_token_restarts_one_member_at_a_time(plane: ControlPlane) -> None:
+def test_a_new_token_timeout_restarts_one_member_at_a_time(plane: ControlPlane) -> None:
     plane.change("cluster: actpass", "cluster: actpass\noverrides: {corosync.token: 2500ms}")
     assert open_cluster(plane.file).timers.ms("corosync.consensus") == 3000
     applied = plane.say("apply", "--json")

@@ -1,8 +1,8 @@
-"""Two nodes and an arbitrator on real machines, with two levels of fencing: the quorum device over TLS;
-the loss of a node, of the arbitrator, and of the first power switch; a start of one node alone.
+"""Two nodes and an arbitrator, with two fencing levels: the quorum device over TLS; the loss of a node, of
+the arbitrator and of the first fence device; and one node starting alone.
 
-Both levels are the stock fence_redfish. The second asks the lab's BMC, the first a forwarder of the test's
-before it, which can be taken away.
+Both levels use the stock fence_redfish. The second calls the lab's BMC directly, and the first through a
+forwarder that the tests can stop.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ FENCING = f"fencing:\n{level(1, FORWARDED)}{level(2, 443)}"
 
 @pytest.fixture(scope="module")
 def forwarder() -> list[subprocess.Popen[bytes]]:
-    """The process before the BMC, where it runs."""
+    """The forwarder's process, while it runs."""
     return []
 
 
@@ -74,7 +74,7 @@ def cut_off(forwarder: list[subprocess.Popen[bytes]]) -> None:
 
 
 def holders(plane: ControlPlane) -> list[str]:
-    """Who has the VIP."""
+    """The nodes that have the VIP."""
     return plane.owners(ADDRESS, MEMBERS)
 
 
@@ -87,7 +87,7 @@ def membership(plane: ControlPlane) -> dict[str, object]:
 
 
 def loses_power(plane: ControlPlane) -> tuple[str, str, list[str]]:
-    """Who held the VIP and is powered off, who has it now, and which addresses asked the BMC."""
+    """Power off the VIP holder. Returns it, the new holder, and the addresses that called the BMC."""
     lab, (lost,) = plane.lab, holders(plane)
     before = len(lab.bmc.actions())
     lab.machine(lost).power_off()
@@ -105,7 +105,7 @@ def test_every_invariant_holds_and_a_second_apply_changes_nothing(plane: Control
                                  "needs": 2, "margin": 1}
 
 
-def test_the_vote_is_given_over_tls_to_who_has_a_certificate(plane: ControlPlane) -> None:
+def test_the_vote_requires_tls_with_a_client_certificate(plane: ControlPlane) -> None:
     lab = plane.lab
     assert "client certificate required" in on(lab, ARBITRATOR, "corosync-qnetd-tool", "-s")
     clients = on(lab, ARBITRATOR, "corosync-qnetd-tool", "-l", "-v", "-c", "arb")
@@ -128,15 +128,15 @@ def test_the_second_level_fences_where_the_first_cannot_be_reached(
     cut_off(forwarder)
     try:
         _, taker, by = loses_power(plane)
-        assert set(by) == {OF_NODE[taker]}   # nobody forwards: the node itself asked the BMC
+        assert set(by) == {OF_NODE[taker]}   # no forwarder: the node called the BMC itself
     finally:
         forward(plane, forwarder)
     on(plane.lab, taker, "crm_resource", "--cleanup")   # monitors of the first level have failed
     plane.become_whole()
 
 
-def test_the_arbitrator_may_be_lost_and_nothing_stops(plane: ControlPlane) -> None:
-    """But nobody else may go then: no member is restarted."""
+def test_losing_the_arbitrator_stops_nothing(plane: ControlPlane) -> None:
+    """No further node may fail then, so apply restarts no member."""
     lab, (holder,) = plane.lab, holders(plane)
     lab.machine(ARBITRATOR).power_off()
     shown = dict[str, object]()
@@ -162,15 +162,15 @@ def test_the_arbitrator_may_be_lost_and_nothing_stops(plane: ControlPlane) -> No
     assert holders(plane) == [holder]
 
 
-def test_one_node_alone_begins_with_the_arbitrators_vote(plane: ControlPlane) -> None:
-    """With ``wait_for_all`` it would wait for the other for ever."""
+def test_one_node_starts_alone_with_the_arbitrators_vote(plane: ControlPlane) -> None:
+    """With ``wait_for_all`` it would wait for the other node forever."""
     lab = plane.lab
     for name in MEMBERS:
         lab.machine(name).power_off()
     before = len(lab.bmc.actions())
     lab.machine("node2").power_on()
     eventually(lambda: holders(plane) == ["node2"], "node2 alone has the VIP", timeout_s=240.0)
-    # That the other is off had to be known first.
+    # The other node had to be fenced first.
     assert {action.node for action in lab.bmc.actions()[before:]} == {"node1"}
     plane.become_whole()
 
@@ -191,7 +191,7 @@ def test_a_watchdog_is_refused_where_there_is_none(plane: ControlPlane) -> None:
     plane.become_whole()
 
 
-def test_an_arbitrator_is_taken_out_while_its_vote_is_not_needed(plane: ControlPlane) -> None:
+def test_an_arbitrator_is_removed_only_while_its_vote_is_not_needed(plane: ControlPlane) -> None:
     lab, written = plane.lab, plane.file.read_text().splitlines()
     (line,) = [each for each in written if f"name: {ARBITRATOR}" in each]
     plane.change(f"{line}\n", "")
@@ -219,6 +219,6 @@ def test_an_arbitrator_is_taken_out_while_its_vote_is_not_needed(plane: ControlP
             == "ActiveState=inactive"
     plane.needs_nothing()
     plane.become_whole()
-    lab.machine(ARBITRATOR).power_off()   # nobody asks for it
+    lab.machine(ARBITRATOR).power_off()   # no longer used
     loses_power(plane)
     plane.become_whole()

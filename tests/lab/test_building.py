@@ -1,4 +1,4 @@
-"""An image build that is ended: what is left of it must never be taken for an image, nor go on."""
+"""An aborted image build must stop, and must leave nothing that passes for an image."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ ensure(Path(sys.argv[1]), recipe_for(debian, archives(debian.codename)),
 
 
 def start_build(images: Path) -> subprocess.Popen[str]:
-    """A build in a process of its own, until it fetches packages."""
+    """Start a build in another process, and return once it downloads packages."""
     process = subprocess.Popen([sys.executable, "-c", BUILD, str(images)], stdout=subprocess.PIPE,
                                stderr=subprocess.STDOUT, text=True)
     assert process.stdout is not None
@@ -35,8 +35,8 @@ def start_build(images: Path) -> subprocess.Popen[str]:
     pytest.fail("the build ended before it fetched anything")
 
 
-def goes_on(images: Path) -> bool:
-    """Whether any process still works on it, or anything is mounted there."""
+def in_use(images: Path) -> bool:
+    """Whether any process or mount still uses the directory."""
     mounts = Path("/proc/self/mounts").read_text()
     return str(images) in mounts or any(str(images) in words for words in command_lines().values())
 
@@ -47,14 +47,14 @@ def test_a_killed_build_stops_at_once_and_leaves_nothing_that_looks_complete(can
         process.kill()
         process.communicate(timeout=TIMEOUT_S)
 
-    eventually(lambda: not goes_on(tmp_path), "everything of the build is gone")
+    eventually(lambda: not in_use(tmp_path), "everything of the build is gone")
     assert all(entry.name.startswith(".building-") for entry in tmp_path.iterdir())
 
 
-def test_an_interrupted_build_removes_what_it_made(can_host: None, tmp_path: Path) -> None:
+def test_an_interrupted_build_removes_its_files(can_host: None, tmp_path: Path) -> None:
     with start_build(tmp_path) as process:
         process.send_signal(signal.SIGINT)
         process.communicate(timeout=TIMEOUT_S)
 
-    assert not goes_on(tmp_path)
+    assert not in_use(tmp_path)
     assert list(tmp_path.iterdir()) == []

@@ -1,4 +1,4 @@
-"""Control groups of nodes that come and go at once."""
+"""Control groups of several nodes are created and removed concurrently."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ for _ in range(int(sys.argv[3])):
     assert all(directory.is_dir() for directory in group.visitors)
     group.remove()
 """
-TIMES = "500"   # finds it four times of five
+TIMES = "500"   # reproduces the race in four of five runs
 
 
-def test_one_node_s_group_is_made_while_another_s_is_removed(can_host: None) -> None:
-    """Whoever is the last takes the lab's own group away, perhaps while the next is made in it."""
+def test_creating_a_group_while_another_is_removed_succeeds(can_host: None) -> None:
+    """Removing the last node's group removes the lab's, perhaps while another is being created in it."""
     lab = f"groups-{os.getpid()}"
     started = [subprocess.Popen([sys.executable, "-c", COMES_AND_GOES, lab, node, TIMES],
                                 stderr=subprocess.PIPE, text=True) for node in ("node1", "node2", "node3")]

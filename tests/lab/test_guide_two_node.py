@@ -1,4 +1,4 @@
-"""The guide's two nodes: MySQL and RabbitMQ on DRBD, on machines with their own kernels, fenced for real."""
+"""The HA Guide's two nodes: MySQL and RabbitMQ on DRBD, on UML machines, with real fencing."""
 
 from __future__ import annotations
 
@@ -16,20 +16,20 @@ from lab.conftest import on
 from lab.controlplane import ControlPlane, one_at_a_time, up_and_applied
 
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "guide-two-node.yaml"
-# aio-pika's, of a connection that could not be made.
+# aio-pika leaks this when a connection attempt fails.
 pytestmark = [pytest.mark.filterwarnings(
     "ignore:coroutine 'Connection.close' was never awaited:RuntimeWarning")]
 NODES = ("node1", "node2")
-OF_BEFORE = ("CREATE DATABASE cloud;\nCREATE TABLE cloud.images (id INT PRIMARY KEY) ENGINE=InnoDB;\n"
+EXISTING = ("CREATE DATABASE cloud;\nCREATE TABLE cloud.images (id INT PRIMARY KEY) ENGINE=InnoDB;\n"
              "INSERT INTO cloud.images VALUES (1), (2);")
-FAILOVER_S = 300.0   # 115 s were seen; what is not timed here must not fail for its time
+FAILOVER_S = 300.0   # 115 s were observed; these tests must not fail on timing
 SEATS = {"database": "mysql", "broker": "rabbitmq"}   # and the volume of each
 ADDRESSES = {"database": "192.168.42.101", "broker": "192.168.42.100"}
 
 
-def databases_of_before(lab: Lab) -> None:
-    """node1 has been a database server for years."""
-    on(lab, "node1", "sh", "-c", f"echo '{OF_BEFORE}' | mariadbd --no-defaults --user=mysql --bootstrap "
+def existing_databases(lab: Lab) -> None:
+    """Give node1 existing databases."""
+    on(lab, "node1", "sh", "-c", f"echo '{EXISTING}' | mariadbd --no-defaults --user=mysql --bootstrap "
                                  "--innodb-buffer-pool-size=16M --innodb-buffer-pool-size-max=16M")
 
 
@@ -38,7 +38,7 @@ def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[
     """The example, up and applied; taken down at the end."""
     folder = tmp_path_factory.mktemp("guide")
     changes = {"cluster: guide": "cluster: test-guide", "vip: mysql,": "vip: mysql, existing_data: node1,"}
-    with up_and_applied(folder, EXAMPLE, changes, databases_of_before) as made:
+    with up_and_applied(folder, EXAMPLE, changes, existing_databases) as made:
         made.become_whole()
         yield made
 
@@ -53,7 +53,7 @@ def holder(plane: ControlPlane, seat: str) -> str:
 
 
 def devices(plane: ControlPlane, node: str) -> dict[str, dict[str, object]]:
-    """What the node says of its sides."""
+    """The state of the node's DRBD devices."""
     told = on(plane.lab, node, "python3", "-I", "-S", "/usr/lib/fournines/drbd_device.py", "facts")
     found = json.loads(told)
     assert isinstance(found, dict)
@@ -73,15 +73,15 @@ def test_pacemaker_finds_nothing_wrong(plane: ControlPlane) -> None:
     assert on(plane.lab, "node1", "sh", "-c", "crm_verify --live-check --verbose 2>&1") == ""
 
 
-def test_who_looks_whom_he_reaches_does_it_by_the_standard(plane: ControlPlane) -> None:
+def test_the_reach_agent_passes_ocf_tester(plane: ControlPlane) -> None:
     tested = ocf_tester(plane.lab, "node1", "reach", "p_of_a_test", host_list=" ".join(ADDRESSES.values()),
                         name="of-a-test")
     assert tested.returncode == 0, tested.output + tested.said
     assert "reach passed all tests" in tested.output
 
 
-def test_the_databases_of_before_are_on_the_volume(plane: ControlPlane) -> None:
-    """And still below it, under another name; who runs the database now does not matter."""
+def test_existing_databases_move_to_the_volume(plane: ControlPlane) -> None:
+    """A copy stays under the mount point, with another name."""
     rows = on(plane.lab, holder(plane, "database"),
               "mariadb", "-BNe", "SELECT id FROM cloud.images ORDER BY id")
     assert rows.split() == ["1", "2"]
@@ -111,7 +111,7 @@ def test_an_audit_of_the_running_nodes_sees_a_replica_without_its_disk(plane: Co
     plane.become_whole()
 
 
-def test_a_device_with_data_is_left_alone(plane: ControlPlane) -> None:
+def test_a_device_with_data_is_not_overwritten(plane: ControlPlane) -> None:
     for verb in ("create", "equal", "first", "format"):
         said = on(plane.lab, "node1", "sh", "-c",
                   f"python3 -I -S /usr/lib/fournines/drbd_device.py {verb} mysql 2>&1; echo exit $?")
@@ -119,13 +119,13 @@ def test_a_device_with_data_is_left_alone(plane: ControlPlane) -> None:
     plane.become_whole()
 
 
-def test_what_is_not_split_is_not_resolved(plane: ControlPlane) -> None:
+def test_recover_refuses_a_volume_without_split_brain(plane: ControlPlane) -> None:
     said = plane.say("recover", "split-brain", "mysql", "--discard", "node2", "--yes")
     assert said.code == 1
     assert "not split" in said.err
 
 
-def test_the_other_node_is_restarted_when_this_one_could_take_over(plane: ControlPlane) -> None:
+def test_a_node_restarts_only_when_the_other_can_take_over(plane: ControlPlane) -> None:
     plane.change("cluster: test-guide", "cluster: test-guide\noverrides: {corosync.token: 3500ms}")
     with loads(plane) as both:
         applied = plane.say("apply", "--json")
@@ -139,8 +139,8 @@ def test_the_other_node_is_restarted_when_this_one_could_take_over(plane: Contro
         assert "ping-timeout    \t17;" in shown, shown
 
 
-def test_who_alone_does_not_reach_the_gateway_gives_up_what_clients_ask_for(plane: ControlPlane) -> None:
-    """Heartbeats go on over the other cable: nobody is lost, and nobody fenced."""
+def test_the_only_node_that_cannot_reach_the_gateway_gives_up_its_services(plane: ControlPlane) -> None:
+    """Heartbeats continue on the other link, so no node is lost or fenced."""
     active = holder(plane, "database")
     (other,) = (node for node in NODES if node != active)
 
@@ -169,7 +169,7 @@ def test_a_power_loss_of_the_active_node_loses_nothing_acknowledged(plane: Contr
         plane.become_whole()   # fencing has turned it on again
     both.lose_nothing()
     for seat in SEATS:
-        assert holder(plane, seat) != active   # which is whole again, and gets nothing back
+        assert holder(plane, seat) != active   # it is healthy again, and nothing fails back
 
 
 def test_a_drill_in_maintenance_sees_nothing_recovered_and_no_volume_twice(plane: ControlPlane) -> None:
@@ -178,7 +178,7 @@ def test_a_drill_in_maintenance_sees_nothing_recovered_and_no_volume_twice(plane
     truths = {item["question"]: item["truth"] for item in said.data["verdicts"]}  # type: ignore[attr-defined]
     assert next(iter(truths.values())) == "true", said.out   # that the fault took effect
     assert truths[UNTOUCHED] == "true", said.out
-    # A node that is too busy to say what it holds makes them unknown.
+    # They are unknown while a node is too busy to report what it holds.
     assert "false" not in (truths["never two owners of the mount of /var/lib/mysql"],
                            truths["never two owners of the Primary role of /dev/drbd0"])
     plane.become_whole()
@@ -194,7 +194,7 @@ def test_nothing_is_taken_over_while_the_password_for_fencing_is_wrong(plane: Co
     plane.become_whole()
 
 
-def test_both_sides_are_the_same_again(plane: ControlPlane) -> None:
+def test_both_replicas_are_in_sync_again(plane: ControlPlane) -> None:
     for volume in SEATS.values():
         sides = [devices(plane, node)[volume] for node in NODES]
         assert {side["connection"] for side in sides} == {"Connected"}
@@ -204,5 +204,5 @@ def test_both_sides_are_the_same_again(plane: ControlPlane) -> None:
         assert first[0] == other[0]
 
 
-def test_a_loss_of_all_power_needs_nobody(plane: ControlPlane) -> None:
+def test_the_cluster_recovers_from_a_total_power_loss(plane: ControlPlane) -> None:
     lose_all_power(plane, loads(plane), NODES)

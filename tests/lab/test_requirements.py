@@ -1,4 +1,4 @@
-"""What a computer that cannot host a lab is told, in one line."""
+"""The one-line message on a host that cannot run a lab."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ pytestmark = pytest.mark.quick
 ASK = "from fournines.lab.requirements import demand; demand()"
 
 
-def test_a_computer_that_can_is_told_nothing(can_host: None) -> None:
+def test_a_suitable_host_has_no_findings(can_host: None) -> None:
     assert findings() == ()
     demand()
 
@@ -47,8 +47,8 @@ def test_missing_programs_are_named_by_package(can_host: None, monkeypatch: pyte
     assert refused.value.hint.startswith("apt-get install --no-install-recommends apt iproute2")
 
 
-def test_a_container_without_privileges_is_told_what_its_kernel_refuses(can_host: None) -> None:
+def test_an_unprivileged_container_is_told_what_the_kernel_refuses(can_host: None) -> None:
     bounded = ["setpriv", "--bounding-set=-sys_admin", "--inh-caps=-sys_admin"]
     done = subprocess.run([*bounded, sys.executable, "-c", ASK], capture_output=True, text=True, check=False)
 
-    assert "the kernel does not let this process make namespaces" in done.stderr
+    assert "the kernel does not let this process create namespaces" in done.stderr

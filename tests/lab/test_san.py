@@ -1,4 +1,5 @@
-"""MySQL and RabbitMQ on disks that three nodes share: one writer, whoever is lost, and no write with it."""
+"""MySQL and RabbitMQ on disks that three nodes share. Whichever node is lost, there is one writer and no
+write is lost."""
 
 from __future__ import annotations
 
@@ -15,11 +16,11 @@ from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, up_and_applied
 
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "three-node-shared-disk.yaml"
-# aio-pika's, of a connection that could not be made.
+# aio-pika leaks this when a connection attempt fails.
 pytestmark = [pytest.mark.filterwarnings(
     "ignore:coroutine 'Connection.close' was never awaited:RuntimeWarning")]
 NODES = ("node1", "node2", "node3")
-FAILOVER_S = 120.0   # 10 s are usual; what is not timed here must not fail for its time
+FAILOVER_S = 120.0   # 10 s are usual; these tests must not fail on timing
 
 
 @pytest.fixture(scope="module")
@@ -34,7 +35,7 @@ def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[
 
 
 def pacemaker_says(plane: ControlPlane) -> str:
-    """Where everything runs and what failed, for whoever reads why a test did."""
+    """Pacemaker's status, for failure messages."""
     return on(plane.lab, NODES[0], "crm_mon", "--one-shot", "--inactive", "--failcounts", "--operations")
 
 
@@ -62,7 +63,7 @@ def test_a_volume_is_mounted_where_its_service_runs(plane: ControlPlane) -> None
         assert holders(plane, f"volume {volume}") == holders(plane, seat)
 
 
-def test_nothing_is_made_over_a_file_system(plane: ControlPlane) -> None:
+def test_an_existing_file_system_is_not_formatted(plane: ControlPlane) -> None:
     (active,) = holders(plane, "database")
     for node in NODES:
         said = on(plane.lab, node, "sh", "-c",
@@ -72,7 +73,7 @@ def test_nothing_is_made_over_a_file_system(plane: ControlPlane) -> None:
     plane.become_whole()
 
 
-def test_one_apply_of_other_settings_starts_with_them_what_runs(plane: ControlPlane) -> None:
+def test_one_apply_restarts_services_with_their_new_settings(plane: ControlPlane) -> None:
     plane.change("buffer_pool_mib: 128", "buffer_pool_mib: 96")
     plane.change("disk_reserve_mb: 100", "disk_reserve_mb: 90")
     assert plane.say("verify").code == 0, "what is written and what runs are still the same"
@@ -91,8 +92,8 @@ def test_one_apply_of_other_settings_starts_with_them_what_runs(plane: ControlPl
     plane.needs_nothing()
 
 
-def test_a_restart_comes_to_its_end_though_its_apply_was_killed(plane: ControlPlane) -> None:
-    """It begins by telling Pacemaker that the broker is to stop, which would otherwise stay so."""
+def test_a_restart_completes_although_its_apply_was_killed(plane: ControlPlane) -> None:
+    """The restart first sets the broker's target role to Stopped, which must not stay."""
     def restarting() -> bool:
         asked = ("systemctl", "show", "--property=ActiveState", "--value", "fournines-restart.service")
         return "active" in {on(plane.lab, node, *asked) for node in NODES}
@@ -110,8 +111,8 @@ def test_a_restart_comes_to_its_end_though_its_apply_was_killed(plane: ControlPl
     plane.needs_nothing()
 
 
-def test_what_was_told_to_stop_is_told_and_started_again(plane: ControlPlane) -> None:
-    """A target role that somebody has left behind, which no cluster file knows."""
+def test_a_resource_stopped_by_hand_is_reported_and_started(plane: ControlPlane) -> None:
+    """The cluster file does not have that target role."""
     (node,) = holders(plane, "broker")
     on(plane.lab, node, "crm_resource", "--resource", "p_rabbitmq", "--meta",
        "--set-parameter", "target-role", "--parameter-value", "Stopped")
@@ -134,7 +135,7 @@ def test_an_agent_runs_the_real_service(plane: ControlPlane, agent: str, seat: s
     plane.become_whole()
 
 
-# One that is frozen, or whose disk hangs, loses its power too: it is fenced.
+# A node that is frozen, or whose disk hangs, is fenced and so loses power too.
 @pytest.mark.parametrize("loss", ["power", "freeze", "disk"])
 def test_a_lost_node_loses_nothing_and_never_writes_again(plane: ControlPlane, loss: str) -> None:
     (active,) = holders(plane, "database")
@@ -144,7 +145,7 @@ def test_a_lost_node_loses_nothing_and_never_writes_again(plane: ControlPlane, l
             machine.power_off()
         elif loss == "freeze":
             machine.freeze()
-        else:   # which hangs: nothing that is written to it ends or fails, and the node is well
+        else:   # writes neither complete nor fail, and the node looks healthy
             on(plane.lab, active, "fsfreeze", "--freeze", "/var/lib/mysql")
         both.wait_for_more(FAILOVER_S)
         assert {action.node for action in plane.lab.bmc.actions()[before:]} == {active}   # it was fenced
@@ -152,11 +153,11 @@ def test_a_lost_node_loses_nothing_and_never_writes_again(plane: ControlPlane, l
     both.lose_nothing()
     for seat in ("database", "volume mysql", "broker", "volume rabbitmq"):
         assert len(holders(plane, seat)) == 1, f"{seat}:\n{pacemaker_says(plane)}"
-        assert holders(plane, seat) != [active]   # which is whole again, and gets nothing back
+        assert holders(plane, seat) != [active]   # it is healthy again, and nothing fails back
 
 
-def test_a_loss_of_all_power_needs_nobody(plane: ControlPlane) -> None:
-    """Nor is a queue lost that was made just before, while Mnesia was late to write that it is to stay."""
+def test_the_cluster_recovers_from_a_total_power_loss(plane: ControlPlane) -> None:
+    """A queue declared just before survives, although Mnesia was late to record that."""
     (node,) = holders(plane, "broker")
     on(plane.lab, node, "rabbitmqctl", "eval", "spawn(fun() -> sys:suspend(mnesia_recover), "
                                                "timer:sleep(3000), sys:resume(mnesia_recover) end).")

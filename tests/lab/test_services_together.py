@@ -1,7 +1,7 @@
-"""The APIs beside their address and the network controller, run by Pacemaker on real machines, in full.
+"""The APIs with their VIP, and the network controller, as Pacemaker groups.
 
-One cluster for the whole file, in containers; a test leaves it whole. Its promise is longer than the
-example's, and each service has one process: the machine has other work.
+All tests share one cluster of containers and leave it healthy. Because the lab host is busy, the recovery
+target is longer than the example's and each service has one worker.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[
 
 
 def where(plane: ControlPlane, together: tuple[str, ...], witness: str = NODES[0]) -> str:
-    """The node that runs all of these resources; empty while that is no single one."""
+    """The node that runs all of these resources, or empty if no single node does."""
     told = on(plane.lab, witness, "sh", "-c", 'for each; do crm_resource --resource "$each" --locate; done',
               "sh", *together)
     nodes = [line.rpartition(": ")[2].split()[0] for line in told.splitlines() if " is running on: " in line]
@@ -52,7 +52,7 @@ def where(plane: ControlPlane, together: tuple[str, ...], witness: str = NODES[0
 
 
 def taken_over(plane: ControlPlane, together: tuple[str, ...], lost: str) -> str:
-    """The node that has all of them in place of ``lost``, once there is one."""
+    """Wait until another node than ``lost`` runs all of them, and return it."""
     (witness, *_) = [name for name in NODES if name != lost]
     eventually(lambda: where(plane, together, witness) not in ("", lost),
                f"another node has {', '.join(together)}", TAKEOVER_S)
@@ -82,7 +82,7 @@ def test_an_agent_runs_the_real_service(plane: ControlPlane, agent: str) -> None
     ("neutron-server", "p_neutron-server", "state_path", "/etc/neutron/neutron.conf", "p_keystone"),
     ("neutron-agent-dhcp", "p_neutron-dhcp-agent", "enable_isolated_metadata", "/etc/neutron/dhcp_agent.ini",
      "p_neutron-l3-agent")])
-def test_one_apply_writes_a_file_and_starts_what_runs_with_it_anew(
+def test_one_apply_rewrites_a_file_and_restarts_its_service(
         plane: ControlPlane, agent: str, resource: str, key: str, file: str, other: str) -> None:
     node = where(plane, AGENTS[agent])
     (unit, *_) = given(plane, agent)["unit"].split()
@@ -102,7 +102,7 @@ def test_one_apply_writes_a_file_and_starts_what_runs_with_it_anew(
 @pytest.mark.parametrize(("agent", "signal", "together"), [
     ("keystone", "KILL", API), ("glance-api", "STOP", API),
     ("neutron-linuxbridge-agent", "STOP", NETWORK)])
-def test_a_service_that_hangs_or_dies_is_started_again_alone(
+def test_only_the_service_that_hangs_or_dies_is_restarted(
         plane: ControlPlane, agent: str, signal: str, together: tuple[str, ...]) -> None:
     def processes() -> dict[str, str]:
         told = on(plane.lab, node, "systemctl", "show", "--property=MainPID", "--value", *units)
@@ -125,8 +125,8 @@ def test_a_service_that_hangs_or_dies_is_started_again_alone(
 
 @pytest.mark.parametrize("together", [pytest.param(API, id="api"),
                                       pytest.param(NETWORK, id="network")])
-def test_all_go_on_elsewhere_when_their_node_loses_power(plane: ControlPlane,
-                                                         together: tuple[str, ...]) -> None:
+def test_a_group_fails_over_when_its_node_loses_power(plane: ControlPlane,
+                                                      together: tuple[str, ...]) -> None:
     lost = where(plane, together)
     before = len(plane.lab.bmc.actions())
     plane.lab.machine(lost).power_off()
@@ -136,8 +136,8 @@ def test_all_go_on_elsewhere_when_their_node_loses_power(plane: ControlPlane,
     plane.needs_nothing()
 
 
-def test_other_settings_take_no_router_away(plane: ControlPlane) -> None:
-    """All agents are started anew, and the namespaces are still the same ones."""
+def test_new_settings_keep_routers_running(plane: ControlPlane) -> None:
+    """All agents restart, and their namespaces stay."""
     def seen(*what: str) -> str:
         return on(plane.lab, node, *what)
 
@@ -156,8 +156,8 @@ def test_other_settings_take_no_router_away(plane: ControlPlane) -> None:
     plane.become_whole()
 
 
-def test_a_router_and_its_network_go_on_with_the_network_controller(plane: ControlPlane) -> None:
-    """And nothing of it stays where the agents were, which would answer for addresses in use elsewhere."""
+def test_a_router_fails_over_with_the_network_controller(plane: ControlPlane) -> None:
+    """Nothing stays on the old node, where it would answer for addresses in use elsewhere."""
     def answers(node: str) -> None:
         eventually(lambda: router.answers(plane.lab, node), f"the router answers on {node}", TAKEOVER_S)
 

@@ -1,4 +1,4 @@
-"""A disk that containers of a lab share: one for all, and a power loss that loses what was not written."""
+"""A disk that containers share: all see the same data, and a power loss discards unsynced writes."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def sharing(can_host: None) -> Iterator[Lab]:
         yield made
 
 
-def test_all_see_the_same_disk_and_others_none(sharing: Lab) -> None:
+def test_only_the_sharing_nodes_see_the_disk(sharing: Lab) -> None:
     assert [machine.driver for machine in sharing.status().machines] == ["nspawn"] * 3
     on(sharing, "ctl1", "mkfs.xfs", "-q", DISK.path)
     told = [on(sharing, name, "blkid", "--probe", "--output", "value", "--match-tag", "UUID", DISK.path)
@@ -40,8 +40,8 @@ def test_all_see_the_same_disk_and_others_none(sharing: Lab) -> None:
         on(sharing, "ctl3", "stat", DISK.path)
 
 
-def test_a_disk_is_no_mount_that_who_unmounts_a_file_system_could_take(sharing: Lab) -> None:
-    """The resource agent Filesystem unmounts all that names its device."""
+def test_the_device_is_not_a_bind_mount(sharing: Lab) -> None:
+    """The Filesystem resource agent unmounts every mount that names its device."""
     assert DISK.path not in on(sharing, "ctl1", "cat", "/proc/mounts")
     on(sharing, "ctl1", "mount", DISK.path, "/mnt")
     assert [line.split()[1] for line in on(sharing, "ctl1", "cat", "/proc/mounts").splitlines()
@@ -65,9 +65,9 @@ def test_a_power_loss_keeps_what_was_synced_and_loses_what_was_not(sharing: Lab)
     assert on(sharing, "ctl1", "cat", "/mnt/synced") == "kept"
 
 
-def test_who_waits_for_a_frozen_file_system_can_be_killed_once_it_is_shut_down(
+def test_a_writer_blocked_on_a_frozen_file_system_exits_after_shutdown(
         can_host: None, tmp_path: Path) -> None:
-    """Else its machine would not die, nor the mount go away before this computer is started anew."""
+    """Otherwise its machine could not be powered off, and the mount would stay until the host reboots."""
     def run(*argv: object) -> None:
         subprocess.run(list(map(str, argv)), check=True, timeout=60)
 
@@ -93,7 +93,7 @@ def test_who_waits_for_a_frozen_file_system_can_be_killed_once_it_is_shut_down(
         run("umount", mount)
 
 
-def test_two_cannot_mount_it_at_once_here(sharing: Lab) -> None:
-    """The computer's kernel, which both machines share, knows the file system already. Others would not."""
+def test_a_second_mount_is_refused(sharing: Lab) -> None:
+    """The host's kernel already has the file system mounted. Real servers would not notice."""
     with pytest.raises(CommandFailed):
         on(sharing, "ctl2", "mount", "-t", "xfs", DISK.path, "/mnt")

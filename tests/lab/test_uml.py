@@ -1,4 +1,4 @@
-"""Machines with a kernel of their own: the same verbs, and what only such a machine can show."""
+"""User-Mode Linux machines: the same controls as containers, and what only their own kernel can show."""
 
 from __future__ import annotations
 
@@ -53,8 +53,8 @@ def test_nodes_get_the_machine_that_their_layers_need(mixed: Lab) -> None:
     assert on(mixed, "ctl1", "cat", "/etc/machine-id") != on(mixed, "ctl2", "cat", "/etc/machine-id")
 
 
-def test_a_kernel_and_its_processes_stay_on_one_processor(mixed: Lab) -> None:
-    """Where they wake each other on two, everything takes two to four times as long."""
+def test_a_kernel_and_its_processes_stay_on_one_core(mixed: Lab) -> None:
+    """Across two cores, their wake-ups make everything two to four times slower."""
     usable = sorted(os.sched_getaffinity(0))
     for number, name in enumerate(("ctl1", "ctl2")):
         directory = ControlGroup(NAME, name).directories[0]
@@ -74,7 +74,7 @@ def test_both_kinds_are_on_the_same_networks(mixed: Lab) -> None:
 
 
 def test_large_transfers_pass_between_the_kernels(mixed: Lab) -> None:
-    """Frames that the sender's kernel leaves uncut must not be lost on the way: TCP would crawl."""
+    """Unsegmented frames must not be dropped, or TCP would crawl."""
     receive = ("import socket\nlink = socket.create_server(('10.0.42.12', 7000)).accept()[0]\n"
                "got = 0\nwhile part := link.recv(1 << 16): got += len(part)\nprint(got)")
     send = ("import socket, time\nwhile True:\n try: link = socket.create_connection(('10.0.42.12', 7000))\n"
@@ -83,12 +83,11 @@ def test_large_transfers_pass_between_the_kernels(mixed: Lab) -> None:
                           stdout=subprocess.PIPE) as receiver:
         on(mixed, "ctl1", "python3", "-c", send)
         assert receiver.communicate(timeout=TIMEOUT_S)[0].strip() == str(32 << 20)
-    assert "eth1: Incoming GSO" not in mixed.machine("ctl2").console()   # how it complains of one it lost
+    assert "eth1: Incoming GSO" not in mixed.machine("ctl2").console()   # logged for a dropped frame
 
 
-def test_disks_answer_while_packets_come(mixed: Lab) -> None:
-    """User-Mode-Linux can forget an answer: the reader then waits until another one comes. Without the cure
-    that is most of the time."""
+def test_disk_reads_complete_under_network_load(mixed: Lab) -> None:
+    """Without threaded NAPI, UML loses disk completions and readers stall most of the time."""
     read = ("import mmap, os, time\nroom = mmap.mmap(-1, 4096)\nlate_s, end = 0.0, time.monotonic() + 10\n"
             "disk = os.open('/dev/ubda', os.O_RDONLY | os.O_DIRECT)\n"
             "while (began := time.monotonic()) < end:\n"
@@ -124,7 +123,7 @@ def test_a_power_loss_keeps_what_was_synced_and_loses_what_was_not(mixed: Lab) -
     eventually(lambda: hears(mixed, "ctl1", "192.168.42.12"), "ctl2 is back on the network")
 
 
-def test_who_is_inside_when_the_power_goes_is_thrown_out(mixed: Lab) -> None:
+def test_a_session_ends_when_the_power_is_cut(mixed: Lab) -> None:
     machine = mixed.machine("ctl2")
     with subprocess.Popen(machine.enter_argv(["sh", "-c", "echo in; exec sleep 1000"]), text=True,
                           stdout=subprocess.PIPE) as visitor:
@@ -138,7 +137,7 @@ def test_who_is_inside_when_the_power_goes_is_thrown_out(mixed: Lab) -> None:
     machine.wait_up(TIMEOUT_S)
 
 
-def test_an_orderly_shutdown_runs_to_its_end(mixed: Lab) -> None:
+def test_a_graceful_shutdown_completes(mixed: Lab) -> None:
     machine = mixed.machine("ctl2")
     on(mixed, "ctl2", "sh", "-c", "echo unsynced >/root/unsynced")
 
@@ -161,13 +160,13 @@ def test_a_reboot_from_inside_comes_back_by_itself(mixed: Lab) -> None:
         seen = run(machine.enter_argv(["cat", "/proc/sys/kernel/random/boot_id"]), accept=None,
                    timeout_s=TIMEOUT_S)
         return seen.returncode == 0 and seen.output.strip() != boot
-    eventually(back, "ctl2 has booted anew")
+    eventually(back, "ctl2 has rebooted")
     machine.wait_up(TIMEOUT_S)
     eventually(lambda: hears(mixed, "ctl1", "10.0.42.12"), "its network is back")
 
 
-def test_a_login_that_a_reboot_cut_short_ends(mixed: Lab) -> None:
-    """Before it is done OpenSSH does not ask whether the other is still there."""
+def test_a_login_interrupted_by_a_reboot_ends(mixed: Lab) -> None:
+    """OpenSSH sends no keepalives before the login completes."""
     machine = mixed.machine("ctl2")
     argv = json.loads(Places().lab(NAME).node("ctl2").state.read_text())["door"]
     (through,) = (word.partition("=")[2] for word in argv if word.startswith("-oProxyCommand="))
@@ -183,7 +182,7 @@ def test_a_login_that_a_reboot_cut_short_ends(mixed: Lab) -> None:
     machine.wait_up(TIMEOUT_S)
 
 
-def test_a_frozen_machine_is_silent_and_goes_on_when_thawed(mixed: Lab) -> None:
+def test_a_frozen_machine_is_silent_and_resumes_when_thawed(mixed: Lab) -> None:
     machine = mixed.machine("ctl2")
     with connect(mixed, "192.168.42.12") as client:
         assert client.recv(100).startswith(b"SSH-2.0")
@@ -191,7 +190,7 @@ def test_a_frozen_machine_is_silent_and_goes_on_when_thawed(mixed: Lab) -> None:
         try:
             assert machine.power is Power.FROZEN
             assert not hears(mixed, "ctl1", "192.168.42.12")   # its kernel has stopped too
-            with pytest.raises(CommandFailed, match="not finished"):   # the way in hangs, and can be left
+            with pytest.raises(CommandFailed, match="not finished"):   # a login hangs, and can be killed
                 run(machine.enter_argv(["true"]), timeout_s=1.0)
         finally:
             machine.thaw()
@@ -202,7 +201,7 @@ def test_a_frozen_machine_is_silent_and_goes_on_when_thawed(mixed: Lab) -> None:
     assert on(mixed, "ctl2", "hostname") == "ctl2"
 
 
-def test_a_cut_cable_stays_cut_over_a_power_cycle_and_the_way_in_stays(mixed: Lab) -> None:
+def test_a_cut_link_survives_a_power_cycle_and_logins_still_work(mixed: Lab) -> None:
     machine = mixed.machine("ctl2")
     machine.cut("management")
     machine.cut("replication")
@@ -217,12 +216,12 @@ def test_a_cut_cable_stays_cut_over_a_power_cycle_and_the_way_in_stays(mixed: La
     finally:
         machine.heal("management")
         machine.heal("replication")
-    eventually(lambda: hears(mixed, "ctl1", "10.0.42.12"), "the healed cable carries again")
-    with pytest.raises(LabError, match="no cable to storage"):
+    eventually(lambda: hears(mixed, "ctl1", "10.0.42.12"), "the restored link works")
+    with pytest.raises(LabError, match="no link to storage"):
         machine.cut("storage")
 
 
-def test_the_way_in_carries_bytes_both_ways_and_exit_codes(mixed: Lab) -> None:
+def test_exec_passes_binary_data_and_exit_codes(mixed: Lab) -> None:
     everything = bytes(range(256)) * 1024
     machine = mixed.machine("ctl1")
 
@@ -235,8 +234,8 @@ def test_the_way_in_carries_bytes_both_ways_and_exit_codes(mixed: Lab) -> None:
     assert on(mixed, "ctl1", "printf", "%s|", "a b", "", "$x'\"") == "a b||$x'\"|"
 
 
-def test_a_lab_without_what_is_needed_now_is_refused(mixed: Lab) -> None:
-    with pytest.raises(LabError, match="without the kernels or disks that are needed now on ctl3"):
+def test_a_lab_that_lacks_needed_hardware_is_refused(mixed: Lab) -> None:
+    with pytest.raises(LabError, match="lacks the kernels or disks that are now needed on ctl3"):
         mixed.up({"ctl3": Hardware("ctl3", ("drbd",))})
     assert mixed.up({"ctl1": Hardware("ctl1", ("drbd",))}).up
 

@@ -1,7 +1,7 @@
-"""sbd on real machines: two members and an arbitrator, and the BMC out of reach. Who is cut off then resets
-itself, and the other goes on once that must have happened; so does one whose sbd hangs.
+"""sbd with two members and an arbitrator. With the BMC unreachable, an isolated node resets itself and the
+other takes over once that must have happened. A node whose sbd hangs is reset too.
 
-The cluster file asks for a watchdog, and so the members have kernels of their own; the arbitrator has none.
+The watchdog gives the members their own kernels. The arbitrator is a container.
 """
 
 from __future__ import annotations
@@ -39,19 +39,19 @@ def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[
 
 
 def holders(plane: ControlPlane) -> list[str]:
-    """Who has the VIP."""
+    """The nodes that have the VIP."""
     return plane.owners(ADDRESS, MEMBERS)
 
 
 def booted(plane: ControlPlane, node: str) -> str:
-    """By which its kernel tells one boot from the next; empty while it is down."""
+    """The kernel's boot ID, or empty while the node is down."""
     with suppress(CommandFailed):
         return on(plane.lab, node, "cat", "/proc/sys/kernel/random/boot_id")
     return ""
 
 
-def test_who_is_cut_off_resets_itself_where_no_switch_answers(plane: ControlPlane) -> None:
-    """And only then does the other have its VIP."""
+def test_an_isolated_node_resets_itself_when_the_bmc_is_unreachable(plane: ControlPlane) -> None:
+    """The other node takes the VIP only after that."""
     plane.become_whole()
     lab, (lost,) = plane.lab, holders(plane)
     (taker,) = (name for name in MEMBERS if name != lost)
@@ -72,12 +72,12 @@ def test_who_is_cut_off_resets_itself_where_no_switch_answers(plane: ControlPlan
     said = on(lab, taker, "journalctl", "--output=short-unix", "--quiet")
     assert f"Self-fencing (reboot) by {lost}" in said
     taken_at = [float(line.split()[0]) for line in said.splitlines() if "Adding inet address" in line][-1]
-    # Both clocks are this computer's.
+    # Both nodes have the lab host's time.
     assert float(on(lab, lost, "sed", "-n", "s/^btime //p", "/proc/stat")) < taken_at
 
 
 @pytest.mark.parametrize("drill", ["hang-sbd-on-vip-holder", "kill-sbd-on-vip-holder"])
-def test_who_no_longer_feeds_its_watchdog_is_reset(plane: ControlPlane, drill: str) -> None:
+def test_a_node_that_stops_feeding_its_watchdog_is_reset(plane: ControlPlane, drill: str) -> None:
     (hit,) = holders(plane)
     before = booted(plane, hit)
     said = plane.say("drill", "run", drill, "--json")

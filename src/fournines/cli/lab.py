@@ -1,4 +1,4 @@
-"""``fournines lab``: real machines on this computer, and the verbs that one has for a machine."""
+"""``fournines lab``: create a lab on this host, control its machines, and run clients against it."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from fournines.lab.events import Event
     from fournines.lab.lab import Lab
 
-app = typer.Typer(no_args_is_help=True, help="Real machines on this computer, in namespaces of their own.")
+app = typer.Typer(no_args_is_help=True, help="Run a cluster as containers or UML machines on this host.")
 
 MachineName = Annotated[str, typer.Argument(metavar="NODE", help="Name of a node in the cluster file.")]
 Command = Annotated[list[str], typer.Argument(metavar="COMMAND...", help="Put -- before it.")]
@@ -35,7 +35,7 @@ Bare = Annotated[bool, typer.Option("--bare", help=(
 
 
 class Power(StrEnum):
-    """What to do to the power of a machine."""
+    """A power action."""
 
     ON = "on"
     OFF = "off"
@@ -52,7 +52,7 @@ class Bmc(StrEnum):
 
 
 class Cable(StrEnum):
-    """What to do to a cable."""
+    """A link action."""
 
     CUT = "cut"
     HEAL = "heal"
@@ -60,7 +60,7 @@ class Cable(StrEnum):
 
 @app.command()
 def check() -> int:
-    """Say whether this computer can host a lab. Exit code 0 if it can.
+    """Check whether this host can run a lab. Exit code 0 if it can.
 
     Example: `fournines lab check`
     """
@@ -70,7 +70,7 @@ def check() -> int:
         demand()
     except LabUnavailable as problem:
         print(problem.message)
-        print(f"to change that: {problem.hint}")
+        print(f"hint: {problem.hint}")
         return problem.exit_code
     print("a lab can run here")
     return 0
@@ -78,16 +78,16 @@ def check() -> int:
 
 @app.command()
 def image(file: MaybeFile = None, bare: Bare = False) -> int:
-    """Make what the machines of the cluster file boot from, so that the first `lab up` has only to boot them.
+    """Build the node image for a cluster file in advance, and print its path.
 
-    It takes about two minutes, fetches packages, and is kept for every lab until what goes into it changes.
+    This downloads packages and takes a few minutes. All labs share the image until its package list changes.
 
     Example: `fournines lab image examples/guide-two-node.yaml`
     """
     from fournines.lab.lab import Lab
 
     opened = open_cluster(file)
-    print(Lab(opened.cluster, progress=_tell).make_image(opened.hardware(), bare=bare))
+    print(Lab(opened.cluster, progress=_show_progress).make_image(opened.hardware(), bare=bare))
     return 0
 
 
@@ -101,7 +101,7 @@ def guest_image(as_json: Json = False) -> int:
     """
     from fournines.lab import guest
 
-    path = guest.ensure_guest_image(_tell)
+    path = guest.ensure_guest_image(_show_progress)
     print(json.dumps({"path": str(path), "disk_format": "raw", "user": guest.USER,
                       "min_ram_mb": guest.MIN_RAM_MB}, indent=1) if as_json else path)
     return 0
@@ -109,21 +109,22 @@ def guest_image(as_json: Json = False) -> int:
 
 @app.command()
 def up(file: MaybeFile = None,
-       machines_only: Annotated[bool, typer.Option("--machines-only", help="Boot, apply nothing.")] = False,
+       machines_only: Annotated[bool, typer.Option("--machines-only", help="Boot without applying.")] = False,
        own_kernel: Annotated[bool, typer.Option("--own-kernel", help=(
-           "Give every machine a Linux kernel of its own, also where no layer needs one."))] = False,
+           "Run every node under User-Mode Linux, even if no layer needs it."))] = False,
        as_json: Json = False, bare: Bare = False) -> int:
-    """Boot the machines of the cluster file on this computer, and apply the file to them.
+    """Boot the cluster file's nodes on this host, and apply the file to them.
 
-    What is up already is used; the image is built once. What a first boot began is taken back if it fails.
-    A machine is a container, or has a Linux kernel of its own (slower) where a layer needs one.
+    Running machines and a cached image are reused. A failed first boot is rolled back. Nodes are containers,
+    or slower User-Mode Linux machines if a layer needs its own kernel.
 
     Examples: `fournines lab up examples/three-controllers.yaml` · `fournines lab up --machines-only`
     """
     from fournines.lab.lab import Lab
 
     opened = open_cluster(file)
-    state = Lab(opened.cluster, progress=_tell).up(opened.hardware(), own_kernel=own_kernel, bare=bare)
+    state = Lab(opened.cluster, progress=_show_progress).up(opened.hardware(), own_kernel=own_kernel,
+                                                            bare=bare)
     opened.note_in_lab()
     if machines_only:
         if as_json:
@@ -134,8 +135,9 @@ def up(file: MaybeFile = None,
     return bring_about(opened, Via.LAB, None, as_json=as_json)
 
 
-def _tell(event: Event) -> None:
-    """Progress goes to standard error; the many small steps only to a person, in place."""
+def _show_progress(event: Event) -> None:
+    """Print progress to standard error. Details appear only on a terminal, on one line that is
+    overwritten."""
     if not event.detail:
         print(f"{event.about}: {event.message}", file=sys.stderr)
     elif sys.stderr.isatty():
@@ -144,7 +146,7 @@ def _tell(event: Event) -> None:
 
 @app.command()
 def status(file: MaybeFile = None, as_json: Json = False) -> int:
-    """Show the machines of the lab: power, addresses, cables.
+    """Show the lab's machines with their power state, addresses and links.
 
     Example: `fournines lab status`
     """
@@ -161,9 +163,9 @@ def status(file: MaybeFile = None, as_json: Json = False) -> int:
 
 @app.command()
 def down(file: MaybeFile = None) -> int:
-    """Power everything off and leave nothing behind but the image: no process, mount, namespace or disk.
+    """Power off and remove the lab: processes, mounts, namespaces and disks. The image stays.
 
-    The lab that was made from the file is meant, whatever the file says by now.
+    This removes the lab that was created from the file, even if the file has changed since.
 
     Example: `fournines lab down`
     """
@@ -171,13 +173,13 @@ def down(file: MaybeFile = None) -> int:
     from fournines.lab.teardown import take_down
 
     for name in labs_of(file):
-        take_down(name, Places(), _tell)
+        take_down(name, Places(), _show_progress)
     return 0
 
 
 @app.command()
 def shell(node: MachineName, cluster: ClusterOption = None) -> int:
-    """Open a shell on a machine, past its network.
+    """Open a root shell on a node. It works with all links cut.
 
     Example: `fournines lab shell ctl1`
     """
@@ -186,7 +188,7 @@ def shell(node: MachineName, cluster: ClusterOption = None) -> int:
 
 @app.command("exec", context_settings={"ignore_unknown_options": True, "allow_interspersed_args": False})
 def execute(node: MachineName, command: Command, cluster: ClusterOption = None) -> int:
-    """Run a command on a machine as root; its exit code is ours.
+    """Run a command on a node as root, and exit with its exit code.
 
     Example: `fournines lab exec ctl1 -- systemctl status mariadb`
     """
@@ -244,7 +246,7 @@ def tempest(
     opened = open_cluster(file)
     directory = opened.state / "tempest" / time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
     results = run_tempest(opened.cluster, admin_environment(opened), directory,
-                          Options(regex, not everything, concurrency, image, user, ram_mb), _tell)
+                          Options(regex, not everything, concurrency, image, user, ram_mb), _show_progress)
     if as_json:
         print(json.dumps({**asdict(results), "directory": str(directory)}, indent=1))
     else:
@@ -255,7 +257,7 @@ def tempest(
 @app.command()
 def power(node: MachineName, what: Annotated[Power, typer.Argument(help="What to do.")],
           cluster: ClusterOption = None) -> int:
-    """Power a machine on or off (as if the plug were pulled), shut it down, freeze or thaw it.
+    """Power a node on, cut its power, shut it down gracefully, or freeze or thaw it.
 
     Examples: `fournines lab power ctl1 off` · `fournines lab power ctl1 on`
     """
@@ -278,7 +280,7 @@ def power(node: MachineName, what: Annotated[Power, typer.Argument(help="What to
 
 @app.command()
 def freeze(node: MachineName, cluster: ClusterOption = None) -> int:
-    """Hang a machine: it keeps its addresses and connections and answers nobody.
+    """Hang a node. It keeps its addresses and connections but stops responding.
 
     Example: `fournines lab freeze ctl1`
     """
@@ -287,7 +289,7 @@ def freeze(node: MachineName, cluster: ClusterOption = None) -> int:
 
 @app.command()
 def thaw(node: MachineName, cluster: ClusterOption = None) -> int:
-    """Let a frozen machine go on.
+    """Resume a frozen node.
 
     Example: `fournines lab thaw ctl1`
     """
@@ -296,42 +298,41 @@ def thaw(node: MachineName, cluster: ClusterOption = None) -> int:
 
 @app.command()
 def throttle(node: MachineName,
-             percent: Annotated[int, typer.Argument(min=0, max=1000, help="Of one processor; 0: no limit.")],
+             percent: Annotated[int, typer.Argument(min=0, max=1000, help="Of one core; 0 for no limit.")],
              cluster: ClusterOption = None) -> int:
-    """Give a machine a share of one processor and no more, as a host does that has promised too much.
+    """Limit a node's CPU to simulate an overcommitted hypervisor.
 
     Examples: `fournines lab throttle ctl1 5` · `fournines lab throttle ctl1 0`
     """
     machine = _machine(node, cluster)
     machine.throttle(percent)
-    share = f"{percent} % of one processor" if percent else "as much of the processors as there is"
-    print(f"{node} gets {share}")
+    print(f"{node} is limited to {percent}% of one core" if percent else f"{node} has no CPU limit")
     return 0
 
 
 @app.command()
 def link(node: MachineName, network: Annotated[str, typer.Argument(metavar="NETWORK", help="A network.")],
          what: Annotated[Cable, typer.Argument(help="What to do.")], cluster: ClusterOption = None) -> int:
-    """Pull the cable of a machine to a network, or plug it in again.
+    """Cut a node's link to a network, or restore it.
 
     Examples: `fournines lab link ctl1 replication cut` · `fournines lab link ctl1 replication heal`
     """
     machine = _machine(node, cluster)
     if network not in machine.networks:
-        raise FourninesError(f"{node} has no cable to a network {network}",
+        raise FourninesError(f"{node} has no link to network {network}",
                              hint=f"it has: {', '.join(machine.networks)}")
     if what is Cable.CUT:
         machine.cut(network)
     else:
         machine.heal(network)
-    print(f"{node}: {network} is {'plugged in' if machine.has_link(network) else 'not plugged in'}")
+    print(f"{node}: the link to {network} is {'up' if machine.has_link(network) else 'down'}")
     return 0
 
 
 @app.command()
-def bmc(what: Annotated[Bmc | None, typer.Argument(help="Start it, or stop it: fencing then fails.")] = None,
+def bmc(what: Annotated[Bmc | None, typer.Argument(help="Start it, or stop it to make fencing fail.")] = None,
         cluster: ClusterOption = None, as_json: Json = False) -> int:
-    """Show the BMC that powers the machines from outside, for fence agents, and what was asked of it.
+    """Show the lab's Redfish BMC, which fence agents use, and its log of power actions.
 
     Examples: `fournines lab bmc` · `fournines lab bmc off`
     """
@@ -355,9 +356,9 @@ def bmc(what: Annotated[Bmc | None, typer.Argument(help="Start it, or stop it: f
 
 
 @app.command()
-def console(node: MachineName, lines: Annotated[int, typer.Option("--lines", min=0, help="0: all.")] = 100,
+def console(node: MachineName, lines: Annotated[int, typer.Option("--lines", min=0, help="0 for all.")] = 100,
             cluster: ClusterOption = None) -> int:
-    """Show what a machine wrote to its console, over all its boots.
+    """Show a node's console output, over all its boots.
 
     Example: `fournines lab console ctl1 --lines 20`
     """
@@ -368,12 +369,12 @@ def console(node: MachineName, lines: Annotated[int, typer.Option("--lines", min
 @app.command()
 def forward(
     target: Annotated[str, typer.Argument(metavar="[HOST:]PORT",
-                                          help="A port of a node or address; else of the VIP.")],
+                                          help="HOST is a node or an address; the default is the VIP.")],
     local_port: Annotated[int, typer.Option("--local-port", min=0, max=65535,
-                                            help="Port of this computer; 0: any that is free.")] = 0,
+                                            help="The loopback port; 0 picks a free one.")] = 0,
     cluster: ClusterOption = None,
 ) -> int:
-    """Make a port of the lab reachable on this computer's loopback until Ctrl-C.
+    """Forward a port on this host's loopback into the lab, until Ctrl-C.
 
     Examples: `fournines lab forward 5000 --local-port 5000` · `fournines lab forward ctl1:3306`
     """
@@ -386,7 +387,8 @@ def forward(
 
     async def relay() -> None:
         async with forwarded(fabric, where, local_port=local_port) as open_port:
-            print(f"{LOOPBACK}:{open_port} leads to {where.address}:{where.port} until Ctrl-C", flush=True)
+            print(f"forwarding {LOOPBACK}:{open_port} to {where.address}:{where.port} until Ctrl-C",
+                  flush=True)
             await asyncio.Event().wait()
 
     with contextlib.suppress(KeyboardInterrupt):

@@ -1,1 +1,1 @@
-"""Real machines on one machine: drivers, image, wires."""
+"""The lab: a cluster's nodes as containers or User-Mode Linux machines on one host."""

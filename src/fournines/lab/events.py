@@ -1,4 +1,4 @@
-"""What the lab says while it works: values handed to a callback; whoever shows them decides how."""
+"""Progress events, which the lab passes to a callback. The caller decides how to show them."""
 
 from __future__ import annotations
 
@@ -8,16 +8,17 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """``about`` is what is being worked on (``image``, a node's name, ``lab``), ``message`` what happens.
-    ``detail`` marks the many small ones (a package being unpacked) that a plain log leaves out."""
+    """One progress message."""
 
     about: str
+    """Its subject: ``image``, ``lab`` or a node's name."""
     message: str
     detail: bool = False
+    """Whether it is one of many small steps, such as a package, which a plain log omits."""
 
 
 Progress = Callable[[Event], None]
 
 
 def silently(event: Event) -> None:
-    """The callback of those who do not listen."""
+    """A callback that ignores events."""

@@ -1,4 +1,4 @@
-"""SSH keys of a lab: one pair that opens its nodes, and a host key of its own for every node."""
+"""A lab's SSH keys: one login key pair for all nodes, and a host key for each."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ PUBLIC_FILE = 0o644
 
 
 def make_pair(comment: str) -> tuple[bytes, bytes]:
-    """A fresh private key and its public half, in OpenSSH's formats."""
-    import asyncssh  # only here: it takes longer to load than a plan takes to make
+    """Generate a private and a public key, in OpenSSH's formats."""
+    import asyncssh  # imported late, because it loads slowly
 
     key = asyncssh.generate_private_key(KIND, comment)
     return key.export_private_key(), key.export_public_key()
@@ -28,7 +28,7 @@ def known_host(names: Sequence[str | IPv4Address], public: bytes) -> str:
 
 
 def write_login_key(path: Path, comment: str) -> bytes:
-    """Make the lab's own pair at ``path`` and ``path``.pub; the public half is returned."""
+    """Write a new key pair to ``path`` and ``path``.pub. Returns the public key."""
     private, public = make_pair(comment)
     write_durably(path, private)
     write_durably(path.with_name(f"{path.name}.pub"), public, PUBLIC_FILE)
@@ -36,7 +36,7 @@ def write_login_key(path: Path, comment: str) -> bytes:
 
 
 def ssh_config(cluster: Cluster, namespace: Path, key: Path, known_hosts: Path) -> str:
-    """An OpenSSH configuration with which ``ssh -F FILE NODE`` logs in from here, see ssh_config(5)."""
+    """An OpenSSH configuration with which ``ssh -F FILE NODE`` logs in from the lab host."""
     through = " ".join((f"nsenter --net={namespace}", *dial("%h", "%p")))
     hosts = "".join(f"Host {node.name}\n    HostName {node.management}\n" for node in cluster.nodes)
     return (f"{hosts}Host *\n    User root\n    IdentityFile {key}\n    IdentitiesOnly yes\n"

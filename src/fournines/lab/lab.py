@@ -1,6 +1,6 @@
-"""Lab: the machines of one cluster, on this computer. ``up`` makes them, ``down`` leaves nothing behind.
+"""Lab: the machines of one cluster on the lab host. ``up`` creates them and ``down`` removes them.
 
-Everything here blocks; call it with ``asyncio.to_thread`` where something else goes on.
+All methods block. In asynchronous code, call them with ``asyncio.to_thread``.
 """
 
 from __future__ import annotations
@@ -32,33 +32,37 @@ from fournines.lab.network.bridges import Fabric, client_address
 from fournines.lab.paths import Places
 from fournines.lab.requirements import demand
 
-BOOT_TIMEOUT_S = 300.0   # a second each on an idle computer
+BOOT_TIMEOUT_S = 300.0   # a container takes about a second on an idle host
 
 
 @dataclass(frozen=True, slots=True)
 class MachineStatus:
-    """``driver`` is what it is made of; ``links`` maps each of its networks to whether its cable is plugged
-    in and the machine on."""
+    """The current state of one machine."""
 
     name: str
     driver: Driver
     power: Power
     addresses: Mapping[str, str]
+    """Its address on each network."""
     links: Mapping[str, bool]
+    """For each network, whether the link is up and the machine is on."""
 
 
 @dataclass(frozen=True, slots=True)
 class LabStatus:
-    """A lab as it is now; ``clients`` maps each network to the address that clients in the fabric have.
-    ``bmc`` is None where it is not up."""
+    """The current state of a lab."""
 
     name: str
     up: bool
     image: str
+    """The key of its node image."""
     namespace: str
+    """The network namespace of its bridges and clients."""
     clients: Mapping[str, str]
+    """The clients' address on each network."""
     machines: tuple[MachineStatus, ...]
     bmc: BmcStatus | None = None
+    """None if the lab is not up."""
 
     def as_data(self) -> dict[str, object]:
         """Plain data for ``--json``."""
@@ -66,13 +70,13 @@ class LabStatus:
 
 
 class Lab:
-    """The lab of one cluster; its name is the cluster's. Nothing is touched before ``up``."""
+    """The lab of one cluster, which has the cluster's name. Nothing is created before ``up``."""
 
     def __init__(self, cluster: Cluster, *, places: Places | None = None,
                  progress: Progress = silently) -> None:
         self._cluster = cluster
-        self._everywhere = places or Places()
-        self._places = self._everywhere.lab(cluster.name)
+        self._roots = places or Places()
+        self._places = self._roots.lab(cluster.name)
         self._progress = progress
         self.fabric = Fabric(cluster)
 
@@ -82,7 +86,7 @@ class Lab:
 
     @property
     def ssh_config(self) -> Path:
-        """For ``ssh -F``: names the lab's key, its known hosts and the way into the fabric."""
+        """For ``ssh -F``: sets the lab's key, its known hosts and the proxy into its network."""
         return self._places.ssh_config
 
     @property
@@ -91,26 +95,26 @@ class Lab:
 
     @property
     def key(self) -> Path:
-        """The private key that opens every node, as root."""
+        """The private key for root on every node."""
         return self._places.key
 
     @property
     def machines(self) -> tuple[Machine, ...]:
         """In the order of the cluster file. Raises ``LabError`` when the lab is not up."""
         layout = self._layout()
-        return tuple(layout.machine(node.name, self._everywhere.images, self._places)
+        return tuple(layout.machine(node.name, self._roots.images, self._places)
                      for node in self._cluster.nodes)
 
     @property
     def drivers(self) -> Mapping[str, Driver]:
-        """What each machine is made of, by its name. Raises ``LabError`` when the lab is not up."""
+        """The driver of each machine, by name. Raises ``LabError`` when the lab is not up."""
         return {name: made.driver for name, made in self._layout().machines.items()}
 
     @property
     def bmc(self) -> Bmc:
-        """What powers the machines from outside, for fence agents on them."""
+        """The Redfish service through which fence agents power the machines."""
         management = self._cluster.networks["management"]
-        return Bmc(self._everywhere, self._places, client_address(self._cluster, management))
+        return Bmc(self._roots, self._places, client_address(self._cluster, management))
 
     def machine(self, name: str) -> Machine:
         """Raises ``LabError`` for a name that the cluster does not have."""
@@ -122,32 +126,36 @@ class Lab:
 
     def make_image(self, hardware: Mapping[str, Hardware] = MappingProxyType({}), *,
                    bare: bool = False) -> Path:
-        """What the machines boot from, made if it is not there: then ``up`` has only to boot them."""
-        return self._bootable(self._wanted(hardware), bare)[0]
+        """Build the node image unless it is cached, so that ``up`` only has to boot."""
+        return self._bootable(self._needed_machines(hardware), bare)[0]
 
     def up(self, hardware: Mapping[str, Hardware] = MappingProxyType({}), *, own_kernel: bool = False,
            timeout_s: float = BOOT_TIMEOUT_S, bare: bool = False) -> LabStatus:
-        """All machines on and open for logins. What is there already is used: a running machine is left
-        alone, one that is off is powered on with its disk. Interrupted, it takes back what it did.
+        """Power all machines on and wait until they accept logins.
 
-        ``hardware`` is what layers need of the nodes, by name; a node that needs a kernel or disks of its own
-        gets them, the rest are containers. ``own_kernel`` gives every node a kernel of its own."""
-        wanted = self._wanted(hardware, own_kernel=own_kernel)
-        with teardown.alone(self.name, self._everywhere):
+        A running machine is untouched, and one that is off boots from its disk. An interrupted call rolls
+        back.
+
+        ``hardware`` is what the layers need of each node. A node that needs its own kernel or disks gets
+        them, and the others are containers. ``own_kernel`` gives every node a kernel. ``bare`` gives the
+        nodes only a base system and a local package repository.
+        """
+        wanted = self._needed_machines(hardware, own_kernel=own_kernel)
+        with teardown.alone(self.name, self._roots):
             fresh = not self._places.state.exists()
             started: list[Machine] = []
             try:
                 if fresh:
                     self._prepare(wanted, bare)
                 else:
-                    self._refuse_lack(wanted, bare)
+                    self._check_sufficient(wanted, bare)
                 self.fabric.create()
                 self.bmc.start()
                 self._boot(started, timeout_s)
             except BaseException:
-                self._progress(Event("lab", "taking back what was begun"))
+                self._progress(Event("lab", "rolling back"))
                 if fresh:
-                    teardown.remove(self.name, self._everywhere, self._progress)
+                    teardown.remove(self.name, self._roots, self._progress)
                 else:
                     for machine in started:
                         machine.power_off()
@@ -155,7 +163,7 @@ class Lab:
         return self.status()
 
     def status(self) -> LabStatus:
-        """What there is now; also of a lab that is not up."""
+        """The current state. Also works for a lab that is not up."""
         clients = {network.name: str(client_address(self._cluster, network))
                    for network in self._cluster.networks.values()}
         up = self._places.state.exists()
@@ -165,11 +173,11 @@ class Lab:
                          self.bmc.status(tuple(machine.name for machine in machines)) if up else None)
 
     def down(self) -> None:
-        """See ``removal``."""
-        teardown.take_down(self.name, self._everywhere, self._progress)
+        """Power off and remove everything except the image."""
+        teardown.take_down(self.name, self._roots, self._progress)
 
     def inside(self, argv: Sequence[str] = ()) -> tuple[str, ...]:
-        """The command, run on this computer, that runs ``argv`` as a client in the lab's network."""
+        """The lab host command that runs ``argv`` on the lab's client network."""
         return self.fabric.inside(argv)
 
     def _status_of(self, machine: Machine) -> MachineStatus:
@@ -178,21 +186,22 @@ class Lab:
                              {name: str(address) for name, address in node.addresses.items()},
                              {name: machine.has_link(name) for name in machine.networks})
 
-    def _wanted(self, hardware: Mapping[str, Hardware], *, own_kernel: bool = False) -> Mapping[str, Made]:
-        """Its machines. Raises ``LabUnavailable`` where this computer cannot be host to them."""
+    def _needed_machines(self, hardware: Mapping[str, Hardware], *,
+                         own_kernel: bool = False) -> Mapping[str, Made]:
+        """The machines that the cluster needs. Raises ``LabUnavailable`` if this host cannot run them."""
         wanted = machines_of(self._cluster, hardware, own_kernel=own_kernel)
         demand(own_kernel=any(made.driver is Driver.UML for made in wanted.values()),
                shared_disks=any(disk.shared for made in wanted.values() for disk in made.disks))
         return wanted
 
     def _bootable(self, wanted: Mapping[str, Made], bare: bool) -> tuple[Path, str]:
-        """The image, and the name of what is made of it for own kernels; empty where no machine has one."""
+        """The image, and the name of its UML system, which is empty if no machine has its own kernel."""
         distro = DISTROS[self._cluster.distro]
         found = archives(distro.codename)
         recipe = recipe_for(distro, found, self._cluster.layers)
         if bare:
             recipe = bare_recipe(recipe, distro)
-        made = builder.ensure(self._everywhere.images, recipe, self._progress, self._used())
+        made = builder.ensure(self._roots.images, recipe, self._progress, self._images_in_use())
         kernels = any(machine.driver is Driver.UML for machine in wanted.values())
         if not kernels:
             return made, ""
@@ -200,7 +209,7 @@ class Lab:
         return made, uml_disk.ensure(made, mirrors, self._progress).name
 
     def _prepare(self, wanted: Mapping[str, Made], bare: bool) -> None:
-        """Keys, and the own files of every node; the state file comes last and says that all is there."""
+        """Write the keys and each node's files. The state file comes last and marks them complete."""
         made, system = self._bootable(wanted, bare)
         shutil.rmtree(self._places.nodes, ignore_errors=True)
         self.bmc.prepare()
@@ -238,19 +247,19 @@ class Lab:
             self._progress(Event(machine.name, "is up"))
 
     def _layout(self) -> Layout:
-        """As it was made. The cluster may have lost nodes since, which leaves their machines as they are."""
+        """The layout that the lab was created with. Machines of nodes since removed are left untouched."""
         layout = read_layout(self._places.state)
         if layout is None:
             raise LabError(f"lab {self.name} is not up", hint="fournines lab up CLUSTER_FILE")
         made = {name: machine.addresses for name, machine in layout.machines.items()}
         if any(made.get(node.name) != {name: str(address) for name, address in node.addresses.items()}
                for node in self._cluster.nodes):
-            raise LabError(f"lab {self.name} was made for other nodes or addresses than the cluster has now",
+            raise LabError(f"lab {self.name} was created for other nodes or addresses than the file has now",
                            hint="fournines lab down, then up again")
         return layout
 
-    def _refuse_lack(self, wanted: Mapping[str, Made], bare: bool) -> None:
-        """A lab that is up may have more than what is needed, not less."""
+    def _check_sufficient(self, wanted: Mapping[str, Made], bare: bool) -> None:
+        """An existing lab may have more than is needed, but not less."""
         if bare and not self._layout().bare:
             raise LabError(f"lab {self.name} was created without --bare, so its packages are installed",
                            hint="fournines lab down, then up again")
@@ -259,10 +268,10 @@ class Lab:
                    if (made.driver is Driver.UML and there[name].driver is not Driver.UML)
                    or set(made.disks) - set(there[name].disks)]
         if lacking:
-            raise LabError(f"lab {self.name} was made without the kernels or disks that are needed now on "
+            raise LabError(f"lab {self.name} lacks the kernels or disks that are now needed on "
                            f"{', '.join(lacking)}", hint="fournines lab down, then up again")
 
-    def _used(self) -> set[str]:
-        """The images that labs on this computer lie over."""
+    def _images_in_use(self) -> set[str]:
+        """The keys of the images that labs on this host use."""
         return {str(json.loads(state.read_text())["image"])
-                for state in self._everywhere.labs.glob("*/lab.json")}
+                for state in self._roots.labs.glob("*/lab.json")}

@@ -1,5 +1,5 @@
-"""Layout: what a lab was made of, as kept in its ``lab.json``. Whoever has it can name and power every
-machine without the cluster file, which may have changed since."""
+"""Layout: a lab's machines, as stored in its ``lab.json``. It suffices to name and power every machine
+without the cluster file, which may have changed since."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from fournines.lab.paths import LabPlaces
 
 
 class Driver(StrEnum):
-    """What a machine is made of."""
+    """How a machine is implemented."""
 
     NSPAWN = "nspawn"
     UML = "uml"
@@ -31,29 +31,34 @@ class Driver(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Made:
-    """One machine: its address in each network, the interface there, and the disks beside the first."""
+    """The definition of one machine."""
 
     driver: Driver
     addresses: Mapping[str, str]
+    """Its address on each network."""
     interfaces: Mapping[str, str]
+    """Its interface name on each network."""
     disks: tuple[Disk, ...] = ()
+    """Its disks, apart from the system disk."""
 
 
 @dataclass(frozen=True, slots=True)
 class Layout:
-    """``image`` is the image's key; ``system`` what is in it for machines with a kernel of their own, empty
-    where none has one. ``networks`` are all of the lab's, in the order of the cluster file."""
+    """The definition of one lab."""
 
     lab: str
     image: str
+    """The key of the node image."""
     system: str
+    """The UML system's directory in that image, or empty if no machine has its own kernel."""
     networks: tuple[str, ...]
+    """All networks, in the order of the cluster file."""
     machines: Mapping[str, Made]
     bare: bool = False
     """Whether the nodes started with only a base system."""
 
     def machine(self, name: str, images: Path, places: LabPlaces) -> Machine:
-        """KeyError for a name that it does not have."""
+        """Raises ``KeyError`` for an unknown name."""
         made = self.machines[name]
         cables = Cables(self.lab, list(self.machines), self.networks)
         if made.driver is Driver.NSPAWN:
@@ -65,22 +70,22 @@ class Layout:
 
 
 def choose(hardware: Hardware | None, *, own_kernel: bool = False) -> Driver:
-    """A container, unless a layer needs the machine's kernel or disks of its own there (or the user does).
-    Raises ``LabError`` for such a machine with a disk that it is to share."""
+    """A container, unless a layer or the user asks for a kernel or unshared disks. Raises ``LabError`` if
+    such a machine also has a shared disk."""
     asked = hardware or Hardware("")
     shares = [disk.path for disk in asked.disks if disk.shared]
     if own_kernel or asked.kernel_modules or asked.watchdog or len(shares) < len(asked.disks):
         if shares:
-            raise LabError(f"{asked.node} needs a kernel of its own, and is to share {', '.join(shares)}, "
-                           "which only containers can",
-                           hint="try the layers san and storage in labs of their own, without --own-kernel")
+            raise LabError(f"{asked.node} needs its own kernel and shares {', '.join(shares)}, "
+                           "but only containers can share disks",
+                           hint="try the layers san and storage in separate labs, without --own-kernel")
         return Driver.UML
     return Driver.NSPAWN
 
 
 def machines_of(cluster: Cluster, hardware: Mapping[str, Hardware], *,
                 own_kernel: bool = False) -> Mapping[str, Made]:
-    """What each node is to be made of. ``own_kernel``: each of them has a kernel of its own."""
+    """The machine for each node. ``own_kernel`` gives each its own kernel."""
     return {node.name: Made(choose(hardware.get(node.name), own_kernel=own_kernel),
                             {name: str(address) for name, address in node.addresses.items()},
                             rootfs.networks_of(cluster, node),
@@ -94,7 +99,7 @@ def write_layout(path: Path, layout: Layout) -> None:
 
 
 def read_layout(path: Path) -> Layout | None:
-    """None where the lab is not up. Raises ``LabError`` for what another version wrote."""
+    """None if the lab is not up. Raises ``LabError`` for a file from an incompatible version."""
     try:
         data = json.loads(path.read_text())
         machines = {name: Made(Driver(made["driver"]), made["addresses"], made["interfaces"],
@@ -106,4 +111,4 @@ def read_layout(path: Path) -> Layout | None:
         return None
     except (ValueError, KeyError, TypeError) as problem:
         raise LabError(f"{path} cannot be read: {type(problem).__name__} {problem}",
-                       hint="it is another version's: take the lab down and up again") from None
+                       hint="another version wrote it: take the lab down and up again") from None

@@ -1,12 +1,12 @@
-"""Where a lab keeps what it has on this computer; the only module that joins these paths.
+"""The lab's files on the lab host. No other module joins these paths.
 
-    /var/cache/fournines/images/HASH/       node images; stay when a lab goes
-    /var/lib/fournines/labs/NAME/           one lab; removed as a whole when it goes down
-        lab.json  ssh_config  known_hosts  key  key.pub
+    /var/cache/fournines/images/HASH/   node images, which outlive labs; guests/ and tools/ are alike
+    /var/lib/fournines/labs/NAME/       one lab; lab down removes it
+        lab.json  ssh_config  known_hosts  key  key.pub  hosts
         bmc/          password  authority.pem  certificate.pem  key.pem  process.json  actions.jsonl  log
         nodes/NODE/   machine.json  console.log  firmware
-                      a container's:            upper/ work/ root/ (overlay) srv/ (its /srv) data-N.img
-                      with its own kernel:      own.cow seed.tar data-N.img  start.json  memory/
+                      container:   upper/ work/ root/ (overlay) srv/ (its /srv) data-N.img
+                      own kernel:  own.cow seed.tar data-N.img  start.json  memory/
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from pathlib import Path
 
 @dataclass(frozen=True, slots=True)
 class NodePlaces:
-    """One node's directory and what is in it."""
+    """The paths in one node's directory."""
 
     directory: Path
 
@@ -27,7 +27,7 @@ class NodePlaces:
 
     @property
     def firmware(self) -> Path:
-        """There while the machine is on and no system runs yet."""
+        """Exists while the machine is powered on but has not begun to boot."""
         return self.directory / "firmware"
 
     @property
@@ -52,7 +52,7 @@ class NodePlaces:
 
     @property
     def own(self) -> Path:
-        """What it wrote over its system disk."""
+        """The copy-on-write file over its system disk."""
         return self.directory / "own.cow"
 
     @property
@@ -68,13 +68,13 @@ class NodePlaces:
         return self.directory / "memory"
 
     def data(self, number: int) -> Path:
-        """A disk of the layers'; one that nodes share is a hard link."""
+        """A data disk. A shared disk is a hard link."""
         return self.directory / f"data-{number}.img"
 
 
 @dataclass(frozen=True, slots=True)
 class BmcPlaces:
-    """The BMC's directory and what is in it."""
+    """The paths in the BMC's directory."""
 
     directory: Path
 
@@ -84,7 +84,7 @@ class BmcPlaces:
 
     @property
     def authority(self) -> Path:
-        """The certificate of who vouches for it."""
+        """The CA certificate."""
         return self.directory / "authority.pem"
 
     @property
@@ -111,7 +111,7 @@ class BmcPlaces:
 
 @dataclass(frozen=True, slots=True)
 class LabPlaces:
-    """One lab's directory and what is in it."""
+    """The paths in one lab's directory."""
 
     directory: Path
 
@@ -121,7 +121,7 @@ class LabPlaces:
 
     @property
     def key(self) -> Path:
-        """The private key that opens every node of this lab; its public half is beside it, ``.pub``."""
+        """The private login key for all nodes. The public key has the suffix ``.pub``."""
         return self.directory / "key"
 
     @property
@@ -151,7 +151,7 @@ class LabPlaces:
 
 @dataclass(frozen=True, slots=True)
 class Places:
-    """The roots of it all; tests use others."""
+    """The root directories. Tests use others."""
 
     images: Path = Path("/var/cache/fournines/images")
     labs: Path = Path("/var/lib/fournines/labs")

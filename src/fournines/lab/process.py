@@ -51,8 +51,8 @@ def run(argv: Sequence[str], *, timeout_s: float = 60.0, stdin: str = "",
 
 def run_telling(argv: Sequence[str], tell: Callable[[str], None], *, timeout_s: float,
                 env: Mapping[str, str] | None = None) -> None:
-    """Run to the end and hand over each line as it is written (stdout and stderr together). Raises
-    ``CommandFailed``. Whatever ends the wait (Ctrl-C too), the process is gone afterwards."""
+    """Run a command and pass each line of its stdout and stderr to ``tell``. Raises ``CommandFailed``. The
+    process is killed however the wait ends, Ctrl-C included."""
     try:
         process = subprocess.Popen(list(argv), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                    stderr=subprocess.STDOUT, env=_environment(env), text=True,
@@ -86,8 +86,8 @@ def run_telling(argv: Sequence[str], tell: Callable[[str], None], *, timeout_s: 
 
 
 def start_detached(argv: Sequence[str], log: Path, env: Mapping[str, str]) -> None:
-    """Start a process that outlives this one, in a session of its own, writing to the end of ``log``. Raises
-    ``CommandFailed`` when even that is impossible; how it then fares is for the caller to watch."""
+    """Start a process in a new session that outlives this one and appends to ``log``. Raises
+    ``CommandFailed`` if it cannot be launched. The caller must watch for later failures."""
     with log.open("ab") as file:
         try:
             subprocess.run(["setsid", "--fork", *argv], stdin=subprocess.DEVNULL, stdout=file, stderr=file,
@@ -99,7 +99,7 @@ def start_detached(argv: Sequence[str], log: Path, env: Mapping[str, str]) -> No
 
 
 def _environment(extra: Mapping[str, str] | None) -> dict[str, str]:
-    """C locale, so that what tools say can be read; the rest as it is here."""
+    """Our environment with the C locale, so that the output of tools can be parsed."""
     return {**os.environ, "LC_ALL": "C.UTF-8", **(extra or {})}
 
 
@@ -109,4 +109,4 @@ def _tail(lines: Sequence[str] | deque[str]) -> str:
 
 def _not_started(argv: Sequence[str], problem: OSError) -> CommandFailed:
     return CommandFailed(argv, NOT_FOUND, f"cannot be started: {problem.strerror}",
-                         hint=f"install {argv[0]}; `fournines lab check` says which package it is in")
+                         hint=f"install {argv[0]}; `fournines lab check` names its package")

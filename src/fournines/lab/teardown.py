@@ -1,4 +1,4 @@
-"""A lab goes, by its name and what is on the disk: its cluster file may have changed since, or be gone."""
+"""Removes a lab by its name and its files alone, because its cluster file may have changed or be gone."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from fournines.lab.paths import Places
 
 
 def take_down(name: str, everywhere: Places, progress: Progress = silently) -> None:
-    """Power off and remove all but the image: processes, mounts, network, control groups, disks."""
+    """Power off and remove processes, mounts, network, control groups and disks. The image stays."""
     if not everywhere.lab(name).directory.exists():
         Cables(name, (), ()).remove()
         return
@@ -28,13 +28,13 @@ def take_down(name: str, everywhere: Places, progress: Progress = silently) -> N
 
 
 def remove(name: str, everywhere: Places, progress: Progress) -> None:
-    """The same for whoever holds the lab already."""
+    """Like ``take_down``, for a caller that already holds the lab's lock."""
     places, cables = everywhere.lab(name), Cables(name, (), ())
-    bmc.stop(places.bmc)   # first: it must not power on what is powered off here
+    bmc.stop(places.bmc)   # first, so that it cannot power a machine on again
     if places.nodes.is_dir():
         for entry in sorted(places.nodes.iterdir()):
             progress(Event(entry.name, "power off"))
-            # To this, machines of all kinds are alike.
+            # Powering off is the same for every driver.
             NspawnMachine(name, entry.name, {}, places.node(entry.name), cables, Path()).power_off()
     cables.remove()
     shutil.rmtree(places.directory)
@@ -42,7 +42,7 @@ def remove(name: str, everywhere: Places, progress: Progress) -> None:
 
 @contextlib.contextmanager
 def alone(name: str, everywhere: Places) -> Iterator[None]:
-    """Hold the lab's directory (made if need be) against other commands that change the lab."""
+    """Lock the lab's directory, creating it if needed, against other commands that change the lab."""
     directory = everywhere.lab(name).directory
     everywhere.labs.mkdir(parents=True, exist_ok=True)
     with contextlib.suppress(FileExistsError):

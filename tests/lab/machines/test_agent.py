@@ -1,5 +1,5 @@
-"""Reaching real machines, past their network and over SSH: the agent's verbs that need a real system, and
-samplers that see a machine lose its power."""
+"""The agent's requests that need a real system, over the lab's transport and over SSH, and samplers during a
+power loss."""
 
 from __future__ import annotations
 
@@ -40,10 +40,10 @@ def ssh(lab: Lab, name: str) -> SshDoor:
     return SshDoor(name, Reach(name), SshFiles((lab.ssh_config,), ()))
 
 
-@pytest.fixture(params=["past the network", "over SSH"])
+@pytest.fixture(params=["local", "over SSH"])
 async def node(lab: Lab, request: pytest.FixtureRequest) -> AsyncIterator[PipeNode]:
     inside = CommandDoor("ctl1", lab.machine("ctl1").enter_argv())
-    reached = PipeNode(inside if request.param == "past the network" else ssh(lab, "ctl1"))
+    reached = PipeNode(inside if request.param == "local" else ssh(lab, "ctl1"))
     yield reached
     await reached.close()
 
@@ -54,7 +54,7 @@ async def facts(node: PipeNode, *units: str) -> dict[str, dict[str, JsonValue]]:
     return {unit: value for unit, value in reply.items() if isinstance(value, dict)}
 
 
-async def test_units_are_started_looked_at_and_stopped(node: PipeNode) -> None:
+async def test_units_are_started_inspected_and_stopped(node: PipeNode) -> None:
     name, absent = "fournines-steady.service", "no-such.service"
     replies = await node.ask([
         WriteFile(f"/etc/systemd/system/{name}", STEADY.encode()), Unit("daemon-reload"),
@@ -84,7 +84,7 @@ async def test_a_unit_that_does_not_start_says_why(node: PipeNode) -> None:
     assert "not found" in reply.reason
 
 
-async def test_packages_are_looked_at_and_an_installation_leaves_nothing_behind(node: PipeNode) -> None:
+async def test_packages_are_queried_and_an_installation_cleans_up(node: PipeNode) -> None:
     known, policy, failed, after, theirs = await node.ask([
         PackageFacts(("openssh-server", "no-such-package")),
         InstallPackages(("openssh-server",), timeout_s=120),
@@ -124,7 +124,7 @@ async def test_the_samplers_see_a_machine_lose_its_power_and_come_back(lab: Lab)
         assert len(samples.sessions["ctl2"]) > 1
 
 
-async def test_a_machine_that_is_off_is_unreachable_and_answers_again_once_on(lab: Lab) -> None:
+async def test_a_machine_is_unreachable_while_off_and_answers_once_on(lab: Lab) -> None:
     machine = lab.machine("ctl3")
     node = PipeNode(ssh(lab, "ctl3"))
     who = Run(("hostname",))

@@ -1,4 +1,4 @@
-"""An audit of running machines over SSH changes nothing there, and runs what it says and nothing else."""
+"""A live audit over SSH changes nothing on the nodes, and runs only the commands that it prints."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ CHANGES = ("open", "openat", "creat", "unlink", "unlinkat", "rename", "renameat"
 
 @pytest.fixture
 def configured(lab: Lab) -> Iterator[Lab]:
-    """ctl1 with a file that everybody may read and one that only root may, and a user who is not root."""
+    """ctl1 with a world-readable file, a file that only root can read, and an unprivileged user."""
     script = ("systemctl enable --quiet haproxy && mkdir -p /etc/haproxy /etc/aodh && "
               "printf '%s' \"$1\" >/etc/haproxy/haproxy.cfg && "
               "umask 077 && printf '%s' \"$2\" >/etc/aodh/aodh.conf && useradd --create-home auditor && "
@@ -47,7 +47,7 @@ def audit(lab: Lab, *argv: str) -> subprocess.CompletedProcess[str]:
 
 
 def state(lab: Lab) -> Mapping[str, str]:
-    """Path -> kind, mode, owner, size and time of the last change of whatever sort, of all files of ctl1."""
+    """The type, mode, owner, size and ctime of every file on ctl1, by path."""
     pruned = " -o ".join(f"-path {path}" for path in CHANGED_BY_A_LOGIN)
     listed = on(lab, "ctl1", "sh", "-c",
                 f"find / \\( {pruned} \\) -prune -o -printf '%p\\t%y %m %u %g %s %C@\\n'")
@@ -55,7 +55,7 @@ def state(lab: Lab) -> Mapping[str, str]:
 
 
 def test_no_file_changes(configured: Lab) -> None:
-    state(configured)   # an overlay makes notes of its own where it is read for the first time
+    state(configured)   # an overlay changes metadata on the first read
     before = state(configured)
     assert len(before) > 10_000
     done = audit(configured, "--host", "ctl1")
@@ -91,7 +91,7 @@ def _status(pid: int) -> str:
 
 
 def _outside(lab: Lab, name: str, inside: str) -> int:
-    """The number that a process of a machine has on this computer."""
+    """The host's PID for a process on a node."""
     here = on(lab, name, "readlink", f"/proc/{inside}/ns/pid")
     for path in Path("/proc").glob("[0-9]*"):
         try:
@@ -115,7 +115,7 @@ def of_the_agent(log: Path) -> list[str]:
             begun[pid] = call.removesuffix("<unfinished ...>")
             continue
         call = re.sub(r"<\.\.\. \w+ resumed>", lambda _, pid=pid: begun.pop(pid, ""), call)
-        # A child's calls may stand before that which started it.
+        # A child's calls may be logged before the call that started it.
         started = re.search(r"^(?:clone3?|v?fork)\b.*= \d+ /\* (\d+) in", call)
         if started:
             parents[started[1]] = pid
@@ -130,7 +130,7 @@ def of_the_agent(log: Path) -> list[str]:
 
 
 def changes(call: str) -> bool:
-    """Whether a call may change a file; one that opens it, where that is for more than reading."""
+    """Whether a system call may change a file. Opening one read-only does not."""
     name = call.partition("(")[0]
     if name in ("open", "openat"):
         return "/dev/null" not in call and re.search(r"O_WRONLY|O_RDWR|O_CREAT|O_TRUNC", call) is not None
@@ -150,7 +150,7 @@ def test_no_command_runs_but_those_that_are_printed_and_none_changes_a_file(
     assert [call for call in calls if changes(call)] == []
 
 
-def test_who_is_not_root_is_told_what_could_not_be_read(configured: Lab) -> None:
+def test_an_unprivileged_user_is_told_what_could_not_be_read(configured: Lab) -> None:
     done = audit(configured, "--host", "auditor@ctl1", "--no-sudo")
     assert "HAP001" in done.stdout
     assert "could not be read: Permission denied" in done.stdout

@@ -1,4 +1,4 @@
-"""Fencing as in any cluster: Debian's own ``fence_redfish`` on a node, the lab's BMC outside."""
+"""Fencing with Debian's ``fence_redfish`` on a node and the lab's BMC outside."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ pytestmark = pytest.mark.only_on("zed")   # only that image has the fence agents
 
 
 def fence(lab: Lab, action: str, *, victim: str = "ctl2", by: str = "ctl1", password: str = "") -> Finished:
-    """Its parameters come by standard input, as Pacemaker gives them."""
+    """Run the agent with its parameters on standard input, as Pacemaker does."""
     access = lab.bmc.access(("ctl1", "ctl2", "ctl3"))
     told = {"action": action, "ip": access.address, "username": access.user,
             "password": password or lab.bmc.password, "systems_uri": access.systems[victim]}
@@ -64,7 +64,7 @@ def test_a_reboot_gives_a_new_boot(lab: Lab) -> None:
     assert boot() != before
 
 
-def test_who_loses_its_power_in_its_firmware_does_not_boot(lab: Lab) -> None:
+def test_a_power_loss_during_the_firmware_delay_cancels_the_boot(lab: Lab) -> None:
     machine = lab.machine("ctl2")
     machine.power_off()
     begun = machine.enter_firmware()
@@ -76,7 +76,7 @@ def test_who_loses_its_power_in_its_firmware_does_not_boot(lab: Lab) -> None:
     assert machine.power is Power.OFF
 
 
-def test_a_bmc_that_is_started_anew_lets_who_is_in_the_firmware_boot(lab: Lab) -> None:
+def test_a_restarted_bmc_boots_machines_in_their_firmware_delay(lab: Lab) -> None:
     machine = lab.machine("ctl2")
     machine.power_off()
     machine.enter_firmware()
@@ -99,7 +99,7 @@ def test_a_frozen_machine_is_fenced(lab: Lab) -> None:
     assert machine.power is Power.OFF
 
 
-def test_fencing_needs_the_password_the_cable_and_the_bmc(lab: Lab) -> None:
+def test_fencing_needs_the_password_the_link_and_the_bmc(lab: Lab) -> None:
     assert fence(lab, "off", password="guess").returncode == 1
     lab.bmc.stop()
     assert fence(lab, "off").returncode == 1
@@ -113,7 +113,7 @@ def test_fencing_needs_the_password_the_cable_and_the_bmc(lab: Lab) -> None:
     assert lab.machine("ctl2").power is Power.ON
 
 
-def test_the_bmc_is_in_the_lab_and_nowhere_else(lab: Lab) -> None:
+def test_the_bmc_listens_only_in_the_lab(lab: Lab) -> None:
     access = lab.bmc.access(())
     listens = ("ss", "--no-header", "--listening", "--tcp", "--numeric")
     assert f"{access.address}:{access.port} " in run(lab.inside(listens)).output
@@ -124,7 +124,7 @@ def test_the_bmc_is_in_the_lab_and_nowhere_else(lab: Lab) -> None:
     assert lab.bmc.password not in run(["ps", "-eo", "args"]).output
 
 
-def test_nodes_trust_the_labs_authority_and_others_do_not(lab: Lab) -> None:
+def test_only_nodes_trust_the_labs_ca(lab: Lab) -> None:
     access = lab.bmc.access(())
     url = f"https://{access.address}:{access.port}/redfish/v1"
 

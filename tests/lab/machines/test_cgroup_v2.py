@@ -1,4 +1,4 @@
-"""The same machines on a host with cgroup v2: its hierarchy is mounted over this host's, for one process."""
+"""Machines on a host with cgroup v2, simulated by mounting it over the host's hierarchy for one process."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ finally:
 """
 
 
-def test_a_machine_lives_freezes_and_dies_under_cgroup_v2(lab: Lab) -> None:
+def test_a_machine_boots_freezes_and_powers_off_under_cgroup_v2(lab: Lab) -> None:
     name = f"{lab.name}-v2"
     program = PROGRAM.format(tests=str(Path(__file__).parents[2]), name=name)
 

@@ -1,4 +1,4 @@
-"""The verbs of a machine, each by what others see of it."""
+"""Each control of a machine, checked by its effect on other nodes and clients."""
 
 from __future__ import annotations
 
@@ -27,12 +27,12 @@ def test_nodes_boot_debian_with_their_own_names_and_addresses(lab: Lab, release:
     assert tmp == ("/" if release == "zed" else "/tmp")   # as on a real host: Debian 13 mounts a tmpfs there
 
 
-def test_nodes_hear_each_other_on_every_network(lab: Lab) -> None:
+def test_nodes_reach_each_other_on_every_network(lab: Lab) -> None:
     assert hears(lab, "ctl1", "192.168.42.12")
     assert hears(lab, "ctl3", "10.0.42.11")
 
 
-def test_one_logs_in_over_real_ssh_with_host_keys_checked(lab: Lab) -> None:
+def test_ssh_logs_in_with_host_keys_checked(lab: Lab) -> None:
     ssh = ["ssh", "-F", str(lab.ssh_config), "-o", "BatchMode=yes"]
 
     assert run([*ssh, "ctl2", "hostname"], timeout_s=60.0).output == "ctl2\n"
@@ -40,7 +40,7 @@ def test_one_logs_in_over_real_ssh_with_host_keys_checked(lab: Lab) -> None:
     assert len(keys) == 3
 
 
-def test_srv_takes_the_attributes_that_a_replicated_file_system_needs(lab: Lab) -> None:
+def test_srv_supports_the_extended_attributes_that_glusterfs_needs(lab: Lab) -> None:
     program = "import os; os.setxattr('/srv', 'trusted.x', b'1'); print(os.getxattr('/srv', 'trusted.x'))"
 
     assert on(lab, "ctl1", "python3", "-c", program) == "b'1'"
@@ -48,7 +48,7 @@ def test_srv_takes_the_attributes_that_a_replicated_file_system_needs(lab: Lab) 
     on(lab, "ctl1", "test", "-c", "/dev/fuse")
 
 
-def test_up_leaves_running_machines_alone(lab: Lab) -> None:
+def test_up_does_not_restart_running_machines(lab: Lab) -> None:
     started = [on(lab, machine.name, "stat", "--format=%Y", "/proc/1") for machine in lab.machines]
 
     lab.up()
@@ -69,10 +69,10 @@ def test_a_throttled_machine_gets_its_share_and_no_more(lab: Lab) -> None:
     finally:
         machine.throttle(0)
     assert machine.throttled == 0
-    eventually(lambda: float(on(lab, "ctl3", *work)) > 0.4, "ctl3 has more again, when others leave it any")
+    eventually(lambda: float(on(lab, "ctl3", *work)) > 0.4, "ctl3 gets more CPU time again")
 
 
-def test_a_power_loss_says_nothing_to_peers_and_loses_no_disk(lab: Lab) -> None:
+def test_a_power_loss_is_silent_and_keeps_the_disk(lab: Lab) -> None:
     machine = lab.machine("ctl2")
     on(lab, "ctl2", "sh", "-c", "echo kept | tee /srv/kept /root/kept && sync")
     loses_power_without_a_word(lab, "ctl2", "192.168.42.12")
@@ -85,7 +85,7 @@ def test_a_power_loss_says_nothing_to_peers_and_loses_no_disk(lab: Lab) -> None:
     eventually(lambda: hears(lab, "ctl1", "192.168.42.12"), "ctl2 is back on the network")
 
 
-def test_an_orderly_shutdown_runs_to_its_end(lab: Lab) -> None:
+def test_a_graceful_shutdown_completes(lab: Lab) -> None:
     machine = lab.machine("ctl2")
 
     machine.shut_down()
@@ -96,7 +96,7 @@ def test_an_orderly_shutdown_runs_to_its_end(lab: Lab) -> None:
     machine.wait_up()
 
 
-def test_a_frozen_machine_is_silent_and_goes_on_where_it_was(lab: Lab) -> None:
+def test_a_frozen_machine_is_silent_and_resumes_when_thawed(lab: Lab) -> None:
     machine = lab.machine("ctl3")
     with connect(lab, "192.168.42.13") as client:
         client.settimeout(60.0)
@@ -104,11 +104,11 @@ def test_a_frozen_machine_is_silent_and_goes_on_where_it_was(lab: Lab) -> None:
         machine.freeze()
         try:
             assert machine.power == "frozen"
-            assert not hears(lab, "ctl1", "192.168.42.13")   # its kernel, which is this computer's, would
+            assert not hears(lab, "ctl1", "192.168.42.13")   # the shared kernel would otherwise answer
             machine.cut("management")
             machine.heal("management")
             assert not hears(lab, "ctl1", "192.168.42.13")
-            with pytest.raises(CommandFailed, match="not finished"):   # the way in hangs too, and can be left
+            with pytest.raises(CommandFailed, match="not finished"):   # exec hangs too, and can be killed
                 run(machine.enter_argv(["true"]), timeout_s=1.0)
         finally:
             machine.thaw()
@@ -129,7 +129,7 @@ def test_a_frozen_machine_can_lose_power(lab: Lab) -> None:
     assert on(lab, "ctl3", "hostname") == "ctl3"
 
 
-def test_a_cut_cable_stays_cut_over_a_power_cycle_until_it_is_healed(lab: Lab) -> None:
+def test_a_cut_link_survives_a_power_cycle_until_it_is_restored(lab: Lab) -> None:
     machine = lab.machine("ctl3")
     machine.cut("replication")
     try:
@@ -146,12 +146,12 @@ def test_a_cut_cable_stays_cut_over_a_power_cycle_until_it_is_healed(lab: Lab) -
         assert machine.has_link("management")
     finally:
         machine.heal("replication")
-    eventually(lambda: hears(lab, "ctl1", "10.0.42.13"), "the healed cable carries again")
-    with pytest.raises(LabError, match="no cable to storage"):
+    eventually(lambda: hears(lab, "ctl1", "10.0.42.13"), "the restored link works")
+    with pytest.raises(LabError, match="no link to storage"):
         machine.cut("storage")
 
 
-def test_a_split_parts_nodes_but_not_clients(lab: Lab) -> None:
+def test_a_partition_separates_nodes_but_not_clients(lab: Lab) -> None:
     lab.fabric.part([["ctl1"], ["ctl2", "ctl3"]])
     try:
         assert not hears(lab, "ctl1", "192.168.42.12")
@@ -171,7 +171,7 @@ def test_a_client_in_the_fabric_is_on_the_nodes_networks(lab: Lab) -> None:
     assert hears(lab, "ctl1", client)
 
 
-def test_the_way_in_carries_bytes_both_ways(lab: Lab) -> None:
+def test_exec_passes_binary_data_both_ways(lab: Lab) -> None:
     everything = bytes(range(256)) * 4096
 
     echoed = subprocess.run(lab.machine("ctl1").enter_argv(["cat"]), input=everything, capture_output=True,

@@ -34,7 +34,7 @@ async def test_a_port_of_the_lab_is_reached_from_the_loopback(lab: Lab) -> None:
         await banner(port)
 
 
-async def test_a_port_that_nobody_listens_on_is_closed_without_a_byte(lab: Lab) -> None:
+async def test_a_connection_to_a_closed_port_ends_without_data(lab: Lab) -> None:
     async with forwarded(lab.fabric.path, Target(SSH.address, 9)) as port:
         assert await banner(port) == b""
 

@@ -1,4 +1,4 @@
-"""The way into a machine, as the engine uses it."""
+"""The transport that enters a lab node without its network, as the engine uses it."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ HOSTNAME = [Run(("hostname",))]
 UNIT = "fournines-lasting.service"
 
 
-async def test_a_frozen_machine_is_given_up_in_time_and_answers_once_thawed(lab: Lab) -> None:
+async def test_a_request_to_a_frozen_machine_times_out_and_works_after_a_thaw(lab: Lab) -> None:
     machine = lab.machine("ctl1")
     node = PipeNode(CommandDoor("ctl1", machine.enter_argv()))
     before = await node.ask(HOSTNAME)
@@ -37,12 +37,12 @@ async def test_a_frozen_machine_is_given_up_in_time_and_answers_once_thawed(lab:
 
 @pytest.mark.parametrize(("program", "code", "why"), [
     ("no-such-program", 127, "No such file or directory"), ("/etc/passwd", 126, "Permission denied")])
-def test_what_cannot_be_started_is_said_as_a_shell_would(lab: Lab, program: str, code: int, why: str) -> None:
+def test_an_unstartable_program_has_a_shells_exit_code(lab: Lab, program: str, code: int, why: str) -> None:
     done = run(lab.machine("ctl1").enter_argv((program,)), accept=None)
     assert (done.returncode, done.said.strip()) == (code, f"{program}: {why}")
 
 
-async def test_one_way_in_serves_across_a_power_cycle(lab: Lab) -> None:
+async def test_the_transport_survives_a_power_cycle(lab: Lab) -> None:
     machine = lab.machine("ctl1")
     node = PipeNode(CommandDoor("ctl1", machine.enter_argv()))
     before = await node.ask(HOSTNAME)
@@ -59,8 +59,8 @@ async def test_one_way_in_serves_across_a_power_cycle(lab: Lab) -> None:
     await node.close()
 
 
-async def test_what_systemd_runs_comes_to_its_end_though_whoever_asked_is_gone(lab: Lab) -> None:
-    """As a schema's migration does. The next one waits for it, and is told what goes wrong."""
+async def test_a_transient_unit_completes_after_its_client_disconnects(lab: Lab) -> None:
+    """Schema migrations run like this. The next request waits for the unit, and reports its own failure."""
     def asked(script: str) -> RunInUnit:
         return RunInUnit(UNIT, ("sh", "-c", script), {"SECRET": "hush"}, "daemon", 60.0)
 
@@ -84,5 +84,5 @@ async def test_what_systemd_runs_comes_to_its_end_though_whoever_asked_is_gone(l
 
     assert isinstance(reply, Failed)
     assert "daemon\nhush\nthe cause\n" in reply.reason
-    assert await node.ask([asked("true")]) == [{}]   # a failure is in nobody's way
+    assert await node.ask([asked("true")]) == [{}]   # a failed unit does not block the next
     await node.close()

@@ -1,4 +1,5 @@
-"""Whatever ends a lab, nothing of it stays. These labs coexist with the session's, addresses and all."""
+"""However a lab ends, nothing of it stays. These idle labs run beside the shared one, with the same
+addresses."""
 
 from __future__ import annotations
 
@@ -28,12 +29,12 @@ Lab(small_cluster({name!r}), progress=lambda event: print(event.about, event.mes
 
 @pytest.fixture
 def name(lab: Lab) -> str:
-    """Another lab beside the session's, whose image is there by now."""
+    """The name of a second lab. The shared lab has built the image."""
     return f"{lab.name}-other"
 
 
 def start_up(name: str, how: str = "") -> subprocess.Popen[str]:
-    """``up`` in a process of its own, until it has powered on its first machine."""
+    """Run ``up`` in another process, and return once its first machine is on."""
     program = UP.format(tests=str(Path(__file__).parents[2]), name=name, how=how)
     process = subprocess.Popen([sys.executable, "-c", program], stdout=subprocess.PIPE,
                                stderr=subprocess.STDOUT, text=True)
@@ -68,7 +69,7 @@ def test_an_interrupted_up_leaves_nothing(name: str) -> None:
     assert traces(name) == set()
 
 
-def test_what_a_killed_up_left_is_taken_down(name: str) -> None:
+def test_down_cleans_up_after_a_killed_up(name: str) -> None:
     with start_up(name) as process:
         process.kill()
         process.communicate(timeout=TIMEOUT_S)
@@ -79,7 +80,7 @@ def test_what_a_killed_up_left_is_taken_down(name: str) -> None:
     assert traces(name) == set()
 
 
-def test_what_a_killed_up_left_is_finished_by_another(name: str) -> None:
+def test_a_second_up_completes_a_killed_one(name: str) -> None:
     with start_up(name) as process:
         process.kill()
         process.communicate(timeout=TIMEOUT_S)

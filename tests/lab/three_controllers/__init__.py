@@ -1,6 +1,6 @@
-"""The main example on real machines, through the command line, as its operator meets it.
+"""examples/three-controllers.yaml in a lab, operated through the command line.
 
-One control plane for all files here; a test leaves it whole.
+All tests share one cluster for each release, and leave it healthy.
 """
 
 NODES = ("ctl1", "ctl2", "ctl3")

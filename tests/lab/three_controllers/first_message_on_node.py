@@ -1,5 +1,5 @@
-"""Run on a controller: a channel at another broker publishes for the first time while the queue has no
-leader, and then until that is confirmed. Prints both outcomes. This node's broker led, and stays down.
+"""Runs on a controller whose broker is the queue's leader, and stops that broker. A channel on another broker
+then publishes its first message, and repeats until it is confirmed. Prints both outcomes.
 
     python3 -c THIS OWN_ADDRESS OTHER_ADDRESS THIRD_BROKER
 """
@@ -16,7 +16,7 @@ QUEUE, PATIENCE_S = "first_message", 60.0
 
 
 def channel_at(address: str) -> amqp.Channel:
-    """As Glance."""
+    """Connect with Glance's account."""
     settings = configparser.ConfigParser(interpolation=None)
     settings.read("/etc/glance/glance-api.conf")
     account = urlsplit(settings["DEFAULT"]["transport_url"])

@@ -1,7 +1,5 @@
-"""The same file again, changed, over SSH, interrupted: what ``apply`` does to machines that run.
-
-In this order: each test changes what the one before it has left.
-"""
+"""``apply`` on a running cluster: unchanged, changed, over SSH and interrupted. The tests run in this
+order."""
 
 from __future__ import annotations
 
@@ -43,8 +41,7 @@ def test_a_copy_of_the_file_without_the_secrets_changes_nothing(plane: ControlPl
 
 @pytest.mark.quick
 def test_the_same_file_applies_over_ssh(plane: ControlPlane) -> None:
-    """The nodes' own sshd, checked host keys, the operator's OpenSSH configuration; a change of a timer
-    restarts one member at a time."""
+    """With the nodes' sshd and checked host keys. A changed timer restarts one member at a time."""
     ssh = ("--via", "ssh", "--ssh-config", plane.lab.ssh_config)
     assert plane.say("plan", *ssh).code == 0
     set_check_interval(plane, "1500ms")
@@ -61,7 +58,7 @@ def test_the_same_file_applies_over_ssh(plane: ControlPlane) -> None:
 @pytest.mark.quick
 def test_a_wrong_host_key_is_refused(plane: ControlPlane, tmp_path: Path) -> None:
     lab = plane.lab
-    # The nodes' keys, each under another's name: what a machine in the middle would look like.
+    # Each node's key under another's name, as a man in the middle would present it.
     known = lab.known_hosts.read_text().splitlines()
     names = [line.split(" ", 1)[0] for line in known]
     keys = [line.split(" ", 1)[1] for line in known]
@@ -75,7 +72,7 @@ def test_a_wrong_host_key_is_refused(plane: ControlPlane, tmp_path: Path) -> Non
 
 
 @pytest.mark.quick
-def test_a_saved_plan_is_refused_when_the_world_has_changed(plane: ControlPlane, tmp_path: Path) -> None:
+def test_a_saved_plan_is_refused_after_a_node_has_changed(plane: ControlPlane, tmp_path: Path) -> None:
     set_check_interval(plane, "1200ms")
     saved = tmp_path / "plan.json"
     assert plane.say("plan", "--out", saved).code == 2
@@ -88,8 +85,8 @@ def test_a_saved_plan_is_refused_when_the_world_has_changed(plane: ControlPlane,
     plane.needs_nothing()
 
 
-def test_new_files_reach_a_service_that_cannot_come_up(plane: ControlPlane) -> None:
-    """It waits for what its old ones keep away, and systemd would let it wait for ever."""
+def test_new_files_reach_a_service_that_is_stuck_starting(plane: ControlPlane) -> None:
+    """Its old files block its start, and systemd would wait forever."""
     on(plane.lab, "ctl3", "sh", "-c",
        "mkdir -p ${0%/*} && printf '[Service]\\nExecStartPre=sleep infinity\\nTimeoutStartSec=infinity\\n' "
        "> $0 && systemctl daemon-reload && systemctl --no-block restart memcached && rm $0",
@@ -101,8 +98,8 @@ def test_new_files_reach_a_service_that_cannot_come_up(plane: ControlPlane) -> N
         assert " -m 96 " in on(plane.lab, node, "ps", "-o", "args=", "-C", "memcached")
 
 
-def test_an_apply_with_nothing_to_do_tells_that_the_cluster_is_not_whole(plane: ControlPlane) -> None:
-    """One balancer reaches one member no longer: no file and no unit says so."""
+def test_an_apply_without_changes_reports_an_unhealthy_cluster(plane: ControlPlane) -> None:
+    """One HAProxy cannot reach one member, which no file or unit shows."""
     on(plane.lab, "ctl2", "nft", "table inet test { chain in { type filter hook input priority 0; "
                                  "ip saddr 192.168.42.11 tcp dport 9292 drop; }; }")
     try:
@@ -119,7 +116,7 @@ def test_an_apply_with_nothing_to_do_tells_that_the_cluster_is_not_whole(plane: 
 
 
 @pytest.mark.quick
-def test_a_killed_apply_goes_on(plane: ControlPlane) -> None:
+def test_a_killed_apply_is_resumed(plane: ControlPlane) -> None:
     set_check_interval(plane, "1100ms")
     kill_once(plane.start("apply", "--json"),
               lambda event: event["event"] == "ActionDone" and event["step"] == HAPROXY)

@@ -1,4 +1,4 @@
-"""RabbitMQ starts in time, or is made to."""
+"""RabbitMQ starts in time, or its guard restarts it."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 
 
-def told(plane: ControlPlane) -> str:
-    """By the guard of the broker that these tests break."""
+def guard_log(plane: ControlPlane) -> str:
+    """The log of the guard on the node that these tests break."""
     return on(plane.lab, "ctl3", "journalctl", "--unit=fournines-broker-guard", "--no-pager")
 
 
 @pytest.mark.only_on("zed")
-def test_a_broker_s_erlang_has_all_code_before_rabbitmq_starts(plane: ControlPlane) -> None:
-    """It starts without, too, only twice as slowly."""
+def test_erlang_preloads_all_code_before_rabbitmq_starts(plane: ControlPlane) -> None:
+    """Without that, it starts twice as slowly."""
     loaded = on(plane.lab, "ctl1", "sh", "-c", r"""
         broker=$(systemctl show --property=MainPID --value rabbitmq-server)
         its() { tr '\0' '\n' < /proc/$broker/environ | sed -n "s/^$1=//p"; }
@@ -36,24 +36,24 @@ def test_a_broker_s_erlang_has_all_code_before_rabbitmq_starts(plane: ControlPla
     assert int(loaded) > 800   # an Erlang that has just started has about 100
 
 
-def test_a_broker_that_never_ends_its_start_is_killed_by_its_guard(plane: ControlPlane) -> None:
-    """As after some partitions: Erlang's keeper of names answers nobody."""
+def test_the_guard_kills_a_broker_that_never_finishes_starting(plane: ControlPlane) -> None:
+    """As after some partitions, Erlang's global name server does not answer."""
     on(plane.lab, "ctl3", "rabbitmqctl", "eval",
        "rabbit:stop(), sys:suspend(global_name_server), spawn(fun() -> rabbit:start() end).")
-    eventually(lambda: "has not agreed with the others" in told(plane), "its guard acts")
+    eventually(lambda: "has not agreed with the others" in guard_log(plane), "its guard acts")
     plane.become_whole()
 
 
-def test_a_broker_that_gets_no_tables_from_those_that_serve_is_killed_by_its_guard(
+def test_the_guard_kills_a_broker_that_gets_no_tables_from_its_peers(
         plane: ControlPlane) -> None:
-    """As once after loss of packets. Here another keeps a table locked for as long as this one lives."""
+    """Seen once after packet loss. Here a peer holds a table lock for as long as this broker lives."""
     on(plane.lab, "ctl3", "rabbitmqctl", "stop_app")
     on(plane.lab, "ctl1", "rabbitmqctl", "eval", """
         Keep = fun() -> mnesia:write_lock_table(rabbit_durable_queue), monitor_node(rabbit@ctl3, true),
                         receive {nodedown, _} -> ok end end,
         spawn(fun() -> mnesia:transaction(Keep) end).""")
     on(plane.lab, "ctl3", "rabbitmqctl", "eval", "spawn(fun() -> rabbit:start() end).")
-    eventually(lambda: "has waited for tables" in told(plane), "its guard acts")
+    eventually(lambda: "has waited for tables" in guard_log(plane), "its guard acts")
     plane.become_whole()
 
 
@@ -62,20 +62,20 @@ def test_a_broker_whose_start_has_failed_is_restarted_and_one_that_was_stopped_i
     main_pid = ("systemctl", "show", "--property=MainPID", BROKER_UNIT)
     before = on(plane.lab, "ctl3", *main_pid)
     on(plane.lab, "ctl3", "rabbitmqctl", "stop_app")
-    time.sleep(10)   # three looks of the guard
+    time.sleep(10)   # three polls of the guard
     assert on(plane.lab, "ctl3", *main_pid) == before
     address = open_cluster(plane.file).cluster.node("ctl3").management
     on(plane.lab, "ctl3", "rabbitmqctl", "eval", f"""
         {{ok, Address}} = inet:parse_address("{address}"),
         spawn(fun() -> {{ok, _}} = gen_tcp:listen(5672, [{{ip, Address}}, {{reuseaddr, true}}]),
                        catch rabbit:start() end).""")
-    eventually(lambda: "has failed to start again" in told(plane), "its guard acts")
+    eventually(lambda: "has failed to start again" in guard_log(plane), "its guard acts")
     plane.become_whole()
 
 
-def test_a_broker_that_is_short_of_disk_holds_nobody_back_and_returns_when_there_is_room(
+def test_a_broker_low_on_disk_is_stopped_until_there_is_room(
         plane: ControlPlane) -> None:
-    """The lab's disk is its computer's: the reserve is raised above what it has, and then lowered."""
+    """Nodes share the host's disk, so the test raises the limit above the free space and lowers it again."""
     def state() -> str:
         return on(plane.lab, "ctl3", "systemctl", "show", "--value", "-p", "ActiveState", BROKER_UNIT).strip()
 
@@ -86,7 +86,7 @@ def test_a_broker_that_is_short_of_disk_holds_nobody_back_and_returns_when_there
     plane.become_whole()
 
 
-def test_a_broker_that_is_short_of_memory_is_restarted_unless_messages_are_only_there(
+def test_a_broker_low_on_memory_restarts_unless_it_has_unreplicated_messages(
         plane: ControlPlane) -> None:
     address = str(open_cluster(plane.file).cluster.node("ctl3").replication)
 
@@ -112,8 +112,8 @@ def test_a_broker_that_is_short_of_memory_is_restarted_unless_messages_are_only_
 
 
 @pytest.mark.only_on("zed")
-def test_a_channel_that_began_before_an_election_is_served_after_it(plane: ControlPlane) -> None:
-    """RabbitMQ alone nacks all its messages until the broker that led is back."""
+def test_a_channel_opened_before_an_election_works_after_it(plane: ControlPlane) -> None:
+    """Unpatched RabbitMQ nacks all its messages until the old leader returns."""
     cluster = open_cluster(plane.file).cluster
     script = Path(__file__).with_name("first_message_on_node.py").read_text()
     try:
@@ -125,8 +125,8 @@ def test_a_channel_that_began_before_an_election_is_served_after_it(plane: Contr
     plane.become_whole()
 
 
-def test_a_partition_that_is_over_is_forgotten_once_no_other_broker_is_leaving(plane: ControlPlane) -> None:
-    """Mnesia tells of one as two brokers find each other again, and RabbitMQ keeps that in mind."""
+def test_a_past_partition_is_cleared_once_no_other_broker_is_leaving(plane: ControlPlane) -> None:
+    """Mnesia reports a partition when two brokers reconnect, and RabbitMQ keeps that report."""
     def acted() -> bool:
         return broker_guard.WAS_APART in on(plane.lab, "ctl2", "journalctl", "--unit=fournines-broker-guard")
 
@@ -144,9 +144,9 @@ def test_a_partition_that_is_over_is_forgotten_once_no_other_broker_is_leaving(p
 
 
 @pytest.mark.parametrize(("away_ms", "silent"), [(500, False), (5000, True)])
-async def test_a_replica_that_serves_again_at_once_was_never_silent(plane: ControlPlane, away_ms: int,
-                                                                    silent: bool) -> None:
-    """Every queue that is made has none for a moment, which is no reason to plan anything."""
+async def test_a_replica_that_is_away_briefly_is_not_reported(plane: ControlPlane, away_ms: int,
+                                                              silent: bool) -> None:
+    """Every new queue has no replica for a moment, which must not trigger a plan."""
     on(plane.lab, "ctl1", "rabbitmqctl", "eval", """rabbit_amqqueue:declare(
         rabbit_misc:r(<<"/">>, queue, <<"looked at">>), true, false,
         [{<<"x-queue-type">>, longstr, <<"quorum">>}], none, <<"test">>).""")
@@ -162,9 +162,8 @@ async def test_a_replica_that_serves_again_at_once_was_never_silent(plane: Contr
     on(plane.lab, "ctl1", "rabbitmqctl", "delete_queue", "looked at")
 
 
-def test_of_two_brokers_that_do_not_hear_each_other_the_senior_goes_on(plane: ControlPlane) -> None:
-    """RabbitMQ pauses both. Messages are taken again while they are still apart, which is for longer than a
-    broker takes to start."""
+def test_in_a_partial_partition_the_higher_priority_broker_continues(plane: ControlPlane) -> None:
+    """RabbitMQ pauses both. Publishing resumes during the partition, which outlasts a broker's start."""
     apart_s = 90
     said = plane.say("drill", "run", "partial-partition", "--watch", f"{apart_s}s", "--json")
     assert said.out, said.err

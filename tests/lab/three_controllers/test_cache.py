@@ -1,4 +1,4 @@
-"""The one cache of all, as it moves from node to node."""
+"""The active memcached, as it moves between nodes."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from lab.controlplane import ControlPlane
 ASK = "exec 3<>/dev/tcp/192.168.42.101/11211 && printf '%b\\r\\nquit\\r\\n' \"$0\" >&3 && timeout 2 cat <&3"
 
 
-def test_what_was_deleted_does_not_come_back_with_a_cache_that_hung(plane: ControlPlane) -> None:
+def test_a_deleted_key_does_not_return_with_a_cache_that_hung(plane: ControlPlane) -> None:
     def ask(command: str) -> str:
         return on(plane.lab, "ctl1", "bash", "-c", f"{ASK}; true", command)
 

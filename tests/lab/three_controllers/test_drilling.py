@@ -1,4 +1,4 @@
-"""Drills break what they may, heal it however they end, and lose nothing."""
+"""Drills inject only allowed faults, undo them however they end, and lose nothing."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from lab.three_controllers import NODES
 
-SHORTER = ("--watch", "10s")   # than a drill watches by itself: no test here is about seconds
+SHORTER = ("--watch", "10s")   # than the default, because no test here is about timing
 
 
-def test_a_fault_ends_though_its_drill_was_killed(plane: ControlPlane) -> None:
-    """The node itself takes it away; the next drill finds nothing left to heal, and says which run it was."""
+def test_a_fault_ends_although_its_drill_was_killed(plane: ControlPlane) -> None:
+    """A timer on the node undoes it, and leaves nothing behind."""
     def stopped() -> str:
         return "".join(on(plane.lab, node, "sh", "-c", "ps -C mariadbd -o stat= | grep ^T || true")
                        for node in NODES)
@@ -35,11 +35,11 @@ def test_a_fault_ends_though_its_drill_was_killed(plane: ControlPlane) -> None:
 
 
 @pytest.mark.parametrize("drill", ["power-off-vip-holder", "cut-management-of-vip-holder",
-                                   "cut-replication-of-writer",   # of which the images have to be healed
-                                   "kill-brick",                  # which nobody but its guard starts again
+                                   "cut-replication-of-writer",   # GlusterFS has to self-heal
+                                   "kill-brick",                  # only its guard restarts it
                                    "hang-database-writer"])
-def test_a_drill_hits_heals_and_loses_nothing(plane: ControlPlane, drill: str) -> None:
-    """Seconds belong to benchmarks/failover; here is judged what no busy computer excuses."""
+def test_a_drill_injects_its_fault_undoes_it_and_loses_nothing(plane: ControlPlane, drill: str) -> None:
+    """Checks only what a busy host cannot excuse. Timing belongs to benchmarks/failover."""
     said = plane.say("drill", "run", drill, *SHORTER, "--json")
     assert said.out, said.err
     result = said.data
@@ -48,13 +48,13 @@ def test_a_drill_hits_heals_and_loses_nothing(plane: ControlPlane, drill: str) -
     assert [row["lost"] for row in rows.values() if row["acknowledged"]] == [
         0 for row in rows.values() if row["acknowledged"]]
     verdicts = {item["question"]: item for item in result["verdicts"]}  # type: ignore[index,union-attr]
-    # A computer without a processor to spare makes clients wait, members come and go, and a node start for
-    # minutes: that all is whole again is waited for below.
+    # A saturated host delays clients, changes membership and slows boots by minutes. The test waits for a
+    # healthy cluster below.
     timeless = [item for question, item in verdicts.items() if question != WHOLE_AGAIN
                 and "recovers within" not in question and "changes its view" not in question]
     assert len(timeless) >= 6
     assert all(machine.has_link(network) for machine in plane.lab.machines for network in machine.networks)
-    # Whether an address had two owners cannot be known while a node is too busy to say what it holds.
+    # Whether a VIP had two owners is unknown while a node is too busy to report.
     assert [item for item in timeless if item["truth"] == "false"] == []
     assert all(item["truth"] == "true" for item in timeless if "two owners" not in item["question"])
     folder = plane.file.parent / str(result["folder"])
@@ -64,8 +64,8 @@ def test_a_drill_hits_heals_and_loses_nothing(plane: ControlPlane, drill: str) -
     plane.become_whole()
 
 
-def test_a_drill_over_ssh_breaks_what_the_file_allows_and_no_more(plane: ControlPlane) -> None:
-    """As on real machines: through the nodes' own sshd, with clients that are in their network."""
+def test_a_drill_over_ssh_injects_only_allowed_faults(plane: ControlPlane) -> None:
+    """As on real hosts: through the nodes' sshd, with clients on their network."""
     plane.change("cluster: controllers", "cluster: controllers\ndrills: {allow: [processes]}")
     ssh = ("--via", "ssh", "--ssh-config", plane.lab.ssh_config, "--yes")
     refused = plane.say("drill", "run", "power-off-vip-holder", *ssh)
@@ -96,8 +96,8 @@ def test_an_interrupted_drill_heals(plane: ControlPlane) -> None:
     plane.become_whole()
 
 
-def test_a_suite_leaves_one_summary_and_stops_in_good_order(plane: ControlPlane) -> None:
-    """Interrupted in its second drill: that one heals, and the first is summed up."""
+def test_an_interrupted_suite_stops_gracefully_with_one_summary(plane: ControlPlane) -> None:
+    """The second drill is interrupted and undone. The summary has the first."""
     suite = plane.file.parent / "two.yaml"
     suite.write_text("drills: [kill-memcached-in-use, cut-management-of-vip-holder]\n")
     process = plane.start("drill", "suite", suite, *SHORTER, "--json")
@@ -108,7 +108,7 @@ def test_a_suite_leaves_one_summary_and_stops_in_good_order(plane: ControlPlane)
     finally:
         process.send_signal(signal.SIGINT)
         out, err = process.communicate(timeout=300)
-        print(err)   # for who reads why this test failed
+        print(err)   # shown if this test fails
     assert process.returncode == 130, err
     assert all(machine.has_link("management") for machine in machines)
     assert "watching for 10 s what clients notice" in err

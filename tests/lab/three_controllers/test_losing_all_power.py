@@ -1,4 +1,4 @@
-"""Everything comes back by itself after no node was left."""
+"""The cluster recovers by itself after all nodes were down."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from lab.controlplane import ControlPlane
 from lab.three_controllers import NODES
 
 
-def test_everything_comes_back_after_all_lost_their_power(plane: ControlPlane) -> None:
+def test_recovery_after_a_total_power_loss(plane: ControlPlane) -> None:
     lab = plane.lab
     on(lab, "ctl1", "mariadb", "-e",
        "CREATE TABLE fournines_drill.kept (word CHAR(9) PRIMARY KEY); "
@@ -20,8 +20,8 @@ def test_everything_comes_back_after_all_lost_their_power(plane: ControlPlane) -
     plane.needs_nothing()
 
 
-def test_everything_comes_back_after_all_lost_their_power_within_a_ddl(plane: ControlPlane) -> None:
-    """For as long as it lasts Galera's own file says of no member what its data are."""
+def test_recovery_after_a_total_power_loss_during_ddl(plane: ControlPlane) -> None:
+    """During DDL, no member's grastate.dat identifies its data."""
     lab = plane.lab
     on(lab, "ctl1", "mariadb", "fournines_drill", "-e",
        "CREATE TABLE slow (number INT PRIMARY KEY, word CHAR(9)); "
@@ -38,8 +38,8 @@ def test_everything_comes_back_after_all_lost_their_power_within_a_ddl(plane: Co
     plane.needs_nothing()
 
 
-def test_who_was_absent_when_somebody_made_a_new_cluster_takes_over_its_data(plane: ControlPlane) -> None:
-    """It comes with writes that the others gave up, under numbers that theirs have borne since."""
+def test_a_member_absent_at_a_manual_bootstrap_takes_the_new_clusters_data(plane: ControlPlane) -> None:
+    """It returns with writes that the others discarded, under sequence numbers that they have reused."""
     lab, write = plane.lab, "INSERT INTO fournines_drill.kept VALUES (UUID()); "
     on(lab, "ctl1", "mariadb", "-e", "CREATE TABLE fournines_drill.kept (word CHAR(36) PRIMARY KEY)")
     for node in NODES[:2]:
@@ -60,8 +60,8 @@ def test_who_was_absent_when_somebody_made_a_new_cluster_takes_over_its_data(pla
     plane.needs_nothing()
 
 
-def test_everything_comes_back_after_all_were_shut_down_in_order(plane: ControlPlane) -> None:
-    """Nobody has crashed: no view to come back to, and no broker that is known to run."""
+def test_recovery_after_a_graceful_shutdown_of_all_nodes(plane: ControlPlane) -> None:
+    """Without a crash, Galera has no view to restore, and no broker is known to run."""
     lab = plane.lab
     for machine in lab.machines:
         on(lab, machine.name, "systemctl", "--no-block", "poweroff")

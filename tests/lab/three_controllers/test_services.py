@@ -1,4 +1,4 @@
-"""The OpenStack services as they run, and those that must not be late."""
+"""The running OpenStack services, and real-time scheduling."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from lab.slow_upload import uploaded_slowly, writes
 from lab.three_controllers import NODES
 
 
-def test_who_must_not_be_late_runs_ahead_where_the_machine_allows_it(plane: ControlPlane) -> None:
-    """A Galera member that is starved would be one that is lost; one that may not run ahead joins as well."""
+def test_latency_critical_daemons_get_real_time_priority_if_allowed(plane: ControlPlane) -> None:
+    """A starved Galera member would be evicted. One that is denied the priority still joins."""
     refused = "/run/systemd/system/mariadb.service.d/zz-refused.conf"
     anew = "systemctl daemon-reload && systemctl restart mariadb"
 
@@ -38,9 +38,9 @@ def test_who_must_not_be_late_runs_ahead_where_the_machine_allows_it(plane: Cont
 
 
 @pytest.mark.only_on("zed")
-def test_what_loads_keystone_for_all_its_processes_gives_them_no_connection_to_share(
+def test_keystones_master_process_has_no_connection_to_inherit(
         plane: ControlPlane) -> None:
-    """Two processes that speak on one connection read each other's answers."""
+    """Two workers that share a connection read each other's responses."""
     plane.become_whole()
     master = on(plane.lab, "ctl1", "systemctl", "show", "--property=MainPID", "--value", "keystone.service")
     connections = on(plane.lab, "ctl1", "ss", "--no-header", "--tcp", "--numeric", "--processes", "state",
@@ -51,7 +51,7 @@ def test_what_loads_keystone_for_all_its_processes_gives_them_no_connection_to_s
 
 
 @pytest.mark.only_on("zed")
-def test_keystone_judges_what_saml_says_by_schemas_that_its_start_left_out(plane: ControlPlane) -> None:
+def test_keystone_loads_saml_schemas_on_first_use(plane: ControlPlane) -> None:
     judge = """if True:
         import runpy
         runpy.run_path("/usr/lib/fournines/keystone_wsgi.py")
@@ -67,7 +67,7 @@ def test_keystone_judges_what_saml_says_by_schemas_that_its_start_left_out(plane
 
 
 @pytest.mark.quick
-def test_an_image_is_there_whichever_node_took_it(plane: ControlPlane) -> None:
+def test_an_image_is_readable_on_every_node(plane: ControlPlane) -> None:
     lab = plane.lab
     content = "image " * 1000
     on(lab, "ctl1", "sh", "-c", f"printf '{content}' > /var/lib/glance/images/probe")
@@ -86,9 +86,9 @@ ANEW = "systemctl daemon-reload && systemctl restart glance-api"
      "images is read-only"),
     ("systemctl stop fournines-images", "systemctl start fournines-images", "its volume is not mounted"),
 ], ids=["read-only", "not mounted"])
-def test_a_glance_that_cannot_keep_an_image_gets_no_requests(plane: ControlPlane, fault: str, undo: str,
-                                                             why: str) -> None:
-    """It lists images all the same."""
+def test_a_glance_that_cannot_store_images_gets_no_requests(plane: ControlPlane, fault: str, undo: str,
+                                                            why: str) -> None:
+    """It can still list images."""
     plane.become_whole()
     on(plane.lab, "ctl3", "sh", "-c", fault)
     said = ("sh", "-c", "journalctl --unit=fournines-errands --lines=1 --output=cat")
@@ -100,9 +100,9 @@ def test_a_glance_that_cannot_keep_an_image_gets_no_requests(plane: ControlPlane
     assert on(plane.lab, "ctl3", "bash", "-c", asked) == "100%"
 
 
-def test_a_glance_whose_images_hang_gets_no_requests_and_finishes_those_that_it_has(
+def test_a_glance_with_hung_storage_is_drained_and_finishes_its_uploads(
         plane: ControlPlane) -> None:
-    """More uploads than it has workers, and it still answers: marked down, it would have them all cut."""
+    """It has more uploads than workers and still answers health checks. Marking it down would cut them."""
     plane.become_whole()
     signal = ("systemctl", "kill", "--kill-whom=main", "fournines-images", "--signal")
     said = ("journalctl", "--unit=fournines-errands", "--lines=1", "--output=cat")
@@ -124,8 +124,8 @@ def test_a_glance_whose_images_hang_gets_no_requests_and_finishes_those_that_it_
 
 
 @pytest.mark.quick
-def test_an_image_is_on_every_disk_before_it_is_acknowledged(plane: ControlPlane) -> None:
-    """By what the copies were asked to do: a container's loss of power takes nothing from the page cache."""
+def test_an_upload_is_synced_on_every_brick(plane: ControlPlane) -> None:
+    """Counts the calls, because a container's power loss does not drop the page cache."""
     plane.become_whole()
     profile = ("gluster", "volume", "profile", "images")
     on(plane.lab, "ctl1", *profile, "start")
@@ -138,7 +138,7 @@ def test_an_image_is_on_every_disk_before_it_is_acknowledged(plane: ControlPlane
     assert asked.split().count("FSYNC") == len(NODES), asked
 
 
-def test_a_service_that_is_restarted_finishes_what_it_was_asked(plane: ControlPlane) -> None:
+def test_a_restarted_service_finishes_its_requests(plane: ControlPlane) -> None:
     before: dict[str, str] = {}
 
     def process(node: str) -> str:

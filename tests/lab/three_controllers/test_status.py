@@ -1,4 +1,4 @@
-"""What ``status``, ``verify``, ``audit`` and a client on this computer see of a running cluster."""
+"""``status``, ``verify``, ``audit`` and ``lab forward`` on a running cluster."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def test_every_invariant_holds(plane: ControlPlane) -> None:
 
 
 @pytest.mark.quick
-def test_status_says_who_holds_what_and_what_may_fail(plane: ControlPlane) -> None:
+def test_status_shows_one_holder_for_each_singleton_role(plane: ControlPlane) -> None:
     status = plane.say("status", "--json").data
     seats = {seat["name"]: seat["holders"] for seat in status["seats"]}  # type: ignore[attr-defined]
     assert all(len(holders) == 1 for holders in seats.values()), seats
@@ -40,7 +40,7 @@ def test_an_audit_of_the_running_cluster_finds_nothing_above_info(plane: Control
         assert "ctl1:/etc/corosync/corosync.conf" in sleeping
 
 
-def test_an_unreachable_node_blocks_the_plan_and_an_audit_says_what_is_used_up(plane: ControlPlane) -> None:
+def test_an_unreachable_node_blocks_the_plan_and_shows_in_an_audit(plane: ControlPlane) -> None:
     machine = plane.lab.machine("ctl3")
     machine.power_off()
     try:
@@ -61,8 +61,8 @@ def test_an_unreachable_node_blocks_the_plan_and_an_audit_says_what_is_used_up(p
 
 
 @pytest.mark.quick
-def test_the_lab_is_reached_from_this_computer(plane: ControlPlane) -> None:
-    """``lab forward`` carries the host's loopback to the address in the lab."""
+def test_lab_forward_reaches_the_vip(plane: ControlPlane) -> None:
+    """From the lab host's loopback."""
     process = plane.start("lab", "forward", "5000")
     try:
         assert process.stdout is not None

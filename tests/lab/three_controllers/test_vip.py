@@ -1,4 +1,4 @@
-"""One node has the address, whatever becomes of its Keepalived."""
+"""Exactly one node has the VIP, whatever happens to its Keepalived."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from lab.three_controllers import NODES
 
-# A client of the cache that idles while the address leaves its node; prints how its next question ends.
+# A cache client that idles while the VIP leaves its node. Prints how its next request ends.
 LEFT_BEHIND = """
 import socket, subprocess, time
 idle = socket.create_connection(("192.168.42.101", 11211), 10)
@@ -23,7 +23,7 @@ except OSError as error:
 """
 
 
-def test_one_holder_of_the_address_although_keepalived_is_killed(plane: ControlPlane) -> None:
+def test_the_vip_has_one_holder_after_keepalived_is_killed(plane: ControlPlane) -> None:
     lab = plane.lab
 
     def holders() -> list[str]:
@@ -37,8 +37,8 @@ def test_one_holder_of_the_address_although_keepalived_is_killed(plane: ControlP
     plane.become_whole()
 
 
-def test_a_client_on_the_node_that_had_the_address_is_told_that_it_has_moved(plane: ControlPlane) -> None:
-    """Or each connection in the pools of that node's APIs costs some request a timeout, long afterwards."""
+def test_a_local_client_of_the_old_holder_gets_a_reset(plane: ControlPlane) -> None:
+    """Otherwise each pooled connection of that node's APIs would cost a later request a timeout."""
     (holder,) = plane.owners("192.168.42.101", NODES)
     try:
         assert on(plane.lab, holder, "python3", "-c", LEFT_BEHIND) == "ConnectionResetError"
@@ -47,15 +47,15 @@ def test_a_client_on_the_node_that_had_the_address_is_told_that_it_has_moved(pla
     plane.become_whole()
 
 
-def test_keepalived_may_go_on_after_a_reload(plane: ControlPlane) -> None:
-    """Where nobody may raise limits, its own way to run ahead leaves it no time, and it is killed."""
+def test_keepalived_keeps_its_real_time_limit_after_a_reload(plane: ControlPlane) -> None:
+    """Where limits cannot be raised, Keepalived's own real-time setup leaves it none, and it is killed."""
     child = "$(pgrep --parent $(systemctl show --property=MainPID --value keepalived))"
     said = on(plane.lab, "ctl2", "sh", "-c",
               f"systemctl reload keepalived && sleep 1 && grep 'realtime timeout' /proc/{child}/limits")
     assert said.split()[3:5] == ["1000000", "1000000"]
 
 
-def test_a_keepalived_that_hangs_does_not_keep_the_address(plane: ControlPlane) -> None:
+def test_a_hung_keepalived_loses_the_vip(plane: ControlPlane) -> None:
     def holders() -> list[str]:
         return plane.owners("192.168.42.101", NODES)
 
@@ -68,8 +68,8 @@ def test_a_keepalived_that_hangs_does_not_keep_the_address(plane: ControlPlane) 
     plane.become_whole()
 
 
-def test_a_keepalived_that_only_stalls_is_not_killed(plane: ControlPlane) -> None:
-    """Or a stall that all nodes share would leave none. It wakes to find its address taken."""
+def test_a_briefly_stalled_keepalived_is_not_killed(plane: ControlPlane) -> None:
+    """Otherwise a stall on all nodes would kill every Keepalived. It resumes to find the VIP taken."""
     (stalled,) = plane.owners("192.168.42.101", NODES)
     main_pid = ("systemctl", "show", "--property=MainPID", "keepalived")
     before = on(plane.lab, stalled, *main_pid)
@@ -79,7 +79,7 @@ def test_a_keepalived_that_only_stalls_is_not_killed(plane: ControlPlane) -> Non
     assert len(plane.owners("192.168.42.101", NODES)) == 1
 
 
-def test_a_witness_that_ends_leaves_keepalived_free(plane: ControlPlane) -> None:
+def test_stopping_the_quorum_daemon_releases_keepalived(plane: ControlPlane) -> None:
     backup = next(node for node in NODES if node not in plane.owners("192.168.42.101", NODES))
 
     def state() -> str:

@@ -42,7 +42,7 @@ def test_a_machine_that_hangs_is_on(node: str, state: str) -> None:
 
 
 @pytest.mark.parametrize("kind", list(ResetType))
-def test_the_action_that_a_machine_names_can_be_asked_for(kind: ResetType) -> None:
+def test_the_advertised_reset_action_is_accepted(kind: ResetType) -> None:
     system = get(system_uri("ctl2")).data
     assert system is not None
     action = system["Actions"]["#ComputerSystem.Reset"]
@@ -54,7 +54,7 @@ def test_the_action_that_a_machine_names_can_be_asked_for(kind: ResetType) -> No
 
 @pytest.mark.parametrize("body", [b"", b"[]", b"{}", b'{"ResetType": "Explode"}', b'{"ResetType": []}',
                                   b"\xff"])
-def test_what_is_no_action_changes_nothing_and_is_told_what_is(body: bytes) -> None:
+def test_an_unknown_reset_type_is_refused_with_the_valid_ones(body: bytes) -> None:
     found = answer("POST", f"{system_uri('ctl1')}/Actions/ComputerSystem.Reset", body, POWER)
 
     assert isinstance(found, Response)
@@ -67,14 +67,14 @@ def test_what_is_no_action_changes_nothing_and_is_told_what_is(body: bytes) -> N
     ("GET", "/redfish/v1/Systems/ctl1/Actions/ComputerSystem.Reset", 405),
     ("POST", "/redfish/v1/Systems", 405),
     ("POST", "/redfish/v1/Systems/ctl1", 405), ("POST", "/redfish/v1/Systems/ctl9/Actions/x", 404)])
-def test_what_is_not_there_is_refused(method: str, path: str, status: int) -> None:
+def test_an_unknown_path_or_method_is_refused(method: str, path: str, status: int) -> None:
     found = answer(method, path, b'{"ResetType": "On"}', POWER)
 
     assert isinstance(found, Response)
     assert found.status == status
 
 
-def test_without_a_password_one_learns_only_that_there_is_a_service() -> None:
+def test_only_the_service_root_needs_no_password() -> None:
     assert is_open("GET", "/redfish/v1/")
     assert not is_open("GET", "/redfish/v1/Systems")
     assert not is_open("POST", "/redfish/v1")

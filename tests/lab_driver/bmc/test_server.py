@@ -1,4 +1,4 @@
-"""The BMC's service on the loopback: real TLS and HTTP, machines that only remember what was done to them."""
+"""The BMC's service on loopback: real TLS and HTTP, with machines that only record their power state."""
 
 from __future__ import annotations
 
@@ -84,15 +84,15 @@ def url(bmc: Bmc, switch: Switch, tmp_path: Path) -> Iterator[str]:
 
 @pytest.fixture
 def agent(bmc: Bmc, url: str) -> Iterator[httpx.Client]:
-    """Who trusts the lab's authority and has the password."""
+    """A client that trusts the lab's CA and has the password."""
     trust = ssl.create_default_context(cadata=bmc.authority)
     trust.verify_flags |= ssl.VERIFY_X509_STRICT   # as newer Pythons do by themselves
     with httpx.Client(base_url=url, verify=trust, auth=(USER, bmc.password)) as client:
         yield client
 
 
-def test_power_follows_what_is_asked_and_each_action_is_noted(agent: httpx.Client, bmc: Bmc,
-                                                             switch: Switch) -> None:
+def test_power_follows_requests_and_each_is_logged(agent: httpx.Client, bmc: Bmc,
+                                                   switch: Switch) -> None:
     assert agent.get(system_uri("ctl1")).json()["PowerState"] == "On"
 
     assert agent.post(RESET, json={"ResetType": "ForceOff"}).status_code == 204
@@ -110,8 +110,8 @@ def test_power_follows_what_is_asked_and_each_action_is_noted(agent: httpx.Clien
     assert noted[0].at.tzinfo is not None
 
 
-def test_an_action_that_fails_is_said_to_the_agent_and_noted(agent: httpx.Client, bmc: Bmc,
-                                                            switch: Switch) -> None:
+def test_a_failed_action_is_reported_and_logged(agent: httpx.Client, bmc: Bmc,
+                                                switch: Switch) -> None:
     switch.stuck = True
 
     failed = agent.post(RESET, json={"ResetType": "ForceOff"})
@@ -123,8 +123,8 @@ def test_an_action_that_fails_is_said_to_the_agent_and_noted(agent: httpx.Client
 
 
 @pytest.mark.parametrize("auth", [None, (USER, ""), (USER, "guess"), ("root", "guess")])
-def test_without_the_password_nothing_is_said_or_done(agent: httpx.Client, bmc: Bmc, switch: Switch,
-                                                      auth: tuple[str, str] | None) -> None:
+def test_requests_without_the_password_are_refused(agent: httpx.Client, bmc: Bmc, switch: Switch,
+                                                   auth: tuple[str, str] | None) -> None:
     agent.auth = auth
 
     answers = [agent.get(system_uri("ctl1")), agent.post(RESET, json={"ResetType": "ForceOff"})]
@@ -136,14 +136,14 @@ def test_without_the_password_nothing_is_said_or_done(agent: httpx.Client, bmc: 
     assert agent.get("/redfish/v1").status_code == 200
 
 
-def test_who_trusts_another_authority_does_not_talk_to_it(url: str) -> None:
+def test_a_client_that_trusts_another_ca_fails_the_handshake(url: str) -> None:
     other = make_authority("another lab", IPv4Address(LOOPBACK)).authority.decode()
 
     with pytest.raises(httpx.ConnectError, match="certificate verify failed"):
         httpx.get(url, verify=ssl.create_default_context(cadata=other))
 
 
-def test_who_connects_and_says_nothing_holds_up_nobody(agent: httpx.Client, url: str) -> None:
+def test_a_silent_connection_blocks_no_other(agent: httpx.Client, url: str) -> None:
     with socket.create_connection((LOOPBACK, int(url.rpartition(":")[2]))):
         assert agent.get(system_uri("ctl1")).status_code == 200
 
@@ -152,7 +152,7 @@ def test_a_body_that_is_too_large_is_not_read(agent: httpx.Client) -> None:
     assert agent.post(RESET, content=b"x" * (65 << 10)).status_code == 400
 
 
-def test_secrets_are_for_root_alone_and_every_lab_has_its_own(bmc: Bmc, tmp_path: Path) -> None:
+def test_secrets_are_private_and_unique_to_each_lab(bmc: Bmc, tmp_path: Path) -> None:
     for secret in (bmc.places.password, bmc.places.key):
         assert secret.stat().st_mode & 0o777 == 0o600
     before = bmc.password
@@ -169,7 +169,7 @@ def test_a_lab_that_is_not_up_has_no_password(tmp_path: Path) -> None:
         _ = Bmc(Places(), LabPlaces(tmp_path / "none"), IPv4Address(LOOPBACK)).password
 
 
-def test_a_broken_connection_is_one_line(url: str, capfd: pytest.CaptureFixture[str]) -> None:
+def test_a_broken_connection_logs_one_line(url: str, capfd: pytest.CaptureFixture[str]) -> None:
     with socket.create_connection((LOOPBACK, int(url.rpartition(":")[2]))) as link:
         link.sendall(b"GET / HTTP/1.0\r\n\r\n")   # no TLS
         link.settimeout(10.0)

@@ -26,7 +26,7 @@ def test_a_v1_host_freezes_by_its_freezer_and_gives_systemd_its_hierarchies() ->
         Hierarchy(root / "unified"), Hierarchy(root / "cpu,cpuacct", quota="cpu.cfs_quota_us")}
 
 
-def test_a_v2_host_has_one_hierarchy_that_does_it_all() -> None:
+def test_a_v2_host_has_one_hierarchy_for_everything() -> None:
     assert hierarchies(V2) == (Hierarchy(Path("/sys/fs/cgroup"), "cgroup.freeze", "1", "0",
                                        quota="cpu.max"),)
 

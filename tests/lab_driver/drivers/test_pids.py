@@ -7,7 +7,7 @@ from dataclasses import replace
 from fournines.lab.drivers.pids import ProcessId, parent_of
 
 
-def test_a_living_process_is_known_by_number_and_start() -> None:
+def test_a_live_process_is_identified_by_pid_and_start_time() -> None:
     own = ProcessId.of(os.getpid())
 
     assert own is not None
@@ -15,7 +15,7 @@ def test_a_living_process_is_known_by_number_and_start() -> None:
     assert parent_of(os.getpid()) == os.getppid()
 
 
-def test_a_number_that_nobody_has_is_no_process() -> None:
+def test_an_unused_pid_is_no_process() -> None:
     with subprocess.Popen(["true"]) as gone:
         gone.wait()
 
@@ -29,11 +29,11 @@ def test_a_zombie_counts_as_gone() -> None:
         assert living is not None
         living.kill()
 
-        assert living.wait_gone(10.0)   # before anybody has reaped it
+        assert living.wait_gone(10.0)   # before it is reaped
         assert sleeper.wait() == -9
 
 
-def test_whoever_got_a_recycled_number_is_left_alone() -> None:
+def test_a_process_with_a_recycled_pid_is_not_killed() -> None:
     with subprocess.Popen(["sleep", "60"]) as other:
         living = ProcessId.of(other.pid)
         assert living is not None

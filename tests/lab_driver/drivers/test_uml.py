@@ -1,4 +1,4 @@
-"""Machines with a kernel of their own: who gets one, and the words that make one."""
+"""Which nodes get their own kernel, and the commands that start such a machine."""
 
 from __future__ import annotations
 
@@ -82,7 +82,7 @@ def test_a_shared_disk_needs_no_kernel_and_cannot_have_one() -> None:
             choose(asked, own_kernel=own_kernel)
 
 
-def test_what_a_lab_is_made_of_is_remembered_and_makes_its_machines(tmp_path: Path) -> None:
+def test_a_stored_layout_recreates_its_machines(tmp_path: Path) -> None:
     made = machines_of(small_cluster(), {"ctl2": Hardware("ctl2", (), (Disk("/dev/a", 64),))})
     layout = Layout("small", "abc", "system-1", ("management", "replication"), made)
 
@@ -94,7 +94,7 @@ def test_what_a_lab_is_made_of_is_remembered_and_makes_its_machines(tmp_path: Pa
     assert read_layout(tmp_path / "none.json") is None
 
 
-def test_what_another_version_remembered_is_refused_with_the_way_out(tmp_path: Path) -> None:
+def test_an_incompatible_layout_is_refused_with_a_remedy(tmp_path: Path) -> None:
     (tmp_path / "lab.json").write_text('{"image": "abc", "nodes": {}}')
 
     with pytest.raises(LabError) as problem:
@@ -122,29 +122,29 @@ def test_the_kernel_comes_from_later_releases_on_the_same_mirrors() -> None:
         f"deb [signed-by=/k.gpg] http://mirror.example/debian {suite} main" for suite in ("trixie", "forky")]
 
 
-def test_a_mirror_without_later_releases_is_named_as_what_is_missing(tmp_path: Path) -> None:
+def test_a_mirror_without_later_releases_is_reported(tmp_path: Path) -> None:
     bookworm_only = [Archive(f"file://{tmp_path}", "bookworm", ("main",))]
 
-    with pytest.raises(LabError, match=r"in Debian's trixie or forky: .*user-mode-linux") as gone:
+    with pytest.raises(LabError, match=r"in Debian trixie or forky: .*user-mode-linux") as gone:
         fetch(tmp_path / "kernel", bookworm_only)
 
     assert "mirror" in gone.value.hint
 
 
-def test_cables_lead_into_the_fabric_and_the_door_to_nobody() -> None:
+def test_links_end_in_the_fabric_and_the_login_link_stays_private() -> None:
     start = uml.start_of(CARDS, {"eth0": "node0net0"}, "fournines-small", Path("/n/memory"), KERNEL, DISKS, 0)
 
     assert ("link", "set", "node0net0", "netns", "fournines-small") in start.links
     assert [words for words in start.links if "netns" in words and "door" in " ".join(words)] == []
     ends = [words[8] for words in start.links if words[-2:] == ("gso_max_segs", "1")]
-    assert ends == ["node0net0", "door"]   # what they send is cut into packets
+    assert ends == ["node0net0", "door"]   # outgoing data is segmented
 
 
-def test_machines_take_turns_on_the_processors_that_may_be_used() -> None:
+def test_machines_are_spread_over_the_usable_cores() -> None:
     assert [uml.processor_of(number, {7, 2, 4}) for number in range(4)] == [2, 4, 7, 2]
 
 
-def test_a_card_keeps_its_address_and_shares_it_with_no_other() -> None:
+def test_macs_are_stable_and_unique() -> None:
     def cards(lab: str, name: str) -> Mapping[str, str]:
         found = uml.cards_of(lab, name, {"management": "eth0", "replication": "eth1"})
         return {card.name: card.mac for card in found}
@@ -156,7 +156,7 @@ def test_a_card_keeps_its_address_and_shares_it_with_no_other() -> None:
     assert all(mac.startswith("02:") for mac in everywhere)
 
 
-def test_one_enters_with_the_labs_key_and_only_where_the_host_key_is_known(tmp_path: Path) -> None:
+def test_logins_use_the_labs_key_and_check_the_host_key(tmp_path: Path) -> None:
     words = uml.door_argv("ctl1", 4711, LabPlaces(tmp_path / "100%"))
 
     assert words[0] == "ssh"
@@ -174,7 +174,7 @@ def test_disks_are_found_where_the_cluster_file_says() -> None:
     assert uml_disk.disk_names(()) == ()
 
 
-def test_the_seed_is_an_archive_of_roots_with_private_places() -> None:
+def test_the_seed_belongs_to_root_and_keeps_its_home_private() -> None:
     packed = uml_disk.archive((OwnFile("etc/hostname", b"ctl1\n"), OwnFile("etc/hosts", b""),
                                OwnFile("root/.ssh/authorized_keys", b"k", 0o600)))
     with tarfile.open(fileobj=io.BytesIO(packed)) as tar:
@@ -187,7 +187,7 @@ def test_the_seed_is_an_archive_of_roots_with_private_places() -> None:
                      "root/.ssh": 0o700, "root/.ssh/authorized_keys": 0o600}
 
 
-def test_what_is_missing_for_such_machines_is_one_finding(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_tools_for_uml_are_one_finding(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(requirements.platform, "system", lambda: "Linux")
     monkeypatch.setattr(requirements.os, "geteuid", lambda: 0)
     monkeypatch.setattr(requirements.shutil, "which",

@@ -62,7 +62,7 @@ def test_another_release_comes_from_the_mirrors_of_the_hosts_own() -> None:
     assert select(own, "trixie", "noble") == ()
 
 
-def test_how_apt_reaches_its_mirror_is_carried_over_and_nothing_else() -> None:
+def test_only_apts_access_settings_are_copied() -> None:
     dump = ('APT::Install-Recommends "1";\nAcquire "";\nAcquire::http::Proxy "http://cache.example:3142";\n'
             'Acquire::https::CaInfo "/etc/ssl/ca.pem";\nAcquire::IndexTargets::deb::Optional "0";\n'
             'Acquire::Check-Valid-Until "false";\n')

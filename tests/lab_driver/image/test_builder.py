@@ -29,7 +29,7 @@ def make_image(images: Path, name: str, used_s: float) -> Path:
     return image
 
 
-def test_everything_that_goes_in_changes_the_key() -> None:
+def test_every_input_changes_the_key() -> None:
     debian = DISTROS["debian12"]
     others = [replace(recipe(), packages=("bash",)), replace(recipe(), files=(("etc/x", "y"),)),
               replace(recipe(), dpkg_options=()), replace(recipe(), format=99),
@@ -39,7 +39,7 @@ def test_everything_that_goes_in_changes_the_key() -> None:
     assert len({recipe().key, *(other.key for other in others)}) == 1 + len(others)
 
 
-def test_an_image_that_is_there_is_used_and_marked_as_used(tmp_path: Path) -> None:
+def test_a_cached_image_is_reused_and_marked_as_used(tmp_path: Path) -> None:
     image = make_image(tmp_path, recipe().key, used_s=1000.0)
     told: list[Event] = []
 
@@ -68,8 +68,8 @@ def test_new_images_of_one_platform_do_not_evict_another_platform(tmp_path: Path
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda path: path.stem)
-def test_what_the_layers_install_is_in_the_image(example: Path) -> None:
-    """A node of a lab has nobody to fetch packages from."""
+def test_the_image_has_every_package_that_the_layers_install(example: Path) -> None:
+    """A lab node cannot reach a mirror."""
     opened = open_cluster(example)
     wanted = {name for names in opened.blueprint_with_placeholders().packages.values() for name in names}
     assert wanted

@@ -37,7 +37,7 @@ def test_interfaces_carry_the_addresses_of_the_cluster_file(cluster: Cluster) ->
     assert "auto eth1\niface eth1 inet static\n    address 10.0.42.12/24\n" in text
 
 
-def test_every_node_finds_every_name_at_an_address_that_others_reach(cluster: Cluster) -> None:
+def test_node_names_resolve_to_reachable_addresses(cluster: Cluster) -> None:
     assert "127.0.1.1" not in rootfs.hosts(cluster)
     for node in cluster.nodes:
         assert f"{node.management} {node.name}\n" in rootfs.hosts(cluster)
@@ -74,7 +74,7 @@ def test_openssh_reads_the_keys_and_finds_hosts_by_name_and_by_address(tmp_path:
                        capture_output=True, check=True)
 
 
-def test_a_machine_is_remembered_between_commands(tmp_path: Path) -> None:
+def test_machine_state_persists_between_commands(tmp_path: Path) -> None:
     path = tmp_path / "machine.json"
     state = MachineState(ProcessId(4711, 99), ProcessId(4710, 98), ("/sys/fs/cgroup/x",), ("management",))
 

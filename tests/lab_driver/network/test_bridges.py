@@ -11,7 +11,7 @@ from fournines.lab.network.bridges import Fabric, client_address
 from lab_cluster import small_cluster
 
 
-def test_clients_get_the_highest_address_that_nobody_has() -> None:
+def test_clients_get_the_highest_free_address() -> None:
     cluster = small_cluster()
     crowded = replace(cluster, vips={"x": Vip("x", IPv4Address("192.168.42.254"), "management")})
 
@@ -29,7 +29,7 @@ def test_a_network_without_room_for_clients_is_refused() -> None:
         client_address(replace(small_cluster(), vips=vips), tiny)
 
 
-def test_names_of_cables_fit_the_kernel_whatever_nodes_and_networks_are_called() -> None:
+def test_interface_names_fit_the_kernels_limit() -> None:
     cluster = small_cluster("a-lab-with-quite-a-long-name")
     fabric = Fabric(cluster)
     cables = {fabric.cable(node.name, network) for node in cluster.nodes for network in cluster.networks}

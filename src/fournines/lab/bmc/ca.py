@@ -1,4 +1,4 @@
-"""A certificate authority of one lab, for one certificate: that of its BMC. Its key is forgotten at once."""
+"""A lab's certificate authority. It signs only the BMC's certificate, and its key is then discarded."""
 
 from __future__ import annotations
 
@@ -6,22 +6,25 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from ipaddress import IPv4Address
 
-LIFETIME = timedelta(days=365)   # of a lab: days
+LIFETIME = timedelta(days=365)   # a lab lives for days
 SKEW = timedelta(days=1)
 
 
 @dataclass(frozen=True, slots=True)
 class Authority:
-    """All PEM: the authority's certificate, and the key and certificate of who it vouches for."""
+    """A CA certificate and a server's credentials, all as PEM."""
 
     authority: bytes
+    """The CA certificate."""
     certificate: bytes
+    """The server's certificate."""
     key: bytes
+    """The server's private key."""
 
 
 def make_authority(name: str, address: IPv4Address) -> Authority:
-    """An authority called ``name`` that vouches for the service at ``address``, see RFC 5280."""
-    from cryptography import x509  # only here: it takes longer to load than a plan takes to make
+    """Create a CA called ``name``, and a certificate for the server at ``address``. See RFC 5280."""
+    from cryptography import x509  # imported late, because it loads slowly
     from cryptography.hazmat.primitives import hashes, serialization
     from cryptography.hazmat.primitives.asymmetric import ec
     from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID

@@ -1,8 +1,7 @@
-"""The BMC of a lab: a Redfish service outside of the machines that powers them, for real fence agents.
+"""Starts, stops and inspects a lab's BMC: a Redfish service outside the machines, for real fence agents.
 
-It listens on the lab's own address of the management network and nowhere else, over TLS with a certificate of
-an authority of the lab's own that the nodes trust. It is a process that lives as long as the lab is up; every
-power action that was asked of it is a line in its log.
+It listens only on the lab's client address in the management network. Its TLS certificate comes from the
+lab's CA, which the nodes trust. The process lives as long as the lab and logs every power action.
 """
 
 from __future__ import annotations
@@ -33,40 +32,45 @@ STOP_TIMEOUT_S = 10.0
 
 @dataclass(frozen=True, slots=True)
 class Access:
-    """What a fence agent is told; ``systems`` maps each node to its ``systems_uri``."""
+    """A fence agent's connection parameters."""
 
     address: str
     port: int
     user: str
     systems: Mapping[str, str]
+    """Each node's ``systems_uri``."""
 
 
 @dataclass(frozen=True, slots=True)
 class PowerAction:
-    """One that was asked of the BMC: when, by which address, of which machine, what (a Redfish
-    ``ResetType``), how long it took and what came of it: the machine's power afterwards, or why it failed."""
+    """One request to change a machine's power."""
 
     at: datetime
     by: str
+    """The client's address."""
     node: str
     asked: str
+    """The Redfish ``ResetType``."""
     took_s: float
     outcome: str
+    """The machine's power state afterwards, or the error."""
 
 
 @dataclass(frozen=True, slots=True)
 class BmcStatus:
-    """The BMC as it is now; the password is in ``password_file``, what nodes trust in ``authority_file``."""
+    """The current state of the BMC."""
 
     access: Access
     running: bool
     password_file: str
     authority_file: str
+    """The CA certificate that the nodes trust."""
     actions: int
+    """The number of power actions so far."""
 
 
 class Bmc:
-    """See the module. Its state is on disk: any process of this computer may hold one."""
+    """A handle on the BMC. Its state is on disk, so any process on the lab host may create one."""
 
     def __init__(self, everywhere: Places, lab: LabPlaces, address: IPv4Address) -> None:
         self._everywhere = everywhere
@@ -84,7 +88,7 @@ class Bmc:
 
     @property
     def authority(self) -> str:
-        """The certificate of the authority, PEM. Raises ``LabError`` when the lab is not up."""
+        """The CA certificate, as PEM. Raises ``LabError`` when the lab is not up."""
         return self._read(self.places.authority)
 
     @property
@@ -101,7 +105,7 @@ class Bmc:
                          str(self.places.authority), len(self.actions()))
 
     def actions(self) -> tuple[PowerAction, ...]:
-        """All that was asked of it since the lab was made, oldest first."""
+        """All power actions since the lab was created, oldest first."""
         try:
             lines = self.places.actions.read_text().splitlines()
         except FileNotFoundError:
@@ -110,7 +114,7 @@ class Bmc:
                      for data in map(json.loads, lines))
 
     def prepare(self) -> None:
-        """A password and certificates of its own; the authority's key is kept by nobody."""
+        """Generate the password and the certificates. The CA's key is not stored."""
         self.places.directory.mkdir(mode=0o700, exist_ok=True)
         write_durably(self.places.password, secrets.token_urlsafe(24).encode())
         made = make_authority(f"Fournines lab {self._lab.directory.name}", self._address)
@@ -119,24 +123,24 @@ class Bmc:
         write_durably(self.places.authority, made.authority, 0o644)
 
     def start(self) -> None:
-        """Returns once it listens; does nothing where it runs. Raises ``LabError``."""
+        """Start it unless it runs, and wait until it listens. Raises ``LabError``."""
         if self.running:
             return
         self.places.process.unlink(missing_ok=True)
-        self.places.log.write_text("")   # before it listens, it writes nothing but why it cannot
+        self.places.log.write_text("")   # until it listens, it logs only startup errors
         start_detached([sys.executable, "-m", "fournines.lab.bmc.server", str(self._everywhere.images),
                         str(self._lab.directory), str(self._address), str(PORT)], self.places.log, {})
         end = time.monotonic() + START_TIMEOUT_S
         while not self.running:
             last = self.places.log.read_text(errors="replace").strip().splitlines()[-1:]
             if last and not _process(self.places):
-                raise LabError(f"the BMC of the lab did not start: {last[0]}", hint=f"see {self.places.log}")
+                raise LabError(f"the lab's BMC did not start: {last[0]}", hint=f"see {self.places.log}")
             if time.monotonic() > end:
-                raise LabError("the BMC of the lab did not start in time", hint=f"see {self.places.log}")
+                raise LabError("the lab's BMC did not start in time", hint=f"see {self.places.log}")
             time.sleep(0.05)
 
     def stop(self) -> None:
-        """It answers nobody any more: fencing through it fails until it is started again."""
+        """Stop it. Fencing through it fails until it is started again."""
         stop(self.places)
 
     def _read(self, path: Path) -> str:
@@ -148,13 +152,13 @@ class Bmc:
 
 
 def stop(places: BmcPlaces) -> None:
-    """End the one that these places are of, if it runs."""
+    """Kill the BMC with these paths, if it runs."""
     process = _process(places)
     if process is not None:
         process.kill()
         if not process.wait_gone(STOP_TIMEOUT_S):
-            raise LabError(f"the BMC of the lab (process {process.pid}) survives being killed",
-                           hint="a power action of it may be stuck: see dmesg")
+            raise LabError(f"the lab's BMC (process {process.pid}) did not exit after SIGKILL",
+                           hint="a power action may be stuck: see dmesg")
     places.process.unlink(missing_ok=True)
 
 
@@ -166,12 +170,12 @@ def _process(places: BmcPlaces) -> ProcessId | None:
 
 
 def write_process(places: BmcPlaces, process: ProcessId) -> None:
-    """Said by the service itself, once it listens."""
+    """Record the service's process. The service calls this once it listens."""
     write_durably(places.process, json.dumps(asdict(process)).encode())
 
 
 def note_action(places: BmcPlaces, action: PowerAction) -> None:
-    """Append to the log; lines of several at once do not mix."""
+    """Append to the action log. Concurrent lines do not interleave."""
     line = json.dumps({**asdict(action), "at": action.at.isoformat()}) + "\n"
     with places.actions.open("a") as file:
         file.write(line)

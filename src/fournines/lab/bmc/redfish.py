@@ -1,5 +1,7 @@
-"""What a BMC that speaks Redfish answers, as values: the part of DSP0266 and of the ComputerSystem schema
-that fence agents use. One service for all machines of a lab; each is a member of ``/redfish/v1/Systems``."""
+"""Redfish responses as values: the part of DSP0266 and the ComputerSystem schema that fence agents use.
+
+One service covers all machines of a lab. Each is a member of ``/redfish/v1/Systems``.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +16,7 @@ RESET = "Actions/ComputerSystem.Reset"
 
 
 class ResetType(StrEnum):
-    """What may be asked of a machine's power; the names are the schema's."""
+    """The supported power actions, with the schema's names."""
 
     ON = "On"
     FORCE_OFF = "ForceOff"
@@ -24,15 +26,16 @@ class ResetType(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Response:
-    """A status of HTTP and the body; None: none."""
+    """An HTTP response."""
 
     status: int
     data: Mapping[str, object] | None = None
+    """The JSON body, or None."""
 
 
 @dataclass(frozen=True, slots=True)
 class Reset:
-    """What has to be done before ``DONE`` can be answered."""
+    """A power action to perform before responding with ``DONE``."""
 
     node: str
     kind: ResetType
@@ -42,23 +45,23 @@ DONE = Response(204)
 
 
 def system_uri(node: str) -> str:
-    """Where a machine is: what ``fence_redfish`` calls ``systems_uri``."""
+    """A machine's URI, which ``fence_redfish`` calls ``systems_uri``."""
     return f"{SYSTEMS}/{node}"
 
 
 def is_open(method: str, path: str) -> bool:
-    """Whether one may ask without a password: only what says that there is a Redfish service."""
+    """Whether a request needs no password. Only the service root does not."""
     return method == "GET" and path.rstrip("/") in ("/redfish", ROOT)
 
 
 def answer(method: str, path: str, body: bytes, power: Mapping[str, str]) -> Response | Reset:
-    """``power`` maps each machine to ``on``, ``off``, ``frozen`` or ``starting``; to a BMC, one that hangs is
-    on, and so is one whose firmware runs."""
+    """Route a request. ``power`` maps each machine to ``on``, ``off``, ``frozen`` or ``starting``. A BMC
+    reports the last two as on."""
     path = path.rstrip("/")
     node, _, action = path.removeprefix(f"{SYSTEMS}/").partition("/")
     is_system = path.startswith(f"{SYSTEMS}/") and node in power
     if is_system and action == RESET:
-        return _reset(node, body) if method == "POST" else problem(405, "an action is for POST")
+        return _reset(node, body) if method == "POST" else problem(405, "an action requires POST")
     documents: dict[str, dict[str, object]] = {
         "/redfish": {"v1": f"{ROOT}/"}, ROOT: _root(), SYSTEMS: _collection(power)}
     if is_system:
@@ -66,12 +69,12 @@ def answer(method: str, path: str, body: bytes, power: Mapping[str, str]) -> Res
     if path not in documents:
         return problem(404, f"there is no {path}")
     if method != "GET":
-        return problem(405, "this is for GET")
+        return problem(405, "this resource supports only GET")
     return Response(200, documents[path])
 
 
 def problem(status: int, message: str) -> Response:
-    """An error, in the form that the specification gives it."""
+    """An error response in the specification's format."""
     return Response(status, {"error": {"code": "Base.1.0.GeneralError", "message": message}})
 
 

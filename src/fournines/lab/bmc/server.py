@@ -1,9 +1,8 @@
-"""The process of a lab's BMC, started by ``bmc.Bmc``: Redfish over TLS, and the machines' power.
+"""The BMC process, started by ``control.Bmc``. It serves Redfish over TLS and powers the machines.
 
     python -m fournines.lab.bmc.server IMAGES LAB_DIRECTORY ADDRESS PORT
 
-Its socket is in the lab's network, it itself is not: it acts on the machines as any command of this computer
-does.
+Only its socket is in the lab's network. It acts on the machines like any other command on the lab host.
 """
 
 from __future__ import annotations
@@ -32,7 +31,7 @@ from fournines.lab.layout import Layout, read_layout
 from fournines.lab.network.bridges import Cables, fabric_socket
 from fournines.lab.paths import LabPlaces
 
-SILENCE_S = 30.0   # then a client is taken for gone
+SILENCE_S = 30.0   # an idle connection is closed after this
 BODY_LIMIT = 64 << 10
 BACKLOG = 32
 
@@ -46,18 +45,18 @@ class BmcService:
         self._layout = layout
 
     def go_on(self) -> None:
-        """Machines that were in their firmware when an earlier BMC ended boot, too."""
+        """Boot the machines that were in their firmware phase when an earlier BMC exited."""
         for name in self._layout.machines:
             if (machine := self._machine(name)).power is Power.STARTING:
                 start(machine)
 
     def knows(self, authorization: str) -> bool:
-        """Whether the header is that of the user with the password."""
+        """Whether the Authorization header has the right user and password."""
         wanted = base64.b64encode(f"{USER}:{self._places.bmc.password.read_text()}".encode())
         return hmac.compare_digest(authorization.encode(), b"Basic " + wanted)
 
     def answer(self, method: str, path: str, body: bytes, by: str) -> Response:
-        """Returns when what was asked has been done."""
+        """Handle a request. Returns when a power action has completed."""
         power = {name: self._machine(name).power.value for name in self._layout.machines}
         found = redfish.answer(method, path, body, power)
         return self._act(found, by) if isinstance(found, Reset) else found
@@ -79,7 +78,7 @@ class BmcService:
 
 
 def do(machine: Machine, kind: ResetType) -> None:
-    """One power action; what is already as asked stays so."""
+    """Perform one power action. Does nothing if the machine is already in that state."""
     match kind:
         case ResetType.ON:
             start(machine)
@@ -93,8 +92,8 @@ def do(machine: Machine, kind: ResetType) -> None:
 
 
 def start(machine: Machine) -> None:
-    """It is on at once, and boots when its firmware is done: else a node that is fenced would be back while
-    the others recover, which no real one is."""
+    """Power on now and boot after the firmware delay. Without it, a fenced node would return while the others
+    still recover, which no real server does."""
     if begun := machine.enter_firmware():
         timer = threading.Timer(machine.firmware_s, _boot, (machine, begun))
         timer.daemon = True
@@ -105,34 +104,34 @@ def _boot(machine: Machine, begun: str) -> None:
     try:
         machine.boot(begun)
     except FourninesError as failed:
-        print(f"{machine.name} does not boot: {failed.message}", file=sys.stderr)
+        print(f"{machine.name} failed to boot: {failed.message}", file=sys.stderr)
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
-    """One connection, in a thread of its own."""
+    """Handles one connection, in its own thread."""
 
     protocol_version = "HTTP/1.1"
     timeout = SILENCE_S
-    service: BmcService   # set on a subclass, as the server makes the handlers
+    service: BmcService   # set on a subclass, because the server creates the handlers
 
     def do_GET(self) -> None:
-        self._say(self._answer(b""))
+        self._respond(self._answer(b""))
 
     def do_POST(self) -> None:
         length = self.headers.get("Content-Length", "")
         if not length.isdecimal() or int(length) > BODY_LIMIT:
             self.close_connection = True
-            self._say(redfish.problem(400, f"a body of at most {BODY_LIMIT} bytes is needed"))
+            self._respond(redfish.problem(400, f"a body of at most {BODY_LIMIT} bytes is needed"))
             return
-        self._say(self._answer(self.rfile.read(int(length))))
+        self._respond(self._answer(self.rfile.read(int(length))))
 
     def _answer(self, body: bytes) -> Response:
         if not redfish.is_open(self.command, self.path) \
                 and not self.service.knows(self.headers.get("Authorization", "")):
-            return redfish.problem(401, "user and password, please")
+            return redfish.problem(401, "authentication required")
         return self.service.answer(self.command, self.path, body, str(self.client_address[0]))
 
-    def _say(self, answer: Response) -> None:
+    def _respond(self, answer: Response) -> None:
         content = b"" if answer.data is None else json.dumps(answer.data).encode()
         self.send_response(answer.status)
         self.send_header("OData-Version", "4.0")
@@ -146,12 +145,12 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.wfile.write(content)
 
     def log_message(self, format: str, *args: object) -> None:
-        """Not every request; actions are noted by the service."""
+        """Requests are not logged. The service logs power actions."""
 
 
 class Server(http.server.ThreadingHTTPServer):
-    """On a socket that is there already. The handshake is each connection's own: one that hangs holds up
-    nobody else."""
+    """Serves on an existing socket. The TLS handshake runs in each connection's thread, so that a stalled one
+    blocks no other."""
 
     daemon_threads = True
 
@@ -167,7 +166,7 @@ class Server(http.server.ThreadingHTTPServer):
         return self._context.wrap_socket(link, server_side=True, do_handshake_on_connect=False), peer
 
     def handle_error(self, request: object, client_address: object) -> None:
-        """One line for a connection that broke."""
+        """Log one line for a broken connection."""
         print(f"{client_address}: {sys.exception()!r}", file=sys.stderr)
 
 

@@ -1,10 +1,11 @@
-"""A control group of its own for each node: what freezes it, what its systemd manages, and its share of the
-processors: machines do not take time from one another, and one that boots must not starve those that serve.
+"""A control group for each node, which freezes it, holds its systemd's groups and gives it an equal CPU
+share. A booting node so cannot starve the others.
 
-Two kinds of host: cgroup v1 with the hybrid ``unified`` mount, and pure cgroup v2. Without an own group all
-nodes would share one in systemd's hierarchy and kill each other's services. The groups lie at the top of the
-hierarchy, beside what the host's systemd manages, as other container runtimes do it.
-Tried: v1 hybrid as the host booted; v2 by mounting a v2 hierarchy over /sys/fs/cgroup (no controllers in it).
+Without its own group, each node would share one in systemd's hierarchy and kill the others' services. The
+groups are at the top of the hierarchy, beside those of the host's systemd, as with other container runtimes.
+
+Supports hybrid cgroup v1 and pure v2. The latter is tested by mounting a v2 hierarchy without controllers
+over /sys/fs/cgroup.
 """
 
 from __future__ import annotations
@@ -21,14 +22,14 @@ from fournines.lab.drivers.pids import ProcessId
 TOP = "fournines"
 V1_FREEZER = "freezer"
 V1_SYSTEMD = "name=systemd"
-V1_SHARES = "cpu"     # equal for all groups unless told otherwise, cpu.shares
-V2_SHARES = "+cpu"    # the same, cpu.weight, once the groups above hand the controller down
+V1_SHARES = "cpu"     # cpu.shares, equal for all groups by default
+V2_SHARES = "+cpu"    # cpu.weight, likewise, once the parent groups enable the controller
 V1_QUOTA, V2_QUOTA = "cpu.cfs_quota_us", "cpu.max"
-QUOTA_PERIOD_US = 100_000   # the kernel's default; a quota is what may be used in each
-# A kernel with RT_GROUP_SCHED runs nothing ahead of others in a group without a budget for it, which is part
-# of that of the group above: for all labs, for one, for a node, in percent of each processor.
+QUOTA_PERIOD_US = 100_000   # the kernel's default period for a quota
+# With RT_GROUP_SCHED, real-time scheduling needs a budget, which comes out of the parent group's. In percent
+# of each core: for all labs, one lab and one node.
 V1_AHEAD = (80, 40, 4)
-V1_AHEAD_PERIOD_US = 100_000   # who has used his budget up waits for the next one
+V1_AHEAD_PERIOD_US = 100_000   # a group that has used its budget waits for the next period
 MAKE_TIMEOUT_S = 10.0
 REMOVE_TIMEOUT_S = 60.0
 FREEZE_TIMEOUT_S = 60.0
@@ -36,18 +37,19 @@ FREEZE_TIMEOUT_S = 60.0
 
 @dataclass(frozen=True, slots=True)
 class Hierarchy:
-    """One mounted cgroup hierarchy that nodes take part in. ``freezer`` names the file that freezes a group
-    of it, or is empty where this hierarchy cannot; ``quota`` the file that limits its processor time."""
+    """One mounted cgroup hierarchy that nodes join."""
 
     mount: Path
     freezer: str = ""
+    """The file that freezes a group, or empty if this hierarchy has none."""
     frozen_word: str = ""
     thawed_word: str = ""
     quota: str = ""
+    """The file that limits CPU time, or empty."""
 
 
 def hierarchies(mountinfo: str | None = None) -> tuple[Hierarchy, ...]:
-    """Those of this host; see proc(5) on ``/proc/self/mountinfo``. Raises ``LabError`` without a freezer."""
+    """This host's hierarchies, from ``/proc/self/mountinfo``. Raises ``LabError`` without a freezer."""
     text = Path("/proc/self/mountinfo").read_text() if mountinfo is None else mountinfo
     v1: list[Hierarchy] = []
     v2: Path | None = None
@@ -83,8 +85,8 @@ class ControlGroup:
 
     @property
     def visitors(self) -> tuple[Path, ...]:
-        """Groups for processes that enter from outside: they freeze with the node. A child of its own, since
-        under v2 a group that has children and controllers holds no processes."""
+        """Groups for processes that enter from outside, so that they freeze with the node. They are child
+        groups, because in v2 a group with children and controllers can hold no processes."""
         return tuple(directory / "visitors" for directory in self.directories)
 
     def create(self) -> None:
@@ -95,10 +97,10 @@ class ControlGroup:
                 with contextlib.suppress(OSError):   # v1, or a v2 host that has the controller elsewhere
                     (above / "cgroup.subtree_control").write_text(V2_SHARES)
             if each.quota == V1_QUOTA:
-                self._let_run_ahead(each.mount)
+                self._allow_real_time(each.mount)
 
-    def _let_run_ahead(self, mount: Path) -> None:
-        """Real-time scheduling in the node, as on a machine of its own."""
+    def _allow_real_time(self, mount: Path) -> None:
+        """Give the node a real-time scheduling budget."""
         node = mount / self._path
         for directory, percent in zip((mount / TOP, node.parent, node), V1_AHEAD, strict=True):
             with contextlib.suppress(OSError):   # this kernel needs no budget, or there is none left
@@ -106,7 +108,7 @@ class ControlGroup:
                 (directory / "cpu.rt_runtime_us").write_text(str(V1_AHEAD_PERIOD_US * percent // 100))
 
     def freeze(self) -> None:
-        """Stop every process of the node between two instructions; returns once all have stopped."""
+        """Freeze every process of the node, and wait until all have stopped."""
         self._switch(True)
 
     def thaw(self) -> None:
@@ -117,12 +119,12 @@ class ControlGroup:
         return all(self._state(each) for each in self._hierarchies if each.freezer)
 
     def throttle(self, percent: int) -> None:
-        """All of it together gets this share of one processor; 0: as much as there is. Raises ``LabError``
-        where this host's hierarchies cannot."""
+        """Limit the node to this percentage of one core; 0 removes the limit. Raises ``LabError`` if this
+        host has no CPU controller."""
         file = self._quota()
         if file is None:
-            raise LabError("this host has no control group that limits processor time",
-                           hint="mount cgroup2, or cgroup with the controller cpu, and take the lab up anew")
+            raise LabError("this host has no control group that limits CPU time",
+                           hint="mount cgroup2, or cgroup v1's cpu controller, then recreate the lab")
         quota_us = percent * QUOTA_PERIOD_US // 100
         if file.name == V2_QUOTA:
             file.write_text(f"{quota_us or 'max'} {QUOTA_PERIOD_US}")
@@ -131,7 +133,7 @@ class ControlGroup:
 
     @property
     def throttled(self) -> int:
-        """How often it has had to wait for its share, since it was made; 0 where it has no limit now."""
+        """How often it has been throttled since its creation, or 0 if it has no limit now."""
         file = self._quota()
         if file is None or file.read_text().split()[0] in ("-1", "max"):
             return 0
@@ -155,7 +157,7 @@ class ControlGroup:
             process.kill()
 
     def remove(self) -> None:
-        """Remove the groups and, when it was the last, those of the lab; waits for what is dying."""
+        """Remove the groups once their processes have exited, and the lab's groups if they are empty."""
         end = time.monotonic() + REMOVE_TIMEOUT_S
         for directory in self.directories:
             while not _removed(directory):
@@ -164,7 +166,7 @@ class ControlGroup:
                                    hint="see its cgroup.procs")
                 time.sleep(0.02)
             for above in (directory.parent, directory.parent.parent):
-                with contextlib.suppress(OSError):   # others live there
+                with contextlib.suppress(OSError):   # other nodes or labs still use it
                     above.rmdir()
 
     def _processes(self) -> set[ProcessId]:
@@ -184,32 +186,32 @@ class ControlGroup:
         while self.frozen != freeze:
             if time.monotonic() > end:
                 raise LabError(f"{self._path} did not {'freeze' if freeze else 'thaw'}",
-                               hint="a process of it may be stuck in the kernel: see dmesg")
+                               hint="one of its processes may be stuck in the kernel: see dmesg")
             time.sleep(0.005)
 
     def _state(self, hierarchy: Hierarchy) -> bool:
         directory = hierarchy.mount / self._path
         if not (directory / hierarchy.freezer).exists():
             return False
-        if hierarchy.freezer == "cgroup.freeze":   # what was asked for; whether it has come true is in events
+        if hierarchy.freezer == "cgroup.freeze":   # that file holds the request; cgroup.events has the state
             return "frozen 1" in (directory / "cgroup.events").read_text()
         return (directory / hierarchy.freezer).read_text().strip() == hierarchy.frozen_word
 
 
 def _make(directory: Path) -> None:
-    """With those above it, of which another node, whose group is removed meanwhile, takes away what is empty
-    at that moment."""
+    """Create a group and its parents. Retries, because removing another node's group removes empty
+    parents."""
     end = time.monotonic() + MAKE_TIMEOUT_S
     while True:
         try:
             directory.mkdir(parents=True, exist_ok=True)
         except OSError as problem:
-            # Gone; gone between two looks at it; or dying.
+            # A parent is gone, vanished between two checks, or is being removed.
             if problem.errno not in (errno.ENOENT, errno.EEXIST, errno.ENODEV):
                 raise
             if time.monotonic() > end:
-                raise LabError(f"control group {directory} cannot be made: something takes it away again",
-                               hint="see who else uses it") from None
+                raise LabError(f"cannot create control group {directory}: it keeps being removed",
+                               hint="check which other process manages it") from None
             time.sleep(0.005)
         else:
             return

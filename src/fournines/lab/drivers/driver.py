@@ -1,4 +1,4 @@
-"""Machine: the verbs of a lab machine, whatever it is made of: ``nspawn.py`` or ``uml.py``."""
+"""Machine: the interface of a lab machine, which ``nspawn.py`` and ``uml.py`` implement."""
 
 from __future__ import annotations
 
@@ -8,30 +8,32 @@ from typing import Protocol
 
 
 class Power(StrEnum):
-    """What a machine is doing."""
+    """A machine's power state."""
 
     ON = "on"
     OFF = "off"
     FROZEN = "frozen"   # on, and executing nothing
-    STARTING = "starting"   # on, and in its firmware: no system runs yet
+    STARTING = "starting"   # on, but has not begun to boot
 
     @property
     def runs(self) -> bool:
-        """Whether there is a system, which may stand still."""
+        """Whether an operating system is loaded, even if it is frozen."""
         return self in (Power.ON, Power.FROZEN)
 
 
 class Machine(Protocol):
-    """One machine. Its state is on disk and in the kernel, none in the object: any process of this computer
-    may hold one. All verbs do nothing when the machine already is as asked. They raise ``LabError`` or
-    ``CommandFailed``, and block: call them with ``asyncio.to_thread`` where something else goes on."""
+    """One machine. Its state is on disk and in the kernel, so any process on the lab host may create one.
+
+    Methods do nothing if the machine is already in the requested state. They raise ``LabError`` or
+    ``CommandFailed``. They block: in asynchronous code, call them with ``asyncio.to_thread``.
+    """
 
     @property
     def name(self) -> str: ...
 
     @property
     def networks(self) -> tuple[str, ...]:
-        """The networks that it has a cable to."""
+        """The networks that it has a link to."""
         ...
 
     @property
@@ -39,69 +41,68 @@ class Machine(Protocol):
 
     @property
     def firmware_s(self) -> float:
-        """How long its firmware takes after it was fenced: longer than the others need to take over, as that
-        of a server does (one to three minutes)."""
+        """The firmware delay after fencing. It outlasts a failover, as a real server's one to three minutes
+        do."""
         ...
 
     def power_on(self) -> None:
-        """Returns once its init runs and its cables are plugged in (those that were cut stay cut); without
-        the time that a firmware takes."""
+        """Boot without the firmware delay. Returns once init runs and all uncut links are up."""
         ...
 
     def enter_firmware(self) -> str:
-        """As if its power button was pressed: it is on, and no system runs yet. What is returned is for
-        ``boot``, the same for one that starts already; empty where a system runs."""
+        """Power on without booting yet. Returns a token for ``boot``: the same one if the machine is already
+        starting, and an empty one if it has booted."""
         ...
 
     def boot(self, start: str) -> None:
-        """Its firmware is done. Nothing happens where it has lost its power since ``enter_firmware``."""
+        """End the firmware phase. Does nothing if the machine lost power since ``enter_firmware``."""
         ...
 
     def wait_up(self, timeout_s: float = 120.0) -> None:
-        """Returns once one can log in. Raises ``GateTimeout``."""
+        """Wait until it accepts logins. Raises ``GateTimeout``."""
         ...
 
     def power_off(self) -> None:
-        """Loss of power: gone between two instructions, no farewell reaches a peer."""
+        """Cut the power. Everything stops at once, and no FIN or RST reaches a peer."""
         ...
 
     def shut_down(self, timeout_s: float = 120.0) -> None:
-        """The orderly way: services are stopped, then it is off. Raises ``GateTimeout``."""
+        """Stop the services gracefully, then power off. Raises ``GateTimeout``."""
         ...
 
     def freeze(self) -> None:
-        """A hang: it executes nothing, keeps its addresses and connections, and answers nobody."""
+        """Hang: execute nothing and answer nothing, but keep addresses and connections."""
         ...
 
     def thaw(self) -> None: ...
 
     def throttle(self, percent: int) -> None:
-        """It gets this share of one processor and no more, as on a host that has promised too much; 0: as
-        much as there is. A power cycle ends it. Raises ``LabError`` where this computer cannot."""
+        """Limit it to this percentage of one core, as on an overcommitted hypervisor. 0 or a power cycle
+        removes the limit. Raises ``LabError`` if the lab host cannot."""
         ...
 
     @property
     def throttled(self) -> int:
-        """How often it has had to wait for its share; 0 where it has all."""
+        """How often it has been throttled, or 0 if it has no limit."""
         ...
 
     def cut(self, network: str) -> None:
-        """Pull the cable; stays pulled over a power cycle."""
+        """Cut a link. It stays cut across a power cycle."""
         ...
 
     def heal(self, network: str) -> None:
-        """Plug it in again."""
+        """Restore a link."""
         ...
 
     def has_link(self, network: str) -> bool:
-        """Whether the machine is on and its cable to that network is plugged in."""
+        """Whether the machine is on and its link to that network is up."""
         ...
 
     def enter_argv(self, argv: Sequence[str] = ()) -> tuple[str, ...]:
-        """The command, run on this computer, that runs ``argv`` (none: a shell) as root on the machine, past
-        its network. As a prefix it stays good over power cycles."""
+        """The lab host command that runs ``argv``, or a shell, as root on the machine without using its
+        networks. It stays valid across power cycles."""
         ...
 
     def console(self, lines: int = 0) -> str:
-        """What it wrote to its console, over all boots; the last ``lines`` (0: all)."""
+        """The last ``lines`` of its console output over all boots. 0 means all."""
         ...

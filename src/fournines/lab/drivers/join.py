@@ -3,10 +3,10 @@
     python3 -I -S join.py start GROUP_DIRECTORY... -- COMMAND ARGUMENT...
     python3 -I -S join.py enter MACHINE_STATE -- COMMAND ARGUMENT...
 
-``enter`` reads which process is the node's init from the state file that the driver writes, so the same words
-enter the node again after it was power-cycled. What runs inside joins the node's control groups, so that it
-freezes with the node; the nsenter outside does not, so that it can always be killed (a process frozen by
-cgroup v1 cannot). A machine with a kernel of its own is entered through the door that its state file names.
+``enter`` reads the node's init from the driver's state file, so the same command works after a power cycle.
+The process inside joins the node's control groups and freezes with the node. The nsenter outside does not, so
+that it can always be killed: a process frozen by cgroup v1 cannot. A machine with its own kernel is entered
+with the SSH command in its state file.
 """
 
 from __future__ import annotations
@@ -19,8 +19,8 @@ import sys
 
 ENVIRONMENT = ("PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
                "HOME=/root", "LANG=C.UTF-8", "LC_ALL=C.UTF-8")
-# Runs inside the node: writes itself into the groups opened outside, then becomes the command. Where that
-# cannot be started, the exit code is a shell's.
+# Runs inside the node: joins the groups opened outside, then execs the command. If that fails, it exits as a
+# shell would.
 INSIDE = """import os, sys
 count = int(sys.argv[1])
 for group in map(int, sys.argv[2:2 + count]):
@@ -37,18 +37,18 @@ except OSError as problem:
 
 
 def start(groups: list[str], command: list[str]) -> None:
-    """Does not return when all goes well. The socket hears that it is in the groups: only of what was there
-    can be seen that it is gone."""
+    """Join the groups and exec the command. Notifies the socket after joining, so that the starter can take
+    an empty group to mean that the machine has exited."""
     for directory in groups:
         with open(os.path.join(directory, "cgroup.procs"), "w", encoding="ascii") as procs:
             procs.write("0")
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as starter:
         starter.sendto(b"", os.environ["NOTIFY_SOCKET"])
-    os.execvp(command[0], command)  # noqa: S606 - becoming the command is what this is for
+    os.execvp(command[0], command)  # noqa: S606 - no shell is wanted
 
 
 def enter(state: str, command: list[str]) -> None:
-    """Does not return when all goes well."""
+    """Exec the command in the node."""
     with open(state, encoding="utf-8") as file:
         machine = json.load(file)
     if not machine["init"]:
@@ -66,7 +66,7 @@ def enter(state: str, command: list[str]) -> None:
     for descriptor in groups:
         os.set_inheritable(descriptor, True)
     terminal = [f"TERM={os.environ['TERM']}"] if "TERM" in os.environ else []
-    os.execvp("nsenter", [  # noqa: S606 - becoming the command is what this is for
+    os.execvp("nsenter", [  # noqa: S606 - no shell is wanted
         "nsenter", f"--target={pid}", "--mount", "--uts", "--ipc", "--net", "--pid", "--cgroup", "--",
         "env", "-i", *ENVIRONMENT, *terminal,
         "python3", "-I", "-S", "-c", INSIDE, str(len(groups)), *map(str, groups),
@@ -86,4 +86,4 @@ if __name__ == "__main__":
     try:
         main(sys.argv[1:])
     except (OSError, ValueError) as problem:
-        sys.exit(f"the machine cannot be entered: {problem}")
+        sys.exit(f"cannot enter the machine: {problem}")

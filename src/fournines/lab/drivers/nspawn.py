@@ -1,8 +1,7 @@
-"""A machine made of systemd-nspawn: a container with its own systemd, at native speed, on the host's kernel.
+"""A machine as a systemd-nspawn container: its own systemd, at native speed, on the host's kernel.
 
-What differs from a computer: power loss does not lose what was written but not synced (the page cache is the
-host's), the clock cannot be set (it is the host's), and ``reboot`` inside is a power off.
-See systemd-nspawn(1).
+It differs from a server in three ways. Unsynced writes survive a power loss, because the page cache is the
+host's. Its clock is the host's and cannot be set. ``reboot`` inside powers it off.
 """
 
 from __future__ import annotations
@@ -24,9 +23,10 @@ from fournines.lab.network.bridges import Cables
 from fournines.lab.paths import NodePlaces
 
 ORDERLY_POWEROFF = signal.SIGRTMIN + 4   # systemd(1), "Signals"
-# Beyond what nspawn gives to any container. Not CAP_SYS_TIME: the clock is the host's.
+# In addition to nspawn's defaults. Not CAP_SYS_TIME, because the clock is the host's.
 CAPABILITIES = "CAP_NET_ADMIN,CAP_IPC_LOCK,CAP_SYS_NICE,CAP_SYSLOG"
-# As on a Debian 12 machine: /tmp is on the disk, and services may raise their limits as far as systemd does.
+# As on a real host: the system decides where /tmp is, and services may raise their limits as far as systemd
+# allows.
 ENVIRONMENT = {"SYSTEMD_NSPAWN_TMPFS_TMP": "0"}
 OPEN_FILES = "RLIMIT_NOFILE=1024:1048576"
 
@@ -38,7 +38,7 @@ class NspawnMachine(ProcessMachine):
 
     def __init__(self, lab: str, name: str, interfaces: Mapping[str, str], places: NodePlaces, cables: Cables,
                  image: Path, disks: Sequence[Disk] = ()) -> None:
-        """``image`` is the root directory that its own disk lies over; ``disks`` are those that it shares."""
+        """``image`` is the overlay's lower directory. ``disks`` are its shared disks."""
         super().__init__(lab, name, interfaces, places, cables)
         self._image = image
         self._disks = disks
@@ -54,8 +54,8 @@ class NspawnMachine(ProcessMachine):
             shared_disk.lose_what_is_not_written(self._places, init)
         super()._destroy(group)
 
-    def _clear_away(self) -> None:
-        super()._clear_away()
+    def _clean_up(self) -> None:
+        super()._clean_up()
         shared_disk.detach(self._places)
 
     def _ask_to_shut_down(self, init: ProcessId, timeout_s: float) -> None:
@@ -73,6 +73,6 @@ class NspawnMachine(ProcessMachine):
 
 
 def _leader(notifications: socket.socket) -> ProcessId | None:
-    """Its process 1, which nspawn names to its notification socket."""
+    """The container's init, whose PID nspawn sends to the notification socket."""
     fields = dict(line.split("=", 1) for line in notifications.recv(4096).decode().splitlines())
     return ProcessId.of(int(fields.get("X_NSPAWN_LEADER_PID", 0)))

@@ -1,4 +1,4 @@
-"""ProcessId: a process id with the time its process began; a recycled number is never taken for it."""
+"""ProcessId: a PID with its process's start time, so that a recycled PID is never mistaken for it."""
 
 from __future__ import annotations
 
@@ -13,14 +13,15 @@ from typing import Self
 
 @dataclass(frozen=True, slots=True)
 class ProcessId:
-    """``started`` is in clock ticks since boot: field 22 of ``/proc/PID/stat``, see proc(5)."""
+    """Identifies one process."""
 
     pid: int
     started: int
+    """Clock ticks since boot: field 22 of ``/proc/PID/stat``."""
 
     @classmethod
     def of(cls, pid: int) -> Self | None:
-        """The living process of that number; None when there is none, or only a zombie is left of it."""
+        """The live process with that PID. None if there is none, or it is a zombie."""
         fields = _stat(pid)
         if fields is None or fields[0] in ("Z", "X"):
             return None
@@ -28,11 +29,11 @@ class ProcessId:
 
     @property
     def alive(self) -> bool:
-        """Whether it is still the same process, and not a zombie that nobody has reaped yet."""
+        """Whether this same process still exists and is not a zombie."""
         return ProcessId.of(self.pid) == self
 
     def kill(self) -> None:
-        """SIGKILL, to this process only: never to another one that has got its number."""
+        """Send SIGKILL to this process, and never to one that has reused its PID."""
         try:
             handle = os.pidfd_open(self.pid)
         except ProcessLookupError:
@@ -45,7 +46,7 @@ class ProcessId:
             os.close(handle)
 
     def wait_gone(self, timeout_s: float) -> bool:
-        """True once it is gone, False when it is still there after ``timeout_s``."""
+        """Wait until it exits. False if it still runs after ``timeout_s``."""
         end = time.monotonic() + timeout_s
         while self.alive:
             if time.monotonic() > end:

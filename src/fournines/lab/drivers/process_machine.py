@@ -1,7 +1,7 @@
-"""ProcessMachine: what is the same for every machine that is a tree of processes on this computer: one init
-that holds them all, a control group around them, and cables into the fabric that end with them.
+"""ProcessMachine: the code common to ``nspawn.py`` and ``uml.py``.
 
-What it is made of is for the drivers to say, ``nspawn.py`` and ``uml.py``.
+Such a machine is a process tree on the lab host, with one init, a control group around it, and links into the
+fabric that end with it.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ class ProcessMachine(ABC):
 
     def __init__(self, lab: str, name: str, interfaces: Mapping[str, str], places: NodePlaces,
                  cables: Cables) -> None:
-        """``interfaces`` maps each network that it has a cable to, to the name of the interface inside."""
+        """``interfaces`` maps each of its networks to the interface name inside."""
         self._lab = lab
         self._name = name
         self._interfaces = interfaces
@@ -52,7 +52,7 @@ class ProcessMachine(ABC):
 
     @abstractmethod
     def _start(self, group: ControlGroup) -> MachineState:
-        """Bring it to life in ``group``, its own file systems included; what is to be remembered of it."""
+        """Mount its file systems and start it in ``group``. Returns the state to store."""
 
     @abstractmethod
     def _ask_to_shut_down(self, init: ProcessId, timeout_s: float) -> None:
@@ -76,13 +76,13 @@ class ProcessMachine(ABC):
 
     def power_on(self) -> None:
         """See ``driver.Machine``."""
-        with self._alone():
+        with self._locked():
             if not self.power.runs:
                 self._power_on()
 
     def enter_firmware(self) -> str:
         """See ``driver.Machine``."""
-        with self._alone():
+        with self._locked():
             if self.power.runs:
                 return ""
             if self.power is Power.OFF:
@@ -91,7 +91,7 @@ class ProcessMachine(ABC):
 
     def boot(self, start: str) -> None:
         """See ``driver.Machine``."""
-        with self._alone():
+        with self._locked():
             if self.power is Power.STARTING and self._places.firmware.read_text() == start:
                 self._power_on()
 
@@ -100,7 +100,7 @@ class ProcessMachine(ABC):
         end = time.monotonic() + timeout_s
         while True:
             if self.power is Power.OFF:
-                raise LabError(f"{self._name} went off while it booted: {self.console(3)}",
+                raise LabError(f"{self._name} powered off during boot: {self.console(3)}",
                                hint=f"see {self._places.console}")
             if self._may_be_up() and self._is_up(timeout_s):
                 return
@@ -111,10 +111,10 @@ class ProcessMachine(ABC):
 
     def power_off(self) -> None:
         """See ``driver.Machine``."""
-        with self._alone():
+        with self._locked():
             self._places.firmware.unlink(missing_ok=True)
             self._destroy(self._group())
-            self._clear_away()
+            self._clean_up()
 
     def shut_down(self, timeout_s: float = 120.0) -> None:
         """See ``driver.Machine``."""
@@ -130,13 +130,13 @@ class ProcessMachine(ABC):
         """See ``driver.Machine``."""
         if not self.power.runs:
             raise LabError(f"{self._name} is {self.power} and cannot freeze")
-        with self._alone():
+        with self._locked():
             self._group().freeze()
             self._set_silent(True)
 
     def thaw(self) -> None:
         """See ``driver.Machine``."""
-        with self._alone():
+        with self._locked():
             if self.power is Power.FROZEN:
                 self._set_silent(False)
                 self._group().thaw()
@@ -146,7 +146,7 @@ class ProcessMachine(ABC):
         if self.power.runs:
             self._group().throttle(percent)
         elif percent:
-            raise LabError(f"{self._name} is {self.power} and uses no processor")
+            raise LabError(f"{self._name} is {self.power} and cannot be throttled")
 
     @property
     def throttled(self) -> int:
@@ -178,7 +178,7 @@ class ProcessMachine(ABC):
         return "\n".join(text.splitlines()[-lines:])
 
     def _power_on(self) -> None:
-        self._clear_away()
+        self._clean_up()
         group = self._group()
         try:
             group.create()
@@ -187,13 +187,13 @@ class ProcessMachine(ABC):
             self._cables.plug(self._name, self.networks, cut=state.cut)
         except BaseException:
             self._destroy(group)
-            self._clear_away()
+            self._clean_up()
             raise
-        finally:   # last: until it runs, it starts
+        finally:   # last, so that it is never reported as off
             self._places.firmware.unlink(missing_ok=True)
 
     def _may_be_up(self) -> bool:
-        """Whether asking it is worth while."""
+        """A cheap check that tells whether a login is worth trying."""
         return True
 
     def _is_up(self, timeout_s: float) -> bool:
@@ -211,28 +211,28 @@ class ProcessMachine(ABC):
 
     def _set_link(self, network: str, *, up: bool) -> None:
         if network not in self._interfaces:
-            raise LabError(f"{self._name} has no cable to {network}",
+            raise LabError(f"{self._name} has no link to {network}",
                            hint=f"it has: {', '.join(self.networks)}")
-        with self._alone():
+        with self._locked():
             state = self._state()
             cut = set(state.cut) - {network} if up else {*state.cut, network}
             write_machine(self._places.state, replace(state, cut=tuple(sorted(cut))))
             if self.power.runs:
                 self._cables.set_link(self._name, network, up=up)
-            if self.power is Power.FROZEN:   # a port is enabled with its link
+            if self.power is Power.FROZEN:   # setting the link up re-enabled the bridge port
                 self._set_silent(True)
 
     def _set_silent(self, silent: bool) -> None:
-        """A container's kernel is this computer's: it acknowledges what it is sent, and answers for the
-        addresses, while the machine executes nothing. A computer that hangs does not."""
+        """Drop a frozen machine's traffic. A container shares the host's kernel, which would go on
+        acknowledging packets and answering ARP. A hung server does neither."""
         for network in self.networks:
             if self._cables.has_link(self._name, network):
                 self._cables.set_silent(self._name, network, silent=silent)
 
     def _run(self, argv: Sequence[str], group: ControlGroup, env: Mapping[str, str],
              init_of: Callable[[socket.socket], ProcessId | None]) -> MachineState:
-        """Start ``argv`` in the group and return what is known once its init has been named at the datagram
-        socket that ``NOTIFY_SOCKET`` is the address of; ``init_of`` reads it from there."""
+        """Start ``argv`` in the group and wait for its init. ``init_of`` reads the init's PID from the
+        datagram socket at ``NOTIFY_SOCKET``."""
         address = self._places.directory / "notify"
         address.unlink(missing_ok=True)
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notifications:
@@ -251,7 +251,7 @@ class ProcessMachine(ABC):
         end = time.monotonic() + INIT_TIMEOUT_S
         notifications.settimeout(INIT_TIMEOUT_S)
         with suppress(TimeoutError):
-            notifications.recv(1)   # join.py: what becomes the machine is in the group
+            notifications.recv(1)   # join.py reports that the process is in the group
         notifications.settimeout(POLL_S)
         while time.monotonic() < end:
             with suppress(TimeoutError):
@@ -262,9 +262,12 @@ class ProcessMachine(ABC):
         raise LabError(f"{self._name} did not start: {self.console(3)}", hint=f"see {self._places.console}")
 
     def _destroy(self, group: ControlGroup) -> None:
-        """First the cables: what the dying processes' sockets still say must not reach a peer. Then process
-        1, with which the kernel kills everything in the node. What is frozen dies when thawed; whether it was
-        can no longer be told from a group whose process 1 is dying (cgroup v2 calls it not frozen)."""
+        """Cut the links first, so that no FIN or RST reaches a peer. Then kill init, which makes the kernel
+        kill everything in the node.
+
+        Frozen processes die only when thawed. Always thaw, because cgroup v2 reports a group whose init is
+        dying as not frozen.
+        """
         state = self._state()
         if state.init is not None and state.init.alive:
             for network in self.networks:
@@ -273,13 +276,13 @@ class ProcessMachine(ABC):
             state.init.kill()
             group.thaw()
             if not state.init.wait_gone(DEATH_TIMEOUT_S):
-                raise LabError(f"{self._name} survives being killed (process {state.init.pid})",
-                               hint="a process of it may be stuck in the kernel: see dmesg")
+                raise LabError(f"{self._name} did not exit after SIGKILL (process {state.init.pid})",
+                               hint="one of its processes may be stuck in the kernel: see dmesg")
         if state.supervisor is not None and not state.supervisor.wait_gone(DEATH_TIMEOUT_S):
             state.supervisor.kill()
 
-    def _clear_away(self) -> None:
-        """Remove what a dead machine leaves on this computer; its disk stays."""
+    def _clean_up(self) -> None:
+        """Remove what a dead machine leaves on the lab host, except its disk."""
         group = self._group()
         group.kill_all()
         self._cables.unplug(self._name, self.networks)
@@ -290,8 +293,8 @@ class ProcessMachine(ABC):
             write_machine(self._places.state, state.off())
 
     @contextlib.contextmanager
-    def _alone(self) -> Iterator[None]:
-        """Against whoever else changes its power or cables: a drill that heals, a node that fences."""
+    def _locked(self) -> Iterator[None]:
+        """Lock against concurrent changes to its power or links, such as by a drill and a fence agent."""
         descriptor = os.open(self._places.directory, os.O_RDONLY | os.O_DIRECTORY)
         try:
             fcntl.flock(descriptor, fcntl.LOCK_EX)
@@ -301,5 +304,5 @@ class ProcessMachine(ABC):
 
 
 def script(name: str) -> tuple[str, ...]:
-    """The words that run a module of this folder that needs the standard library only."""
+    """The command that runs a module of this folder as a script, with only the standard library."""
     return (sys.executable, "-I", "-S", str(resources.files("fournines.lab.drivers").joinpath(f"{name}.py")))

@@ -1,10 +1,10 @@
-"""Disks that several containers of a lab share, as machines share those of a storage array: one file, seen by
-each machine through a block device of its own, so that none sees what another has in its memory.
+"""Disks that several containers share, like LUNs of a storage array.
 
-A machine's name for the file is a hard link of its own: that is how the kernel says whose a device is. See
-losetup(8). It finds its devices in a directory of this computer's: one that was mounted alone, over a file,
-would be unmounted by the resource agent Filesystem, which takes every mount that names its device for one of
-its own.
+A disk is one file. Each machine has its own loop device on it, so that they share no page cache, and its own
+hard link to it, which shows whose device is which.
+
+A machine gets its devices through a bind-mounted directory. The Filesystem resource agent would unmount a
+device that is bind-mounted by itself, because it takes every mount that names the device for its own.
 """
 
 from __future__ import annotations
@@ -25,15 +25,15 @@ from fournines.lab.drivers.pids import ProcessId
 from fournines.lab.paths import NodePlaces
 from fournines.lab.process import run
 
-SHUT_DOWN = 0x8004587D          # FS_IOC_SHUTDOWN of linux/fs.h, XFS's own before it was everybody's
+SHUT_DOWN = 0x8004587D          # FS_IOC_SHUTDOWN of linux/fs.h, originally XFS's
 WITHOUT_LOG = (2).to_bytes(4, "little")
 THAW = 0xC0045878               # FITHAW of linux/fs.h
 GONE_TIMEOUT_S, POLL_S = 20.0, 0.05
-DEVICES = Path("/dev")   # where a file system may hold devices, whatever else is mounted how
+DEVICES = Path("/dev")   # allows device nodes, whatever the options of other mounts
 
 
 def prepare(nodes: Mapping[str, NodePlaces], disks: Mapping[str, Sequence[Disk]]) -> None:
-    """The files: one for each path, a link for each node that has it."""
+    """Create one file for each disk, with a hard link for each node that has it."""
     made: dict[str, Path] = {}
     for node, places in nodes.items():
         for number, disk in enumerate(disks[node]):
@@ -46,8 +46,8 @@ def prepare(nodes: Mapping[str, NodePlaces], disks: Mapping[str, Sequence[Disk]]
 
 
 def attach(places: NodePlaces, disks: Sequence[Disk]) -> Mapping[str, Path]:
-    """The directories on this computer with the block devices of a machine's shared disks, by their paths
-    inside. One that is to be in /dev itself, where others are, comes alone."""
+    """Create a machine's loop devices. Returns the host directory to bind at each path inside. A device
+    directly in /dev is bound by itself."""
     found: dict[str, Path] = {}
     for number, disk in enumerate(disks):
         if disk.shared:
@@ -67,7 +67,7 @@ def _devices(places: NodePlaces) -> Path:
 
 
 def detach(places: NodePlaces) -> None:
-    """No device of a dead machine's is left. The kernel may still be busy to unmount what it had mounted."""
+    """Detach a dead machine's devices. Waits while the kernel still unmounts them."""
     end = time.monotonic() + GONE_TIMEOUT_S
     while devices := attached(places):
         for device in devices:
@@ -80,7 +80,7 @@ def detach(places: NodePlaces) -> None:
 
 
 def attached(places: NodePlaces) -> tuple[str, ...]:
-    """The devices that are this machine's; nobody is asked where it has no disk."""
+    """This machine's loop devices. Does not call losetup for a machine without disks."""
     if not places.data(0).exists():
         return ()
     listed = run(["losetup", "--list", "--json", "--output", "NAME,BACK-FILE"]).output
@@ -90,14 +90,13 @@ def attached(places: NodePlaces) -> tuple[str, ...]:
 
 
 def lose_what_is_not_written(places: NodePlaces, init: ProcessId) -> None:
-    """The power of the machine goes: what its file systems on shared disks have only in memory is gone, and
-    their logs are as they are on the disk. Else the kernel, which is not the machine's, would unmount them in
-    good order when its last process has died."""
+    """Simulate a power loss on the machine's shared disks: discard unwritten data and flush no log. Otherwise
+    the host's kernel would unmount them cleanly when the last process exits."""
     numbers = {f"{os.major(status.st_rdev)}:{os.minor(status.st_rdev)}"
                for status in (os.stat(device) for device in attached(places))}
     if not numbers:
         return
-    with suppress(FileNotFoundError):   # it has died meanwhile, and its file systems with it
+    with suppress(FileNotFoundError):   # it has exited meanwhile, and its mounts are gone
         for line in Path(f"/proc/{init.pid}/mountinfo").read_text().splitlines():
             words = line.split()
             if words[2] in numbers:
@@ -105,8 +104,11 @@ def lose_what_is_not_written(places: NodePlaces, init: ProcessId) -> None:
 
 
 def shut_down(mount: Path) -> None:
-    """At once, and thaw it where it is frozen: who waits to write to it could not be killed, and of one that
-    is shut down nobody can open a file any more to thaw it by. What waited fails, and is not written."""
+    """Shut a file system down at once, and thaw it if it is frozen. Blocked writes then fail.
+
+    A process that waits for a frozen file system cannot be killed. After the shutdown, no file on it can be
+    opened to thaw it, so both use one descriptor.
+    """
     descriptor = os.open(mount, os.O_RDONLY | os.O_DIRECTORY)
     try:
         fcntl.ioctl(descriptor, SHUT_DOWN, WITHOUT_LOG)

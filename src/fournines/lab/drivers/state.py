@@ -1,6 +1,6 @@
-"""What a lab remembers between commands: JSON files, replaced as a whole, read back into values.
+"""A machine's state between commands, in a JSON file that is replaced atomically.
 
-Only what the kernel cannot be asked for is kept: which processes are whose, and which cables are cut.
+It holds only what the kernel cannot tell: which processes belong to the machine, and which links are cut.
 """
 
 from __future__ import annotations
@@ -16,15 +16,18 @@ from fournines.lab.drivers.pids import ProcessId
 
 @dataclass(frozen=True, slots=True)
 class MachineState:
-    """``init`` is the node's process 1 and ``supervisor`` what holds it; both None when it is off.
-    ``visitors`` are the control group directories for whoever enters; ``cut`` names the networks whose cable
-    is pulled. ``door`` is the command that logs in to a machine that cannot be entered by its namespaces."""
+    """The stored state of one machine."""
 
     init: ProcessId | None = None
+    """The node's PID 1, or None when it is off."""
     supervisor: ProcessId | None = None
+    """The parent of init, or None when it is off."""
     visitors: tuple[str, ...] = ()
+    """The control group directories for processes that enter the node."""
     cut: tuple[str, ...] = ()
+    """The networks whose link is cut."""
     door: tuple[str, ...] = ()
+    """The login command of a machine that cannot be entered through its namespaces."""
 
     def off(self) -> MachineState:
         """The same machine without power."""

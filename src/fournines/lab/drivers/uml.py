@@ -1,9 +1,9 @@
-"""A machine made of User-Mode-Linux: a Linux kernel of its own as a process of this computer. For what needs
-one: DRBD, a watchdog, and a power loss that loses unwritten pages.
+"""A machine as User-Mode Linux: its own kernel, running as a process on the lab host. It serves DRBD,
+watchdogs, and power losses that discard unwritten pages.
 
-What differs from a computer: one processor, starting a process takes about ten times as long, and what
-its kernel handed to a disk survives the power loss (no disk's write cache is lost). A pulled cable passes
-nothing, but its link light stays on. See https://docs.kernel.org/virt/uml/user_mode_linux_howto_v2.html.
+It differs from a server: it has one CPU, starts processes about ten times slower, and has no disk write cache
+to lose. A cut link passes nothing but keeps carrier. See
+https://docs.kernel.org/virt/uml/user_mode_linux_howto_v2.html.
 """
 
 from __future__ import annotations
@@ -31,43 +31,47 @@ from fournines.lab.network.dial import dial
 from fournines.lab.paths import LabPlaces
 from fournines.lab.process import run
 
-MEMORY_MIB = 2048   # the most that it may use; what it does not touch costs nothing
-# Its way in: a cable of its own to nobody but the namespace that it runs in, the same in each machine.
+MEMORY_MIB = 2048   # an upper limit; untouched pages cost nothing
+# The login link. It ends in the machine's own namespace, so every machine can use the same addresses.
 DOOR = "door"
 DOOR_NEAR = "169.254.254.1/30"
 DOOR_FAR = "169.254.254.2"
 DOOR_PORT = 22022
 KNOCK_TIMEOUT_S = 0.3
-# What a machine is sent is cut into packets before: its kernel loses larger frames until it is told otherwise
-# from inside (0.3 MB/s between two machines, 235 MB/s with this). What it sends may be large.
+# Segment packets before they reach a machine, whose kernel drops larger frames by default (0.3 MB/s between
+# two machines, and 235 MB/s with this). It may send large ones.
 WHOLE_PACKETS = ("gso_max_segs", "1")
-# A machine that restarted says so when it is next spoken to; one that is frozen is waited for.
+# Probes detect a machine that has restarted. A frozen one is waited for.
 LIVENESS = {"ServerAliveInterval": "2", "ServerAliveCountMax": "1000000"}
 CREDENTIALS = struct.Struct("3i")   # struct ucred, see unix(7)
 
 
 @dataclass(frozen=True, slots=True)
 class Card:
-    """A network card: ``near`` is the interface in the machine's namespace that it sends and receives on,
-    ``name`` what it is called inside."""
+    """A network interface of the machine."""
 
     name: str
+    """Its name inside the machine."""
     near: str
+    """The interface in the machine's namespace on the host that carries its packets."""
     mac: str
 
 
 @dataclass(frozen=True, slots=True)
 class Start:
-    """What ``uml_start.py`` is to do: ``links`` are arguments of ip(8), ``memory`` is the directory for what
-    is the machine's memory, ``processor`` the one of this computer's that it runs on, ``kernel`` the
-    command, ``libraries`` the directory of those that it needs."""
+    """The instructions for ``uml_start.py``."""
 
     links: tuple[tuple[str, ...], ...]
+    """Argument lists for ip(8)."""
     memory: str
+    """The directory that backs the machine's memory."""
     memory_mib: int
     processor: int
+    """The host core that it is pinned to."""
     libraries: str
+    """The directory of the kernel's shared libraries."""
     kernel: tuple[str, ...]
+    """The kernel's command line."""
 
     def as_json(self) -> bytes:
         return json.dumps(asdict(self), indent=1).encode()
@@ -75,13 +79,16 @@ class Start:
 
 @dataclass(frozen=True, slots=True)
 class Disks:
-    """Of one machine: ``system`` is the image that ``own`` lies over, copied on write; ``seed`` is what makes
-    it this machine when it first boots; ``data`` are the empty ones of its layers."""
+    """The disk files of one machine."""
 
     system: Path
+    """The read-only system disk."""
     own: Path
+    """The copy-on-write file over it."""
     seed: Path
+    """The archive of the node's own files, unpacked at first boot."""
     data: tuple[Path, ...] = ()
+    """The layers' disks, initially empty."""
 
 
 class UmlMachine(ProcessMachine):
@@ -113,7 +120,7 @@ class UmlMachine(ProcessMachine):
                             door=door_argv(self._name, state.init.pid, self._lab_places))
 
     def _may_be_up(self) -> bool:
-        """Whether the door is there: asking is quick, a login is not."""
+        """Whether sshd answers on the login link. This is much quicker than a login."""
         init = self._state().init
         with suppress(OSError, LabError):
             if init is not None:
@@ -128,25 +135,29 @@ class UmlMachine(ProcessMachine):
 
 
 def cards_of(lab: str, name: str, interfaces: Mapping[str, str]) -> tuple[Card, ...]:
-    """One for each network, then the door's. A card keeps its address over power cycles."""
+    """One interface for each network, then the login link's. MACs are stable across power cycles."""
     cards = [Card(interface, interface, _mac(lab, name, network))
              for network, interface in interfaces.items()]
     return (*cards, Card(DOOR, f"{DOOR}-far", _mac(lab, name, DOOR)))
 
 
 def processor_of(number: int, usable: Iterable[int]) -> int:
-    """The one that a lab's machine of this number stays on, of those that may be used. Its kernel and its
-    processes never run at once: each fault of a process stops it for the kernel to act. On two processors
-    each of these turns is a wake-up of the other one, and all takes two to four times as long."""
+    """The core, among the ``usable`` ones, that the machine with this index is pinned to.
+
+    Its kernel and its processes take turns at every page fault and never run at once. Across two cores each
+    turn needs a wake-up, and everything takes two to four times as long.
+    """
     found = sorted(usable)
     return found[number % len(found)]
 
 
 def start_of(cards: Sequence[Card], far: Mapping[str, str], fabric: str, memory: Path, kernel: Kernel,
              disks: Disks, processor: int) -> Start:
-    """``far`` maps the near end of each cable to its end in the namespace ``fabric``. Both ends of the door's
-    are in the machine's namespace, where no other machine can be; its card is on the far one. Near ends speak
-    no protocol of their own."""
+    """``far`` maps the near end of each link to its end in the namespace ``fabric``.
+
+    Both ends of the login link stay in the machine's namespace, and its card is on the far one. Near ends
+    have no addresses.
+    """
     ends = [*((card.near, far[card.near]) for card in cards[:-1]), (cards[-1].near, DOOR)]
     links: list[tuple[str, ...]] = [("link", "add", "name", near, "type", "veth", "peer", "name", other,
                                      *WHOLE_PACKETS) for near, other in ends]
@@ -158,10 +169,11 @@ def start_of(cards: Sequence[Card], far: Mapping[str, str], fabric: str, memory:
 
 
 def kernel_argv(kernel: Kernel, memory: Path, disks: Disks, cards: Sequence[Card]) -> tuple[str, ...]:
-    """The command that is the machine. What the kernel does not know goes to ``init`` as environment.
+    """The kernel's command line. Arguments that it does not know become ``init``'s environment.
 
-    With ``seccomp`` a signal stops its processes where they need it, and nobody traces them: a third less for
-    all they do. They could then reach into its memory, and it is theirs alone."""
+    ``seccomp`` intercepts system calls with signals instead of ptrace, which saves a third of the time. The
+    machine's processes can then access its kernel's memory, which is acceptable in a lab.
+    """
     drives = [f"ubd0={disks.own},{disks.system}", f"ubd1r={disks.seed}"]
     drives += [f"ubd{number}={disk}" for number, disk in enumerate(disks.data, start=2)]
     network = [f"vec{number}:transport=raw,ifname={card.near},depth=128,mac={card.mac}"
@@ -174,8 +186,8 @@ def kernel_argv(kernel: Kernel, memory: Path, disks: Disks, cards: Sequence[Card
 
 
 def door_argv(name: str, init: int, places: LabPlaces) -> tuple[str, ...]:
-    """The ssh that logs in through the door of the machine whose process 1 is ``init``. What it goes through
-    is a process in the machine's namespaces, which dies with the machine: nobody waits for an answer."""
+    """The ssh command for the login link of the machine whose PID 1 is ``init``. Its proxy runs in the
+    machine's namespaces and dies with the machine, so that no session hangs."""
     through = ["nsenter", f"--target={init}", "--net", "--pid", *dial(DOOR_FAR, str(DOOR_PORT))]
     options = {"IdentityFile": str(places.key), "IdentitiesOnly": "yes", "BatchMode": "yes",
                "UserKnownHostsFile": str(places.known_hosts), "GlobalKnownHostsFile": "none",
@@ -191,7 +203,7 @@ def _mac(lab: str, name: str, network: str) -> str:
 
 
 def _sender(notifications: socket.socket) -> ProcessId | None:
-    """Who sent the notification: process 1 of the new namespaces, by its number here."""
+    """The sender of the notification: PID 1 of the new namespaces, by its PID on the host."""
     _, control, _, _ = notifications.recvmsg(64, socket.CMSG_SPACE(CREDENTIALS.size))
     for level, kind, data in control:
         if (level, kind) == (socket.SOL_SOCKET, socket.SCM_CREDENTIALS):

@@ -1,9 +1,8 @@
-"""What machines with a kernel of their own boot from: one system for all, made of the node image and kept
-beside it, and what belongs to one machine.
+"""The disks of User-Mode Linux machines: one shared system, cached beside the node image, and each machine's
+own files.
 
-The system is a kernel (``uml_kernel.py``) and a disk: the image's tree as an ext4 file system, with the
-kernel's modules and the few files in ``uml_files``. Machines write to copies that hold only what
-they changed.
+The system is a kernel (``uml_kernel.py``) and an ext4 disk with the image's tree, the kernel's modules and
+``uml_files``. Machines write to copy-on-write files.
 """
 
 from __future__ import annotations
@@ -29,14 +28,14 @@ from fournines.lab.image.rootfs import OwnFile
 from fournines.lab.paths import NodePlaces
 from fournines.lab.process import run
 
-FORMAT = 2   # to be raised when ``_make`` makes something else of the same image
-SYSTEM_GIB = 16   # what a machine sees; on this computer it takes what is in it
+FORMAT = 2   # raise it when ``_make`` builds something different from the same image
+SYSTEM_GIB = 16   # the apparent size; the file is sparse
 BUILD_TIMEOUT_S = 900.0
 UNFINISHED = ".system-"
 DISK = "disk.ext4"
 OWNED = "usr/lib/fournines-lab"
 PROGRAM = 0o755
-# Units that have nothing to do in such a machine and would take a third of its boot, or fail.
+# Units that are useless under UML, and would take a third of the boot time or fail.
 UNWANTED = (
     "dev-hugepages.mount", "getty.target", "ifupdown-pre.service", "ifupdown-wait-online.service",
     "kmod-static-nodes.service", "modprobe@.service", "proc-sys-fs-binfmt_misc.automount",
@@ -46,40 +45,41 @@ UNWANTED = (
     "systemd-update-utmp-runlevel.service", "systemd-update-utmp.service",
 )
 DROP_INS = {
-    # Disks need their names under /dev; nothing waits for the hundreds of other devices.
+    # Disks need their names in /dev. Nothing waits for the hundreds of other devices.
     "systemd-udev-trigger": "[Service]\nExecStart=\n"
                             "ExecStart=udevadm trigger --type=devices --action=add --subsystem-match=block\n",
-    # Pacemaker starts two resources at once for each processor. On the only one of such a machine each start
-    # then takes twice as long, and what is needed first is there no sooner than the rest.
+    # Pacemaker starts two resources at once per CPU. On a single CPU each start then takes twice as long, and
+    # the resource that is needed first is ready no sooner than the rest.
     "pacemaker": "[Service]\nEnvironment=PCMK_node_action_limit=1\n",
 }
-# What a board has of its own. The one under the usual name asks for a program on the host; and a kernel that
-# resets itself within an interrupt, as softdog does by default, may die of that.
+# softdog stands in for a hardware watchdog, because UML's own needs a program on the host. By default softdog
+# resets the kernel within an interrupt, which can crash UML.
 WATCHDOG = {"modules-load.d": "softdog\n", "modprobe.d": "options softdog nowayout=0 soft_reboot_cmd=reset\n",
             "tmpfiles.d": "L+ /dev/watchdog - - - - watchdog1\n"}
 
 
 def ensure(made: Path, mirrors: Sequence[Archive], progress: Progress) -> Path:
-    """The system of the image at ``made``, built if it is not there; for ``mirrors`` see ``uml_kernel``."""
+    """Return the UML system of the image at ``made``, building it if needed. For ``mirrors``, see
+    ``fetch``."""
     system = made / f"system-{_key()}"
     with builder.alone(made, progress):
         if not system.exists():
             started = time.monotonic()
-            progress(Event("image", "making a disk of it for machines with a kernel of their own"))
+            progress(Event("image", "building the system disk for User-Mode Linux"))
             for left in made.glob(f"{UNFINISHED}*"):
                 shutil.rmtree(left)
             _make(made, mirrors, system)
-            progress(Event("image", f"disk made in {time.monotonic() - started:.0f} s"))
+            progress(Event("image", f"disk built in {time.monotonic() - started:.0f} s"))
     return system
 
 
 def kernel_of(system: Path) -> Kernel:
-    """What machines run, of what ``ensure`` made."""
+    """The kernel in a system that ``ensure`` returned."""
     return Kernel(system / "kernel")
 
 
 def prepare(places: NodePlaces, files: Sequence[OwnFile], disks: Sequence[Disk]) -> None:
-    """One machine's own: its files, to be unpacked when it first boots, and its empty disks."""
+    """Write one machine's seed archive and create its empty data disks."""
     places.directory.mkdir(parents=True, mode=0o755)
     write_durably(places.seed, archive((*files, *disk_names(disks))))
     for number, disk in enumerate(disks):
@@ -88,19 +88,19 @@ def prepare(places: NodePlaces, files: Sequence[OwnFile], disks: Sequence[Disk])
 
 
 def disks_of(places: NodePlaces, system: Path, disks: Sequence[Disk]) -> Disks:
-    """Where all of them are."""
+    """The paths of one machine's disks."""
     return Disks(system / DISK, places.own, places.seed, tuple(places.data(n) for n in range(len(disks))))
 
 
 def disk_names(disks: Sequence[Disk]) -> tuple[OwnFile, ...]:
-    """The rules by which udev names the data disks as the cluster file does; the first is ``ubdc``."""
+    """The udev rules that give the data disks their names from the cluster file. The first is ``ubdc``."""
     rules = "".join(f'KERNEL=="ubd{chr(ord("c") + number)}", SYMLINK+="{disk.path.removeprefix("/dev/")}"\n'
                     for number, disk in enumerate(disks))
     return (OwnFile("etc/udev/rules.d/60-lab-disks.rules", rules.encode()),) if rules else ()
 
 
 def archive(files: Sequence[OwnFile]) -> bytes:
-    """A tar archive of root's, with every directory on the way: private where root's home is."""
+    """A tar archive of the files and their directories, owned by root. Root's home is private."""
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w", format=tarfile.PAX_FORMAT) as tar:
         directories: set[Path] = set()
@@ -123,7 +123,7 @@ def _entry(path: str, mode: int, kind: bytes) -> tarfile.TarInfo:
 
 
 def _key() -> str:
-    """Of what is added to the image. Not in it: how new the kernel is; as the image, it stays as it is."""
+    """The hash of what is added to the image. A newer kernel package does not change it."""
     digest = hashlib.sha256(f"{FORMAT} {SYSTEM_GIB} {UNWANTED} {DROP_INS} {WATCHDOG} "
                             f"{PACKAGES} {SUITES}".encode())
     for name, content in sorted(_files().items()):
@@ -147,7 +147,7 @@ def _make(made: Path, mirrors: Sequence[Archive], system: Path) -> None:
         kernel = fetch(kernel_of(unfinished).root, mirrors)
         release = kernel.modules.name
         _add(upper, kernel.modules)
-        # The mount is in a namespace of its own, which ends with the command, however it ends.
+        # The mount is in its own namespace, which ends with the command.
         script = ('mount -t overlay overlay -o "$1" "$2" && chroot "$2" depmod "$3" && '
                   'mke2fs -q -t ext4 -E lazy_itable_init=1,lazy_journal_init=1,nodiscard -d "$2" "$4" "$5"')
         overlay = f"lowerdir={builder.root_of(made)},upperdir={upper},workdir={work / 'work'}"

@@ -1,9 +1,8 @@
-"""The kernel of machines that have one of their own: User-Mode-Linux as Debian's later releases have it, for
-there processes start two to three times as fast as with Debian 12's. This computer's apt fetches it, from the
-mirror that it uses anyway, and nothing is installed.
+"""Fetches the User-Mode Linux kernel of a later Debian release, where processes start two to three times
+faster than with Debian 12's. The lab host's apt downloads it from its usual mirror and installs nothing.
 
-It comes with the C library that it is linked with, which is newer than this computer's. Only the kernel sees
-that: ``uml_start.py`` lays it over this computer's in the machine's own mount namespace.
+The kernel needs a newer C library than the host has. ``uml_start.py`` mounts that over the host's, in the
+machine's mount namespace only.
 """
 
 from __future__ import annotations
@@ -17,8 +16,8 @@ from fournines.errors import CommandFailed, LabError
 from fournines.lab.image.apt_sources import Archive
 from fournines.lab.process import run
 
-SUITES = ("trixie", "forky")   # the newest that one of them has
-PACKAGES = ("user-mode-linux", "libc6", "libgcc-s1")   # the last for its threads to end, at a reboot
+SUITES = ("trixie", "forky")   # the newest version in any of them is used
+PACKAGES = ("user-mode-linux", "libc6", "libgcc-s1")   # libgcc lets its threads exit at a reboot
 FETCH_TIMEOUT_S = 600.0
 
 
@@ -34,19 +33,19 @@ class Kernel:
 
     @property
     def libraries(self) -> Path:
-        """The C library and its loader, by the names that they have on this computer."""
+        """The C library and its loader, under the same names as on the lab host."""
         return self.root / "usr/lib/x86_64-linux-gnu"
 
     @property
     def modules(self) -> Path:
-        """Named as the kernel calls itself."""
+        """The module directory, named after the kernel's release."""
         found, = (self.root / "usr/lib/uml/modules").iterdir()
         return found
 
 
 def fetch(root: Path, mirrors: Sequence[Archive]) -> Kernel:
-    """Unpack the newest at ``root``, which is not there yet. ``mirrors`` are where this computer gets another
-    release. Raises ``LabError`` when they have none of ``SUITES``."""
+    """Unpack the newest kernel into the new directory ``root``. ``mirrors`` are the lab host's sources for
+    another release. Raises ``LabError`` if they have none of ``SUITES``."""
     root.mkdir(parents=True)
     with TemporaryDirectory(dir=root.parent) as directory:
         for package in _packages(Path(directory), mirrors):
@@ -55,10 +54,10 @@ def fetch(root: Path, mirrors: Sequence[Archive]) -> Kernel:
 
 
 def _packages(work: Path, mirrors: Sequence[Archive]) -> list[Path]:
-    """Downloaded by an apt whose sources, lists and state are in ``work``."""
+    """Download the packages with an apt whose sources, lists and state are in ``work``."""
     for directory in ("lists/partial", "archives/partial"):
         (work / directory).mkdir(parents=True)
-    (work / "status").touch()   # what is installed here says nothing about what to fetch
+    (work / "status").touch()   # ignore the packages installed on the lab host
     (work / "sources.list").write_text("".join(f"{source}\n" for source in sources(mirrors)))
     apt = ("apt-get", "-qq", *(f"-oDir::{name}={work / place}" for name, place in (
         ("Etc::SourceList", "sources.list"), ("Etc::SourceParts", "none"), ("Etc::Preferences", "none"),
@@ -68,8 +67,8 @@ def _packages(work: Path, mirrors: Sequence[Archive]) -> list[Path]:
         run([*apt, "update"], timeout_s=FETCH_TIMEOUT_S, accept=None)   # a mirror may lack one of the suites
         run(["env", f"--chdir={work / 'archives'}", *apt, "download", *PACKAGES], timeout_s=FETCH_TIMEOUT_S)
     except CommandFailed as failed:
-        raise LabError(f"apt finds no kernel for machines in Debian's {' or '.join(SUITES)}: {failed.tail}",
-                       hint="the mirror that apt uses here has to have one of these suites") from None
+        raise LabError(f"apt finds no User-Mode Linux in Debian {' or '.join(SUITES)}: {failed.tail}",
+                       hint="the lab host's apt mirror must carry one of these suites") from None
     return list((work / "archives").glob("*.deb"))
 
 

@@ -1,6 +1,6 @@
-"""Where this computer gets the distribution's packages: its own apt configuration, whatever mirror it names.
+"""Finds the distribution's mirrors in the lab host's own apt configuration.
 
-Only sources that call themselves Debian's are used; what else is configured here is not for the nodes.
+Only sources with the origin Debian are used. Third-party sources are not for the nodes.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from fournines.lab.process import run
 
 ORIGIN = "Debian"
 UPDATE_TIMEOUT_S = 300.0
-# How apt reaches a mirror: proxies, certificates, credentials. Settings of its methods, not of content.
+# The settings for reaching a mirror, such as proxies and certificates. None affects content.
 ACCESS_SETTING = re.compile(r'^(Acquire::(?:http|https|ftp|Retries|ForceIPv[46]|Check-Date|Check-Valid-Until)'
                             r'[^ ]*) "(.+)";$', re.MULTILINE)
 CREDENTIALS = {"Dir::Etc::netrc": "/etc/apt/auth.conf", "Dir::Etc::netrcparts": "/etc/apt/auth.conf.d"}
@@ -23,12 +23,13 @@ CREDENTIALS = {"Dir::Etc::netrc": "/etc/apt/auth.conf", "Dir::Etc::netrcparts": 
 
 @dataclass(frozen=True, slots=True, order=True)
 class Archive:
-    """One suite of one mirror. ``signed_by`` names a keyring, or is empty for apt's trusted keys."""
+    """One suite of one mirror."""
 
     uri: str
     suite: str
     components: tuple[str, ...]
     signed_by: str = ""
+    """A keyring, or empty for apt's trusted keys."""
 
     def __str__(self) -> str:
         """As a line of ``sources.list``."""
@@ -64,7 +65,7 @@ def select(targets: str, codename: str, own: str) -> tuple[Archive, ...]:
 
 
 def parse(targets: str, codename: str) -> tuple[Archive, ...]:
-    """Read the output of ``apt-get indextargets``: stanzas of ``Field: value``, one for each index."""
+    """Parse the output of ``apt-get indextargets``: a stanza of ``Field: value`` lines for each index."""
     suites = (codename, f"{codename}-updates", f"{codename}-security")
     components: dict[tuple[str, str, str], set[str]] = {}
     for stanza in targets.split("\n\n"):
@@ -78,7 +79,7 @@ def parse(targets: str, codename: str) -> tuple[Archive, ...]:
 
 
 def access_settings() -> str:
-    """How apt here reaches its mirrors, as apt configuration: for the build only, never left in an image."""
+    """The lab host's settings for reaching mirrors, as apt configuration. Never left in an image."""
     dump = run(["apt-config", "dump"]).output
     settings = [(name, value) for name, value in ACCESS_SETTING.findall(dump)]
     return "".join(f'{name} "{value}";\n' for name, value in [*settings, *CREDENTIALS.items()])

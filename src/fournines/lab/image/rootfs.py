@@ -1,6 +1,6 @@
-"""What makes one node of an image: the files of its own that lie over the image's, and the overlay of both.
+"""A node's root file system: its own files, in an overlay on top of the image.
 
-Pure but for ``trust``, ``write`` and the two mounts.
+Only ``trust``, ``write``, ``mount`` and ``unmount`` do I/O.
 """
 
 from __future__ import annotations
@@ -19,9 +19,10 @@ TRUSTED = "etc/ssl/certs/ca-certificates.crt"
 
 @dataclass(frozen=True, slots=True)
 class OwnFile:
-    """A file of the node's own; ``path`` without the leading slash."""
+    """A file that is specific to one node."""
 
     path: str
+    """Without the leading slash."""
     content: bytes
     mode: int = 0o644
 
@@ -41,8 +42,8 @@ def own_files(cluster: Cluster, node: Node, *, login_key: bytes, host_private: b
 
 
 def trust(image: Path, authority: bytes) -> tuple[OwnFile, ...]:
-    """What makes a node trust an authority (PEM) beside those that the image trusts: what
-    update-ca-certificates(8) would do, without the seconds that it takes on each node."""
+    """The files that add a CA certificate (PEM) to a node's trust store. update-ca-certificates(8) would take
+    seconds on each node."""
     known = (image / TRUSTED).read_bytes()
     return (OwnFile(TRUSTED, known + authority),
             OwnFile("usr/local/share/ca-certificates/fournines-lab.crt", authority))
@@ -55,15 +56,14 @@ def networks_of(cluster: Cluster, node: Node) -> Mapping[str, str]:
 
 
 def hosts(cluster: Cluster) -> str:
-    """/etc/hosts: no 127.0.1.1 line, since cluster software must find its name at an address others reach."""
+    """/etc/hosts. It has no 127.0.1.1 line, because a node's name must resolve to a reachable address."""
     lines = ["127.0.0.1 localhost", "::1 localhost ip6-localhost ip6-loopback"]
     lines += [f"{node.management} {node.name}" for node in cluster.nodes]
     return "".join(f"{line}\n" for line in lines)
 
 
 def interfaces(cluster: Cluster, node: Node) -> str:
-    """/etc/network/interfaces, see interfaces(5): static, as on a Debian server, so that addresses stay when
-    a cable is pulled."""
+    """/etc/network/interfaces. Addresses are static, as on a server, so they survive a link cut."""
     stanzas = ["auto lo\niface lo inet loopback\n"]
     stanzas += [f"auto {interface}\niface {interface} inet static\n"
                 f"    address {node.addresses[name]}/{cluster.networks[name].cidr.prefixlen}\n"
@@ -72,7 +72,7 @@ def interfaces(cluster: Cluster, node: Node) -> str:
 
 
 def write(places: NodePlaces, files: tuple[OwnFile, ...]) -> None:
-    """Make the node's directories and put its own files into the upper layer of the overlay."""
+    """Create the node's directories and write its files into the overlay's upper layer."""
     for directory in (places.upper, places.work, places.root, places.srv):
         directory.mkdir(parents=True, mode=0o755)
         directory.chmod(0o755)   # whatever the umask: the upper directory is the node's root directory
@@ -88,12 +88,12 @@ def write(places: NodePlaces, files: tuple[OwnFile, ...]) -> None:
 
 
 def mount(places: NodePlaces, image: Path, name: str) -> None:
-    """Lay the node's own files over the image; see mount(8) on overlay."""
+    """Mount the overlay of the node's files and the image."""
     run(["mount", "-t", "overlay", name, "-o",
          f"lowerdir={image},upperdir={places.upper},workdir={places.work}", str(places.root)])
 
 
 def unmount(places: NodePlaces) -> None:
-    """Does nothing where it is not mounted."""
+    """Does nothing if it is not mounted."""
     while places.root.is_mount():
         run(["umount", str(places.root)])

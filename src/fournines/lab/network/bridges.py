@@ -1,8 +1,8 @@
-"""The fabric: a network namespace of the lab's own, with a bridge for each cluster network and a cable to
-it from each node. The host's own network is never touched; ``fabric_socket`` is the way in for its processes.
+"""The fabric: the lab's own network namespace, with a bridge for each cluster network and a veth from each
+node.
 
-Each bridge has an address, the highest of its network that nobody uses, for clients in the fabric; and
-that of the network's gateway.
+The host's network is never touched. Host processes connect through ``fabric_socket``. Each bridge has the
+highest free address of its network, for clients, and the network's gateway address.
 """
 
 from __future__ import annotations
@@ -36,8 +36,11 @@ def client_address(cluster: Cluster, network: Network) -> IPv4Address:
 
 
 class Cables:
-    """The cables of one lab by their names, which is all that a machine needs of the fabric. In the kernel
-    ``node1net0`` is the second node's cable to the first network; real names are aliases (``ip link``)."""
+    """The links of one lab, which is all that a machine needs of the fabric.
+
+    Interface ``node1net0`` is the second node's link to the first network. ``ip link`` shows the node and
+    network names as its alias.
+    """
 
     def __init__(self, lab: str, nodes: Sequence[str], networks: Sequence[str]) -> None:
         self.namespace = f"fournines-{lab}"
@@ -58,20 +61,20 @@ class Cables:
         return ("nsenter", f"--net={self.path}", *argv)
 
     def remove(self) -> None:
-        """All of them, with the switches."""
+        """Delete the namespace, with all links and bridges."""
         if self.exists:
             run(["ip", "netns", "delete", self.namespace])
 
     def number(self, node: str) -> int:
-        """Which of the lab's nodes it is, from 0 on."""
+        """The node's index in the lab, from 0."""
         return self._nodes.index(node)
 
     def cable(self, node: str, network: str) -> str:
-        """The name of the fabric's end of a cable."""
+        """The interface name of the fabric's end of a link."""
         return f"node{self.number(node)}net{self._networks.index(network)}"
 
     def plug(self, node: str, networks: Iterable[str], *, cut: Iterable[str] = ()) -> None:
-        """Connect a node's cables once its machine has made them; those in ``cut`` stay without a link."""
+        """Attach a node's links to the bridges once they exist. Those in ``cut`` stay down."""
         end = time.monotonic() + APPEAR_TIMEOUT_S
         for network in networks:
             cable = self.cable(node, network)
@@ -84,22 +87,22 @@ class Cables:
                      "down" if network in set(cut) else "up")
 
     def unplug(self, node: str, networks: Iterable[str]) -> None:
-        """Remove what a dead machine's cables have left; the kernel would do so too, at leisure."""
+        """Delete a dead machine's links now. The kernel would do so only later."""
         for network in networks:
             run(self._ip_words("link", "delete", self.cable(node, network)), accept=None)
 
     def has_link(self, node: str, network: str) -> bool:
-        """Whether the cable is there and not cut."""
+        """Whether the link exists and is not cut."""
         shown = run(self._ip_words("-oneline", "link", "show", self.cable(node, network)), accept=None)
         flags = shown.output.partition("<")[2].partition(">")[0].split(",")
         return shown.returncode == 0 and "UP" in flags
 
     def set_link(self, node: str, network: str, *, up: bool) -> None:
-        """Plug in or pull the cable of a running node: both ends lose their link, nothing passes any more."""
+        """Restore or cut a running node's link. While it is cut, both ends lose carrier."""
         self._ip("link", "set", self.cable(node, network), "up" if up else "down")
 
     def set_silent(self, node: str, network: str, *, silent: bool) -> None:
-        """Let nothing pass, though both ends keep their link: the switch's port is disabled (bridge(8))."""
+        """Drop all traffic while both ends keep carrier, by disabling the bridge port."""
         run(["bridge", "-netns", self.namespace, "link", "set", "dev", self.cable(node, network),
              "state", "disabled" if silent else "forwarding"])
 
@@ -114,14 +117,14 @@ class Cables:
 
 
 class Fabric(Cables):
-    """The cables and switches of one lab. ``net0`` in the kernel is the first network's bridge."""
+    """The links and bridges of one lab. Interface ``net0`` is the first network's bridge."""
 
     def __init__(self, cluster: Cluster) -> None:
         super().__init__(cluster.name, [node.name for node in cluster.nodes], list(cluster.networks))
         self._cluster = cluster
 
     def create(self) -> None:
-        """The namespace and its bridges; does nothing where they are already complete."""
+        """Create the namespace and any missing bridge."""
         if not self.exists:
             run(["ip", "netns", "add", self.namespace])
         self._ip("link", "set", "lo", "up")
@@ -129,7 +132,7 @@ class Fabric(Cables):
             bridge = f"net{number}"
             if self._has(bridge):
                 continue
-            # A fixed address: else the bridge takes that of its lowest port, and ARP caches go stale.
+            # Without a fixed MAC, the bridge takes its lowest port's, and ARP caches go stale.
             self._ip("link", "add", "name", bridge, "address", f"02:f9:00:00:{number:02x}:fe",
                      "type", "bridge", "forward_delay", "0", "mcast_snooping", "0")
             gateway = (network.gateway,) if network.gateway is not None else ()
@@ -138,8 +141,10 @@ class Fabric(Cables):
             self._ip("link", "set", bridge, "alias", network.name, "up")
 
     def part(self, sides: Sequence[Iterable[str]]) -> None:
-        """Split the network at packet level: nodes of different ``sides`` do not hear each other, though
-        every link stays up and clients in the fabric reach all. Replaces an earlier split; none mends it."""
+        """Partition the network: drop packets between nodes of different ``sides``.
+
+        Every link stays up, and clients reach all nodes. Replaces an earlier partition; no sides removes it.
+        """
         pairs = [f"{self.cable(one, network)} . {self.cable(other, network)}"
                  for number, side in enumerate(sides) for one in side
                  for far, others in enumerate(sides) if far != number for other in others
@@ -154,7 +159,7 @@ class Fabric(Cables):
 
 
 def enter_network(path: Path) -> None:
-    """Moves the calling thread, for good, into the network namespace at ``path``. See setns(2)."""
+    """Move the calling thread permanently into the network namespace at ``path``. See setns(2)."""
     namespace = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
     try:
         libc = ctypes.CDLL(None, use_errno=True)
@@ -166,10 +171,10 @@ def enter_network(path: Path) -> None:
 
 
 def fabric_socket(path: Path, kind: socket.SocketKind = socket.SOCK_STREAM) -> socket.socket:
-    """An unconnected IPv4 socket that lives in the namespace at ``path`` and is used from this process.
+    """An unconnected IPv4 socket in the namespace at ``path``, for use by this process.
 
-    A socket belongs for good to the namespace of the thread that made it: a thread of its own goes there,
-    makes it and ends. It cannot come back, so it must not be one of a pool.
+    A socket stays in the namespace of the thread that created it. That thread does not return from the
+    namespace, so it is a new one and not one of a pool.
     """
     made: list[socket.socket] = []
     failed: list[OSError] = []

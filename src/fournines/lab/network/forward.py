@@ -1,4 +1,4 @@
-"""A port of the lab on this computer's loopback: a relay between the two networks, while it is wanted."""
+"""Relays a port on the lab host's loopback to an address in the lab."""
 
 from __future__ import annotations
 
@@ -28,10 +28,10 @@ class Target:
 
 @contextlib.asynccontextmanager
 async def forwarded(fabric: Path, target: Target, *, local_port: int = 0) -> AsyncIterator[int]:
-    """While inside, connections to the yielded port of the loopback reach ``target`` through the namespace at
-    ``fabric``. ``local_port`` 0 lets the system choose. Raises ``LabError`` when the port is taken.
+    """Yield a loopback port whose connections reach ``target`` through the namespace at ``fabric``.
 
-    A connection that the lab refuses, or does not take up in time, is closed without a byte.
+    ``local_port`` 0 picks a free port. Raises ``LabError`` if the port is taken. A connection that the target
+    refuses or does not accept in time is closed without data.
     """
     relays: set[asyncio.Task[None]] = set()
 
@@ -40,12 +40,12 @@ async def forwarded(fabric: Path, target: Target, *, local_port: int = 0) -> Asy
         relays.add(relay)
         relay.add_done_callback(relays.discard)
 
-    fabric_socket(fabric).close()   # a lab that is not there is said now, not to the first client
+    fabric_socket(fabric).close()   # report a missing lab now, not at the first connection
     try:
         server = await asyncio.start_server(accept, LOOPBACK, local_port)
     except OSError as problem:
         reason = os.strerror(problem.errno or 0)
-        raise LabError(f"port {local_port} of this computer cannot be used: {reason}",
+        raise LabError(f"port {local_port} of the lab host cannot be used: {reason}",
                        hint="choose another local port") from None
     try:
         yield server.sockets[0].getsockname()[1]
@@ -81,7 +81,7 @@ async def _dial(fabric: Path, target: Target) -> tuple[asyncio.StreamReader, asy
 
 
 async def _pump(source: asyncio.StreamReader, sink: asyncio.StreamWriter) -> None:
-    """Until one side ends; the end is passed on, the other direction goes on."""
+    """Copy until end of file, and pass that on. The other direction continues."""
     with contextlib.suppress(ConnectionError):
         while chunk := await source.read(CHUNK):
             sink.write(chunk)
