@@ -1,4 +1,4 @@
-"""A durable file is whole or not there."""
+"""Atomic file writes."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ def test_a_file_where_the_directory_should_be_is_an_error(tmp_path: Path) -> Non
         make_private_directory(tmp_path / "demo")
 
 
-def test_what_is_no_file_is_written_to_and_stays(tmp_path: Path) -> None:
+def test_devices_and_pipes_are_written_in_place(tmp_path: Path) -> None:
     """As by ``--out /dev/stdout``; root would put a file in the place of /dev/null."""
     pipe = tmp_path / "pipe"
     os.mkfifo(pipe)

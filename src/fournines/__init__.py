@@ -1,7 +1,4 @@
-"""Fournines: one file says what the control plane is and how fast it must recover.
-
-This makes it so, and proves it.
-"""
+"""Fournines builds, operates, tests and audits a highly available OpenStack cloud from one file."""
 
 from fournines import _alias_finder
 

@@ -1,4 +1,4 @@
-"""The program ``fournines``, and ``python -m fournines``."""
+"""The entry point of ``fournines`` and ``python -m fournines``."""
 
 from __future__ import annotations
 
@@ -6,16 +6,16 @@ import gc
 
 
 def main() -> None:
-    """Carry out the command line and end the process with the exit code."""
-    # Most of what a command makes lives until it ends. At Python's own pace, looking for garbage among the
-    # modules being loaded is a tenth of all that a plan does on this computer.
+    """Run the command line and exit with its code."""
+    # Most objects live until the command ends. With Python's default thresholds, garbage collection during
+    # imports takes a tenth of a plan's CPU time.
     gc.set_threshold(50_000, 20, 20)
     from fournines import cli
 
     try:
         cli.main()
     finally:
-        gc.freeze()   # nor once more at the very end, where the operating system takes all of it back
+        gc.freeze()   # skip the final collection: the operating system frees the memory
 
 
 if __name__ == "__main__":

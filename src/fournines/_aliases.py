@@ -166,6 +166,7 @@ NAMES = {
     # blueprint
     # cli
     "cli.audit.CLUSTER_FILES": "api.auditing.CLUSTER_FILES",
+    "cli.recover.TALK_WITHIN_S": "api.recovery.TALK_WITHIN_S",
     # cluster
     # distros
     # drills
@@ -242,6 +243,7 @@ NAMES = {
     "lab.image.root_of": "lab.image.builder.root_of",
     # layers
     # nodes
+    "nodes.fake.Answer": "nodes.fake.Responder",
     # ocf
     # report
 }

@@ -1,7 +1,7 @@
-"""Files on the operator's machine that must be whole or not there: the one way Fournines writes them.
+"""Atomic, durable file writes on the operator's machine.
 
-Below everything else in the import order, so that every part can use it. Errors are the operating system's
-own (``OSError``); callers say in their own words what could not be written.
+This module is lowest in the import order, so every package can use it. It raises plain ``OSError``, and
+callers say what could not be written.
 """
 
 from __future__ import annotations
@@ -17,13 +17,13 @@ PRIVATE_DIRECTORY = 0o700
 
 
 def write_durably(path: Path, content: bytes, mode: int = PRIVATE_FILE) -> None:
-    """Replace ``path`` by ``content`` in one step: a reader, or a power cut, finds the old file or the new.
+    """Replace ``path`` atomically. A reader, or a power cut, finds either the old file or the new one.
 
-    The new file is written beside the old one, gets ``mode`` (whatever the umask) before its first byte, is
-    flushed to the disk and renamed over it. The directory must exist. Raises ``OSError``; then the old file
-    is as it was and nothing is left beside it. What is no file, such as /dev/stdout, is written to.
+    The new file is created beside the old one, gets ``mode`` regardless of the umask before its first byte,
+    and is flushed and renamed. The directory must exist. After an ``OSError`` the old file is unchanged and
+    no temporary file remains. Devices such as /dev/stdout and FIFOs are written in place.
     """
-    if path.parent == Path("/dev") or path.is_fifo():   # to replace /dev/null would harm everybody
+    if path.parent == Path("/dev") or path.is_fifo():   # replacing /dev/null would break the whole host
         path.write_bytes(content)
         return
     descriptor, name = tempfile.mkstemp(prefix=f".{path.name}.", suffix=".new", dir=path.parent)
@@ -42,10 +42,7 @@ def write_durably(path: Path, content: bytes, mode: int = PRIVATE_FILE) -> None:
 
 
 def make_private_directory(path: Path) -> None:
-    """Make ``path`` and what is missing above it, each readable by its owner alone.
-
-    One that exists is left as it is. Raises ``OSError``.
-    """
+    """Create ``path`` and its missing parents with mode 0700. Existing directories keep their mode."""
     missing = [directory for directory in (path, *path.parents) if not directory.exists()]
     for directory in reversed(missing):
         with suppress(FileExistsError):

@@ -1,24 +1,24 @@
-"""Everything that Fournines raises on purpose; the command line turns each into one message and an exit code.
+"""The exceptions for expected problems. The command line prints each as a message and a hint.
 
     FourninesError                     exit 1, message and hint
-    ├── ClusterFileError               the cluster file has findings (all of them at once)
-    │   └── SuiteFileError             so has the file of a suite of drills
-    ├── Unwritable (and ValueError)    a value that a configuration format cannot carry
-    ├── Unparsable (and ValueError)    text that is not in the format it should be in; has the line
-    ├── Refused                        acting would be unsafe; says why and the way out
-    │   ├── PlanStale                  the world is no longer as the saved plan saw it
-    │   └── Interrupted                this run was told to stop before it was through
-    ├── NodeError                      a node, by name
-    │   ├── Unreachable                no conversation with the node is possible
-    │   └── RequestFailed              the node answered, the request did not succeed there
-    ├── GateTimeout                    a wait ended without what it waited for; says what it last saw
-    ├── CommandFailed                  a process on this machine ended badly
+    ├── ClusterFileError               the cluster file is invalid; has every finding
+    │   └── SuiteFileError             the same for a drill suite file
+    ├── Unwritable (and ValueError)    a configuration format cannot represent a value
+    ├── Unparsable (and ValueError)    text is not in the expected format; has the line
+    ├── Refused                        acting would be unsafe
+    │   ├── PlanStale                  something that a saved plan relied on has changed
+    │   └── Interrupted                the run was stopped by a signal
+    ├── NodeError                      a problem on one node
+    │   ├── Unreachable                the connection failed or broke
+    │   └── RequestFailed              the node answered that a request failed
+    ├── GateTimeout                    a condition did not become true in time
+    ├── CommandFailed                  a local process failed
     ├── SecretsError                   the secret store cannot be opened, read or written
-    ├── LabError                       a lab machine or wire could not be made, changed or removed
-    │   └── LabUnavailable             this computer cannot host a lab at all
-    └── DrillError                     a drill could not be run to a verdict
+    ├── LabError                       a lab node or link could not be created, changed or removed
+    │   └── LabUnavailable             this host cannot run a lab
+    └── DrillError                     a drill ended without a verdict
 
-Findings (``findings.py``) are values and are returned; these are raised.
+Findings (``findings.py``) are returned, not raised.
 """
 
 from __future__ import annotations
@@ -52,13 +52,13 @@ class ClusterFileError(FourninesError):
 
 
 class SuiteFileError(ClusterFileError):
-    """The file of a suite of drills cannot be used."""
+    """A drill suite file cannot be used."""
 
     what: ClassVar[str] = "suite file"
 
 
 class Unwritable(FourninesError, ValueError):
-    """A configuration format cannot carry this value. Never repeats the value: it may be a secret."""
+    """A configuration format cannot represent a value. The message omits it, as it may be a secret."""
 
     def __init__(self, where: str, what: str, *, hint: str = "") -> None:
         super().__init__(f"{where}: {what}", hint=hint)
@@ -67,7 +67,7 @@ class Unwritable(FourninesError, ValueError):
 
 
 class Unparsable(FourninesError, ValueError):
-    """Text is not in the format it should be in; ``line`` is 1-based. Never repeats the text: secrets."""
+    """Text is not in the expected format. ``line`` is 1-based. The message omits the text."""
 
     def __init__(self, format_name: str, line: int, what: str) -> None:
         super().__init__(f"{format_name}, line {line}: {what}")
@@ -85,7 +85,7 @@ class PlanStale(Refused):
 
 
 class Interrupted(Refused):
-    """This run was asked to stop, and did so in good order; the same command goes on from there."""
+    """The run was stopped by a signal. The same command continues it."""
 
     exit_code: ClassVar[int] = 130
 
@@ -99,29 +99,30 @@ class NodeError(FourninesError):
 
 
 class Unreachable(NodeError):
-    """No conversation with the node is possible."""
+    """The connection to the node failed or broke."""
 
 
 class RequestFailed(NodeError):
-    """The node answered, and says that the request did not succeed."""
+    """The node answered that the request failed."""
 
 
 class GateTimeout(FourninesError):
-    """What a step waited for did not come in time; ``last_seen`` is what was there instead."""
+    """A condition did not become true in time. ``last_seen`` is what was found instead."""
 
     def __init__(self, waiting_for: str, timeout_s: float, last_seen: str, *, hint: str = "") -> None:
-        super().__init__(f"{waiting_for}: not within {timeout_s:g} s; last seen: {last_seen}", hint=hint)
+        super().__init__(f"timed out after {timeout_s:g} s\nexpected: {waiting_for}\nfound: {last_seen}",
+                         hint=hint)
         self.waiting_for = waiting_for
         self.timeout_s = timeout_s
         self.last_seen = last_seen
 
 
 class CommandFailed(FourninesError):
-    """A process on this machine exited with an error; ``tail`` is the end of what it said."""
+    """A local process exited with an error. ``tail`` is the end of its output."""
 
     def __init__(self, argv: Sequence[str], returncode: int, tail: str, *, hint: str = "") -> None:
-        said = f": {tail}" if tail else ""
-        super().__init__(f"{argv[0]} exited with {returncode}{said}", hint=hint)
+        output = f": {tail}" if tail else ""
+        super().__init__(f"{argv[0]} exited with {returncode}{output}", hint=hint)
         self.argv = tuple(argv)
         self.returncode = returncode
         self.tail = tail
@@ -132,12 +133,12 @@ class SecretsError(FourninesError):
 
 
 class LabError(FourninesError):
-    """A lab machine or wire could not be made, changed or removed."""
+    """A lab node or link could not be created, changed or removed."""
 
 
 class LabUnavailable(LabError):
-    """This computer cannot host a lab."""
+    """This host cannot run a lab."""
 
 
 class DrillError(FourninesError):
-    """A drill could not be run to a verdict."""
+    """A drill ended without a verdict."""

@@ -1,4 +1,4 @@
-"""Finding: the one currency for load errors, verification, audit and drill verdicts."""
+"""Finding: a problem with its location and remedy. Used by validation, verify, audits and drills."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from enum import StrEnum
 
 
 class Severity(StrEnum):
-    """How bad; ordered from worst to least."""
+    """Ordered from most to least severe."""
 
     ERROR = "error"
     WARNING = "warning"
@@ -22,11 +22,13 @@ class Severity(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """Where in a file: 1-based line and column; without them 0, which means the whole file or line."""
+    """A position in a file."""
 
     file: str
     line: int = 0
+    """1-based, or 0 for the whole file."""
     column: int = 0
+    """1-based, or 0 for the whole line."""
 
     def __str__(self) -> str:
         parts = (self.file, self.line, self.column) if self.column else (self.file, self.line)
@@ -35,17 +37,26 @@ class Place:
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """One thing that is wrong (``summary``), why it matters (``detail``) and what to do (``remedy``)."""
+    """One problem."""
 
     severity: Severity
     summary: str
+    """What is wrong."""
     remedy: str = ""
+    """What to do about it."""
     detail: str = ""
+    """The evidence, or why it matters."""
     where: Place | str = ""
+    """A position in a file, or the name of a node or setting."""
 
     def __str__(self) -> str:
         parts = [str(self.where), self.summary, self.remedy]
         return ": ".join(part for part in parts if part)
+
+    def as_lines(self) -> str:
+        """The location and the problem, with the remedy on an indented second line."""
+        problem = ": ".join(part for part in (str(self.where), self.summary) if part)
+        return f"{problem}\n  hint: {self.remedy}" if self.remedy else problem
 
     def as_data(self) -> dict[str, object]:
         """Plain data for ``--json``."""
@@ -54,7 +65,7 @@ class Finding:
 
 
 def finding_from_data(data: Mapping[str, object]) -> Finding:
-    """What ``as_data`` made, its place as text. Raises KeyError or ValueError where it is something else."""
+    """The inverse of ``as_data``, with the location as text. Raises KeyError or ValueError for other data."""
     return Finding(Severity(str(data["severity"])), str(data["summary"]), str(data["remedy"]),
                    str(data["detail"]), str(data["where"]))
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import fcntl
 import json
 import os
@@ -12,9 +13,10 @@ from pathlib import Path
 
 import pytest
 
-from fournines import cli
+from fournines import api, cli
 from fournines.api.context import labs_of
 from fournines.blueprint.requests import Failed
+from fournines.errors import Refused
 from fournines.lab.paths import Places
 from fournines.nodes.fake import FakeFile, FakeNode
 from store_cluster import FRONT, PASSWORD, STATE, STORE, STORE_UNIT, World
@@ -38,7 +40,7 @@ layers:
 
 @pytest.fixture
 def file(tmp_path: Path, world: World, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A cluster file, with the machines of the world behind every door."""
+    """A cluster file whose nodes are the world's fake nodes."""
     def node_behind(door: object) -> FakeNode:
         return world.nodes[door.name]  # type: ignore[attr-defined]
 
@@ -89,8 +91,8 @@ def test_the_file_of_the_only_lab_goes_before_the_file_here(
     assert run("plan", "--json") == 2
     captured = capsys.readouterr()
     assert json.loads(captured.out)["cluster"] == "other"
-    assert captured.err == (f"note: this is about the lab of {tmp_path / 'other.yaml'}, "
-                            "not about ./cluster.yaml\n")
+    assert captured.err == (f"note: using the lab of {tmp_path / 'other.yaml'}, "
+                            "not ./cluster.yaml\n")
 
 
 def test_of_several_labs_one_has_to_be_named(file: Path, tmp_path: Path,
@@ -107,7 +109,7 @@ def test_of_several_labs_one_has_to_be_named(file: Path, tmp_path: Path,
 
 
 def test_a_lab_goes_down_by_the_file_that_it_was_made_from(file: Path, tmp_path: Path) -> None:
-    """Renamed since, or gone: its machines would run on, and nobody be told."""
+    """Otherwise renaming the cluster or removing its file would leave the lab running unnoticed."""
     assert labs_of(file) == ("demo",)
     lab = tmp_path / "labs" / "demo"
     lab.mkdir(parents=True)
@@ -118,7 +120,7 @@ def test_a_lab_goes_down_by_the_file_that_it_was_made_from(file: Path, tmp_path:
     assert labs_of(file) == labs_of(None) == ("demo",)
 
 
-def test_a_plan_for_programs(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_plan_as_json(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert run("plan", "--json") == 2
     plan = json.loads(capsys.readouterr().out)
     assert plan["waves"][0]["steps"][0]["name"] == "packages: install"
@@ -129,7 +131,7 @@ def test_warnings_go_before_plan_and_apply(file: Path, capsys: pytest.CaptureFix
     warning = "demo: 2 of 3 nodes are on rack r1: when it fails, no majority is left"
     assert run("plan", "--json") == 2
     captured = capsys.readouterr()
-    assert captured.err.startswith(f"warning: {warning}: spread the nodes")
+    assert captured.err.startswith(f"warning: {warning}\n  hint: spread the nodes")
     (told,) = json.loads(captured.out)["warnings"]
     assert f"{told['where']}: {told['summary']}" == warning
     assert run("apply") == 0
@@ -146,7 +148,7 @@ def test_diffs_are_shown(file: Path, world: World, capsys: pytest.CaptureFixture
     assert "+welcome" in shown
 
 
-def test_a_saved_plan_is_carried_out_once_and_then_stale(file: Path, world: World, tmp_path: Path,
+def test_a_saved_plan_is_applied_once_and_then_stale(file: Path, world: World, tmp_path: Path,
                                                          capsys: pytest.CaptureFixture[str]) -> None:
     saved = tmp_path / "plan.json"
     assert run("plan", file, "--out", saved) == 2
@@ -156,13 +158,13 @@ def test_a_saved_plan_is_carried_out_once_and_then_stale(file: Path, world: Worl
     assert run("apply", saved) == 1
     err = capsys.readouterr().err
     assert "error: the nodes have changed since the plan was made: ctl1: node.packages was missing:" in err
-    assert "hint: look at a new plan" in err
+    assert "hint: make a new plan" in err
 
 
-@pytest.mark.parametrize("how", [(), ("--json",)], ids=["for people", "for programs"])
-def test_an_apply_goes_on_when_nobody_reads_it_any_more(file: Path, world: World, how: tuple[str, ...],
+@pytest.mark.parametrize("how", [(), ("--json",)], ids=["text", "json"])
+def test_an_apply_continues_when_its_output_is_closed(file: Path, world: World, how: tuple[str, ...],
                                                         monkeypatch: pytest.MonkeyPatch) -> None:
-    """Ctrl-C on `apply | tee` ends tee at once, and Fournines once it has ended what it has begun."""
+    """Ctrl-C on `apply | tee` ends tee at once, while Fournines must finish its running commands."""
     reader, writer = os.pipe()
     os.close(reader)
     with os.fdopen(writer, "w", buffering=1) as nobody:
@@ -174,7 +176,7 @@ def test_an_apply_goes_on_when_nobody_reads_it_any_more(file: Path, world: World
     assert all(world.ready(name) for name in world.nodes)
 
 
-def test_events_for_programs(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_events_as_json(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert run("apply", "--json") == 0
     events = [json.loads(line) for line in capsys.readouterr().out.splitlines()]
     assert events[0]["event"] == "ApplyBegan"
@@ -189,28 +191,29 @@ def test_every_apply_is_in_the_journal(file: Path, tmp_path: Path) -> None:
     assert PASSWORD not in journal.read_text()
 
 
-def test_an_apply_that_fails_says_so_and_the_next_says_where_it_goes_on(
+def test_a_failed_apply_is_reported_and_the_next_resumes_it(
         file: Path, world: World, capsys: pytest.CaptureFixture[str]) -> None:
     world.asleep.add("ctl2")
     file.write_text(CLUSTER.replace('"size = 1"', '"size = 1", gate_s: 0.05'))
     assert run("apply") == 1
     shown = capsys.readouterr().out
-    assert "failed: ctl2: store.state is ready: not within 0.05 s" in shown
-    assert "hint: mend it and apply again" in shown
+    assert ("failed: timed out after 0.05 s\n      expected: ctl2: store.state is ready\n"
+            "      found: ctl2: store.state is joining, expected ready\n") in shown
+    assert "hint: fix the cause and apply again" in shown
     world.asleep.clear()
     assert run("apply") == 0
-    assert f"(failed) during: store: start {STORE_UNIT} on ctl2; going on" in capsys.readouterr().out
+    assert f"(failed) during: store: start {STORE_UNIT} on ctl2; continuing" in capsys.readouterr().out
 
 
-def test_an_apply_with_nothing_to_do_in_a_cluster_that_does_not_serve_is_no_success(
+def test_an_empty_apply_to_an_unhealthy_cluster_fails(
         file: Path, world: World, capsys: pytest.CaptureFixture[str]) -> None:
     run("apply")
     world.accounts.add("ctl2")
     capsys.readouterr()
     assert run("apply") == 1
     shown = capsys.readouterr().out
-    assert "not whole: does not hold: one node has the account: " in shown
-    assert "hint: 'fournines verify' says what to do about it" in shown
+    assert "unhealthy: does not hold: one node has the account: " in shown
+    assert "hint: 'fournines verify' shows the remedies" in shown
     world.accounts.remove("ctl2")
     assert run("apply") == 0
     assert capsys.readouterr().out == "nothing to do: everything is as the cluster file says\n"
@@ -228,8 +231,8 @@ def test_one_apply_at_a_time(file: Path, tmp_path: Path, capsys: pytest.CaptureF
     assert "another run is under way: apply of demo by eve on desk, process 42, since today" in err
 
 
-def test_who_was_out_of_breath_once_is_asked_again(file: Path, world: World) -> None:
-    """As all nodes are on a computer without a processor to spare: what runs is not started for that."""
+def test_plan_retries_an_unanswered_probe(file: Path, world: World) -> None:
+    """On a saturated host, one slow probe must not make the plan start a running service."""
     assert run("apply", file) == 0
     late = [Failed("store-state was killed: not done within 5 s")]
     world.nodes["ctl2"].script(STATE, lambda _request: late.pop() if late else world.state("ctl2"))
@@ -251,7 +254,7 @@ def test_status_and_verify(file: Path, world: World, capsys: pytest.CaptureFixtu
     capsys.readouterr()
     assert run("status") == 0
     shown = capsys.readouterr().out
-    assert "demo serves" in shown
+    assert "demo is available" in shown
     assert "1 more" in shown
     assert run("verify") == 0
     assert "2 of 2 invariants hold" in capsys.readouterr().out
@@ -262,7 +265,7 @@ def test_status_and_verify(file: Path, world: World, capsys: pytest.CaptureFixtu
     assert [item["holds"] for item in json.loads(capsys.readouterr().out)] == [False, True]
 
 
-def test_verify_waits_until_all_is_well_and_says_what_was_last_missing(
+def test_verify_waits_until_healthy_and_reports_what_is_unmet(
         file: Path, world: World, capsys: pytest.CaptureFixture[str]) -> None:
     run("apply")
     looks = iter((False, False, True))
@@ -272,7 +275,7 @@ def test_verify_waits_until_all_is_well_and_says_what_was_last_missing(
     told = capsys.readouterr()
     assert "2 of 2 invariants hold" in told.out
     assert re.fullmatch(r"after \d+ s: does not hold: every store member is ready: ctl2: store.state is "
-                        r"joining, not: is ready\n", told.err)
+                        r"joining, expected ready\n", told.err)
     world.nodes["ctl2"].script(STATE, {"state": "joining"})
     assert run("verify", "--wait", "1s", "--json") == 1
     told = capsys.readouterr()
@@ -291,3 +294,46 @@ def test_a_lab_that_is_not_up_is_an_error(file: Path, capsys: pytest.CaptureFixt
 def test_nothing_to_rotate(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert run("rotate", "fernet") == 1
     assert "has no Fernet keys" in capsys.readouterr().err
+
+
+def test_apply_prints_a_line_per_layer_and_every_step_with_verbose(file, world, capsys):
+    assert run("apply") == 0
+    lines = [re.sub(r"[\d.]+ s\b", "T", " ".join(line.split()))
+             for line in capsys.readouterr().out.splitlines()]
+    assert lines == ["demo: 19 actions", "T packages done, 3 actions", "T store done, 10 actions",
+                     "T front done, 6 actions", "done in T: 19 done"]
+    world.nodes["ctl1"].files["/etc/store/motd"] = FakeFile(b"hello\n")
+    assert run("apply", "--verbose") == 0
+    assert "  ctl1 store: write files done in " in capsys.readouterr().out
+
+
+def test_apply_ends_with_how_to_log_in(file, capsys, monkeypatch):
+    monkeypatch.setattr("fournines.cli.work.has_keystone", lambda opened: True)
+    assert run("apply", file) == 0
+    assert capsys.readouterr().out.endswith(f"to log in:\n  fournines credentials {file} --out clouds.yaml\n"
+                                            "  openstack --os-cloud demo catalog list\n")
+
+
+def test_the_python_example_in_the_docs(file, world, capsys):
+    page = (Path(__file__).parents[2] / "docs" / "how-to" / "use-python.md").read_text()
+    example = compile(re.search(r"```python\n(.*?)```", page, re.DOTALL)[1], "use-python.md", "exec")
+    exec(example, {})  # noqa: S102
+    lines = capsys.readouterr().out.splitlines()
+    assert (lines[0], lines[-1]) == ("ctl1 packages: install", "account ctl1")
+    assert all(world.ready(name) for name in world.nodes)
+    exec(example, {})  # noqa: S102
+    assert capsys.readouterr().out == "account ctl1\n"
+    assert set(re.findall(r"^\| `(\w+)\(", page, re.MULTILINE)) == {*api.__all__} - {"Opened", "Via"}
+    assert all(callable(getattr(api, name)) for name in api.__all__)
+
+
+async def test_the_python_api_works_in_a_thread(file):
+    ended = await asyncio.to_thread(api.apply, api.load(str(file)), via="ssh")
+    assert ended.outcome == "done"
+
+
+def test_a_drill_from_python_needs_confirmation_for_real_hosts(file, world):
+    file.write_text(CLUSTER + "drills: {allow: [processes]}\n")
+    with pytest.raises(Refused, match="real hosts of demo"):
+        api.run_drill(api.load(file), "kill-keystone")
+    assert not any(node.asked for node in world.nodes.values())

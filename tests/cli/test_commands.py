@@ -49,14 +49,19 @@ def test_a_command_line_that_makes_no_sense_is_an_error_with_a_hint(
     assert "hint: " in err
 
 
-def test_a_good_file_is_called_good(capsys: pytest.CaptureFixture[str]) -> None:
+def test_check_accepts_a_valid_file(capsys: pytest.CaptureFixture[str]) -> None:
     assert run("check", EXAMPLE) == 0
     assert capsys.readouterr().out.startswith(f"{EXAMPLE}: good: cluster demo, 3 nodes")
     assert run("check", EXAMPLE, "--json") == 0
     assert json.loads(capsys.readouterr().out) == []
 
 
-def test_what_is_allowed_and_unwise_is_a_warning(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_check_counts_the_nodes_of_each_role(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    assert run("check", EXAMPLE.with_name("two-node-arbitrator.yaml")) == 0
+    assert "3 nodes (2 controller, 1 arbitrator)" in capsys.readouterr().out
+
+
+def test_risky_settings_are_warnings(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     unwise = tmp_path / "cluster.yaml"
     unwise.write_text(EXAMPLE.read_text().replace("rack: r2", "rack: r1")
                       + "overrides: {galera.suspect_timeout: 4s}\n")
@@ -72,7 +77,7 @@ def test_what_is_allowed_and_unwise_is_a_warning(tmp_path: Path, capsys: pytest.
     assert captured.err == ""
 
 
-def test_every_problem_of_a_file_is_told_with_its_place(
+def test_check_reports_every_problem_with_its_position(
         tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     wrong = tmp_path / "cluster.yaml"
     wrong.write_text(EXAMPLE.read_text().replace("release: zed", "release: zen").replace("cidr:", "cdir:"))
@@ -85,7 +90,7 @@ def test_every_problem_of_a_file_is_told_with_its_place(
     assert {finding["severity"] for finding in findings} == {"error"}
 
 
-def test_what_several_layers_miss_is_told_at_once(
+def test_check_reports_the_problems_of_several_layers_at_once(
         tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     wrong = tmp_path / "cluster.yaml"
     text = EXAMPLE.with_name("guide-two-node.yaml").read_text()
@@ -141,7 +146,7 @@ def test_errors_have_no_traceback_unless_asked_for(tmp_path: Path) -> None:
     assert "Traceback" in as_process(FOURNINES_DEBUG="1").stderr
 
 
-def test_a_reader_that_has_seen_enough_is_no_error() -> None:
+def test_a_closed_pipe_prints_no_error() -> None:
     done = subprocess.run(["/bin/sh", "-c", f"{sys.executable} -c 'from fournines import cli; cli.main()' "
                                             f"render {EXAMPLE} --explain | head -1"],
                           capture_output=True, text=True, check=False)
@@ -149,8 +154,8 @@ def test_a_reader_that_has_seen_enough_is_no_error() -> None:
     assert done.stderr == ""
 
 
-def test_what_a_command_does_not_need_is_not_loaded() -> None:
-    """Planning has to answer at once: SSH, brokers and the terminal's tables are for those who use them."""
+def test_heavy_libraries_are_not_imported_at_start() -> None:
+    """Commands must start quickly, so heavy libraries are imported on use."""
     heavy = "{'asyncssh', 'aio_pika', 'rich', 'pydantic', 'httpx', 'pymysql'}"
     done = subprocess.run([sys.executable, "-c", "import sys, fournines.cli; print(sorted("
                            f"{heavy} & set(sys.modules)))"], capture_output=True, text=True, check=True)

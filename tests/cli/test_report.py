@@ -79,7 +79,7 @@ def test_a_page_that_cannot_be_written_is_an_error(folder: Path, capsys: pytest.
     assert "cannot be written: No such file or directory" in capsys.readouterr().err
 
 
-def test_a_drill_leaves_its_report_and_keeps_its_verdict_where_it_cannot(
+def test_a_report_that_cannot_be_written_does_not_change_the_verdict(
         folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     drilling.leave_report(folder)
     assert capsys.readouterr().err == f"report: {folder}/report.html\n"

@@ -39,7 +39,7 @@ def test_a_second_rotation_waits_for_an_apply(opened: Opened) -> None:
     rotate_fernet(opened)
 
 
-def test_an_apply_to_the_lab_is_none_to_the_real_machines(opened: Opened, tmp_path: Path) -> None:
+def test_an_apply_to_the_lab_does_not_count_for_the_real_hosts(opened: Opened, tmp_path: Path) -> None:
     applied(opened, Via.SSH)
     lab = tmp_path / "labs" / opened.cluster.name
     lab.mkdir(parents=True)

@@ -94,7 +94,7 @@ async def test_a_new_configuration_reaches_one_member_after_the_other(world: Wor
     assert all(b"size = 2" in world.loaded[name] for name in NODES)
 
 
-async def test_a_configuration_that_does_not_work_stops_at_the_first_member(world: World) -> None:
+async def test_a_bad_configuration_stops_at_the_first_member(world: World) -> None:
     await run(world)
     world.events.clear()
     ended, events = await run(world, make_blueprint(StoreSpec("broken", gate_s=0.05)))
@@ -102,17 +102,17 @@ async def test_a_configuration_that_does_not_work_stops_at_the_first_member(worl
     assert world.events == [f"ctl1 restart {STORE_UNIT}"]
     assert b"broken" not in (world.nodes["ctl2"].files["/etc/store/store.conf"].content or b"")
     assert [(event.node, event.because) for event in events if isinstance(event, ActionSkipped)] == [
-        ("ctl2", "left as it is: ctl1 failed"), ("ctl3", "left as it is: ctl1 failed")]
+        ("ctl2", "unchanged: ctl1 failed"), ("ctl3", "unchanged: ctl1 failed")]
 
 
-async def test_a_gate_that_does_not_open_says_what_was_last_seen(world: World) -> None:
+async def test_a_gate_timeout_reports_what_was_expected_and_found(world: World) -> None:
     await run(world)
     _, events = await run(world, make_blueprint(StoreSpec("broken", gate_s=0.05)))
     (failure,) = failures(events)
-    assert failure.problem == ("ctl1: store.state is ready: not within 0.05 s; "
-                               "last seen: ctl1: store.state is joining, not: is ready")
+    assert failure.problem == ("timed out after 0.05 s\nexpected: ctl1: store.state is ready\n"
+                               "found: ctl1: store.state is joining, expected ready")
     waiting = [event.last_seen for event in events if isinstance(event, ActionWaiting)]
-    assert waiting == ["ctl1: store.state is joining, not: is ready"]
+    assert waiting == ["ctl1: store.state is joining, expected ready"]
 
 
 async def test_the_repaired_configuration_goes_to_the_member_that_is_down_first(world: World) -> None:
@@ -125,7 +125,7 @@ async def test_the_repaired_configuration_goes_to_the_member_that_is_down_first(
     assert world.violations == []
 
 
-async def test_no_member_is_touched_while_another_is_not_well(world: World) -> None:
+async def test_no_member_is_restarted_while_another_is_unhealthy(world: World) -> None:
     await run(world)
     world.asleep |= {"ctl2", "ctl3"}
     world.events.clear()
@@ -133,12 +133,13 @@ async def test_no_member_is_touched_while_another_is_not_well(world: World) -> N
     assert ended.outcome == "failed"
     assert world.events == []
     (failure,) = failures(events)
-    assert failure.problem.startswith("refused: it must hold that on every other of ctl1, ctl2, ctl3: ")
+    assert failure.problem.startswith("refused: the precondition does not hold\n"
+                                      "expected: on all others of ctl1, ctl2, ctl3: ")
     assert "ctl3: store.state is joining" in failure.problem
     assert "bring the other members back" in failure.hint
 
 
-async def test_what_fails_skips_what_needs_it_and_nothing_else(world: World) -> None:
+async def test_a_failure_skips_only_dependent_steps(world: World) -> None:
     world.nodes["ctl2"].script(WriteFile, lambda request: Failed("No space left on device")
                                if isinstance(request, WriteFile) and request.path == "/etc/front.conf"
                                else world.nodes["ctl2"]._from_state(request))
@@ -152,7 +153,7 @@ async def test_what_fails_skips_what_needs_it_and_nothing_else(world: World) -> 
     assert (ended.outcome, ended.skipped) == ("failed", 3)
 
 
-async def test_work_that_somebody_else_has_done_meanwhile_is_left(world: World) -> None:
+async def test_work_done_since_the_plan_is_skipped(world: World) -> None:
     blueprint = make_blueprint()
     plan = await world.plan(blueprint)
     world.accounts.add("ctl3")
@@ -162,7 +163,7 @@ async def test_work_that_somebody_else_has_done_meanwhile_is_left(world: World) 
     assert MAKE_ACCOUNT not in world.changes()
 
 
-async def test_first_takes_the_node_that_the_guard_lets_act(world: World) -> None:
+async def test_a_first_step_takes_the_node_whose_precondition_holds(world: World) -> None:
     await run(world)
     world.accounts.clear()
     world.asleep.add("ctl1")
@@ -173,7 +174,7 @@ async def test_first_takes_the_node_that_the_guard_lets_act(world: World) -> Non
     assert world.accounts == {"ctl2"}
 
 
-async def test_a_node_lost_on_the_way_fails_its_action_and_the_next_apply_goes_on(world: World) -> None:
+async def test_a_lost_node_fails_its_action_and_the_next_apply_continues(world: World) -> None:
     blueprint = make_blueprint()
     plan = await world.plan(blueprint)
     world.nodes["ctl2"].dies_after = len(world.nodes["ctl2"].asked) + 6
@@ -184,7 +185,7 @@ async def test_a_node_lost_on_the_way_fails_its_action_and_the_next_apply_goes_o
     assert (await world.plan(blueprint)).waves == ()
 
 
-async def test_secrets_are_masked_in_everything_that_is_told(world: World) -> None:
+async def test_secrets_are_masked_in_all_events(world: World) -> None:
     for node in world.nodes.values():
         node.script(MAKE_ACCOUNT, Failed(f"access denied for store:{PASSWORD}"))
     _, events = await run(world)
@@ -193,8 +194,7 @@ async def test_secrets_are_masked_in_everything_that_is_told(world: World) -> No
 
 
 class Killer:
-    """Kills the apply at its ``n``-th conversation with a node: before the request arrives, or after it took
-    effect and before the answer."""
+    """Cancels the apply at its n-th request batch: before the batch arrives, or after it took effect."""
 
     def __init__(self, world: World, at: int, after: bool) -> None:
         self.left, self.after = at, after
@@ -223,7 +223,7 @@ class KillingNode:
 
 
 class SlowNode(KillingNode):
-    """Answers once it is let go on."""
+    """Answers once it is released."""
 
     def __init__(self, node: FakeNode) -> None:
         self.node, self.name = node, node.name
@@ -237,7 +237,7 @@ class SlowNode(KillingNode):
 
 
 async def prepared(kind: str) -> tuple[World, Blueprint]:
-    """A world before its first apply, or one that is to get another configuration."""
+    """A world before its first apply, or before a configuration change."""
     world = World()
     if kind == "new configuration":
         await run(world)
@@ -269,9 +269,8 @@ async def test_killed_anywhere_the_next_apply_completes_unharmed(kind: str, afte
         return
 
 
-async def test_a_node_too_busy_to_say_what_runs_is_asked_again(world: World) -> None:
-    """A member that serves would be taken for one that does not, and be said to run with files that it never
-    read."""
+async def test_an_unanswered_unit_probe_is_retried(world: World) -> None:
+    """Otherwise a running member would count as stopped, and be stamped with files that it never read."""
     await run(world)
     blueprint, node = make_blueprint(StoreSpec("size = 2")), world.nodes["ctl2"]
     plan = await world.plan(blueprint)
@@ -282,8 +281,8 @@ async def test_a_node_too_busy_to_say_what_runs_is_asked_again(world: World) -> 
     assert world.loaded["ctl2"] == node.files["/etc/store/store.conf"].content
 
 
-async def test_a_restart_that_never_came_is_made_up_for(world: World) -> None:
-    """Somebody's edit was taken back, and then the way to the node was lost: it still runs with that."""
+async def test_a_missed_restart_is_repeated(world: World) -> None:
+    """A manual edit was reverted, but the connection broke before the restart."""
     await run(world)
     node, path = world.nodes["ctl2"], "/etc/store/store.conf"
     wanted, by_hand = node.files[path].content, b"by hand\n"
@@ -297,7 +296,7 @@ async def test_a_restart_that_never_came_is_made_up_for(world: World) -> None:
     assert world.loaded["ctl2"] == wanted
 
 
-async def test_told_to_stop_it_ends_what_it_has_begun_and_begins_nothing_more(world: World) -> None:
+async def test_an_interrupt_finishes_running_requests_and_starts_no_more(world: World) -> None:
     await run(world)
     world.events.clear()
     stop = asyncio.Event()
@@ -330,8 +329,8 @@ async def test_a_member_that_crashes_during_a_rolling_restart_stops_it(world: Wo
     assert world.events == [f"ctl1 restart {STORE_UNIT}"]
 
 
-async def test_the_next_member_waits_until_the_last_one_is_whole(world: World) -> None:
-    """A member may serve, and only then catch up: not yet a reason to give up, and never one to go on."""
+async def test_the_next_member_waits_until_the_previous_one_has_caught_up(world: World) -> None:
+    """A member may serve while it is still catching up. The restart then waits instead of failing."""
     await run(world)
     world.events.clear()
     waited: list[str] = []
@@ -351,7 +350,7 @@ async def test_the_next_member_waits_until_the_last_one_is_whole(world: World) -
     assert world.violations == []
 
 
-async def test_many_who_need_a_daemon_reload_at_once_share_it(world: World) -> None:
+async def test_concurrent_steps_share_a_daemon_reload(world: World) -> None:
     slow = SlowNode(world.nodes["ctl1"])
     reloads = Reloads(slow)
     first = asyncio.create_task(reloads.after_now())

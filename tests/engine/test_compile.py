@@ -34,10 +34,10 @@ def test_everything_is_installed_and_written_before_anything_starts() -> None:
     blueprint = make_blueprint()
     before = ancestors(blueprint.needs, "store: start store.service")
     assert before == {"packages: install", "store: write files", "store: configure store.service",
-                      "store: begin anew with store.service"}
+                      "store: reconfigure store.service while it starts"}
 
 
-def test_a_layer_acts_after_all_of_the_layer_it_is_after_and_writes_its_files_early() -> None:
+def test_a_layer_acts_after_its_predecessors_but_writes_its_files_early() -> None:
     blueprint = make_blueprint()
     before = ancestors(blueprint.needs, "front: start front.service")
     assert {"store: restart store.service", "store: make the account"} <= before
@@ -51,7 +51,7 @@ def test_order_reaches_through_a_layer_that_the_cluster_does_not_have() -> None:
     assert "store: restart store.service" in ancestors(blueprint.needs, "front: start front.service")
 
 
-def test_layers_not_asked_for_give_nothing() -> None:
+def test_unselected_layers_contribute_nothing() -> None:
     cluster = replace(make_cluster(), layers={"store": StoreSpec()})
     blueprint = compiling.compile(cluster, derive(cluster), {}, (STORE, FRONT))
     assert {item.path for item in blueprint.files["ctl1"]} == {
@@ -79,7 +79,7 @@ def test_a_need_that_does_not_exist_is_named_with_the_step() -> None:
         make_blueprint(layers=(STORE, with_extra(extra)))
 
 
-def test_a_circle_of_needs_is_shown() -> None:
+def test_a_dependency_cycle_is_reported() -> None:
     extra = Contribution(steps=(a_step("front: hen", "front: egg"), a_step("front: egg", "front: hen")))
     with pytest.raises(Cycle, match="front: hen -> front: egg -> front: hen"):
         make_blueprint(layers=(STORE, with_extra(extra)))
@@ -102,7 +102,7 @@ def test_a_service_names_only_files_of_its_layer() -> None:
 
 def test_a_node_that_the_cluster_does_not_have_is_refused() -> None:
     part = Contribution(packages={"ctl9": ("vim",)})
-    with pytest.raises(ValueError, match=r"layer front gives to nodes .*ctl9"):
+    with pytest.raises(ValueError, match=r"layer front contributes to nodes .*ctl9"):
         make_blueprint(layers=(STORE, replace(FRONT, contribute=lambda site: part)))
 
 

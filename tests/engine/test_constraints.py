@@ -1,4 +1,4 @@
-"""What groups and constraints demand of single resources, for the guide's database."""
+"""The colocations and orderings of single resources, for the active/passive database."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def test_orders_are_between_primitives() -> None:
 
 @pytest.mark.parametrize("order", [Order("o", "a", "b", kind="Optional"), Order("o", "ms", "b"),
                                    Order("o", "a", "b", symmetrical=False), Order("o", "a", "b", "stop")])
-def test_what_does_not_bind_both_ways_is_left_out(order: Order) -> None:
+def test_optional_and_asymmetric_orders_are_left_out(order: Order) -> None:
     assert precedences(replace(MYSQL, groups=(), orders=(order,))) == ()
 
 
@@ -43,7 +43,7 @@ def test_what_does_not_bind_both_ways_is_left_out(order: Order) -> None:
     ("node1", "node1", "node1", ""), ("node1", "node1", "", ""),
     ("node1", "node1", "node2", "node2: runs mysql; node2: does not run fs"),
     ("node2", "node1", "node1", "node1: runs fs; node1: does not run drbd as Promoted")])
-def test_who_runs_away_from_what_it_needs_is_named(promoted: str, fs: str, mysql: str, told: str) -> None:
+def test_a_broken_colocation_is_reported(promoted: str, fs: str, mysql: str, told: str) -> None:
     placed = (*(Placed("drbd", node, "Promoted" if node == promoted else "Unpromoted") for node in NODES),
               Placed("fs", fs, "Started"), Placed("mysql", mysql, "Started"))
     seen = Snapshot({node: {RESOURCES: Placements(True, "node1", NODES, (), placed)} for node in NODES}, {})

@@ -13,7 +13,7 @@ def test_levels_put_each_name_after_what_it_needs() -> None:
     assert graph.levels(NEEDS) == (("floor", "garden"), ("walls",), ("roof",), ("party",))
 
 
-def test_ancestors_are_everything_that_must_have_gone_before() -> None:
+def test_ancestors_include_indirect_needs() -> None:
     assert graph.ancestors(NEEDS, "roof") == {"walls", "floor"}
     assert graph.ancestors(NEEDS, "floor") == frozenset()
 
@@ -23,7 +23,7 @@ def test_ends_and_starts_stay_within_the_names_given() -> None:
     assert graph.starts(NEEDS, ["roof", "walls", "party"]) == ("walls",)
 
 
-def test_a_circle_is_named_once_around() -> None:
+def test_a_cycle_is_reported_with_its_path() -> None:
     with pytest.raises(graph.Cycle) as caught:
         graph.levels({"a": ("b",), "b": ("c",), "c": ("a",), "d": ("a",)})
     assert caught.value.path[0] == caught.value.path[-1]

@@ -34,7 +34,7 @@ def test_each_event_is_a_line_with_its_time(tmp_path: Path) -> None:
     assert lines[0]["at"].endswith("+00:00")
 
 
-def test_journals_are_for_their_owner_alone(tmp_path: Path) -> None:
+def test_journals_are_private(tmp_path: Path) -> None:
     path = write(tmp_path / "new", BEGAN)
     assert path.stat().st_mode & 0o777 == 0o600
     assert path.parent.stat().st_mode & 0o777 == 0o700
@@ -48,14 +48,14 @@ def test_nothing_is_resumed_after_an_apply_that_was_done(tmp_path: Path) -> None
     assert (run.outcome, run.resumes) == ("done", "")
 
 
-def test_nor_after_one_that_left_a_cluster_that_is_not_whole(tmp_path: Path) -> None:
+def test_nothing_is_resumed_after_an_apply_that_ended_unhealthy(tmp_path: Path) -> None:
     write(tmp_path, BEGAN, FIRST, FIRST_DONE, ApplyEnded("not whole", 1.5, 2, 0, 0, 0, ("a member is away",)))
     run = last_run(tmp_path)
     assert run is not None
     assert (run.outcome, run.resumes) == ("not whole", "")
 
 
-def test_a_killed_apply_says_what_was_under_way(tmp_path: Path) -> None:
+def test_a_killed_apply_reports_its_running_actions(tmp_path: Path) -> None:
     write(tmp_path, BEGAN, ENDED)
     path = write(tmp_path, BEGAN, FIRST, SECOND, FIRST_DONE)
     with path.open("a") as file:
@@ -94,7 +94,7 @@ with only_one(Path(sys.argv[1]), "apply of demo"):
 """
 
 
-def test_a_second_run_is_refused_and_told_who_holds_the_lock(tmp_path: Path) -> None:
+def test_a_second_run_is_refused_and_names_the_lock_holder(tmp_path: Path) -> None:
     with subprocess.Popen([sys.executable, "-c", HOLDER, str(tmp_path)], stdin=subprocess.PIPE,
                           stdout=subprocess.PIPE, text=True) as other:
         assert other.stdin is not None

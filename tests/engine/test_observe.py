@@ -18,7 +18,7 @@ async def test_one_batch_per_node_answers_everything(world: World) -> None:
     assert isinstance(snapshot.value("ctl1", "store.state"), Absent)
 
 
-async def test_gently_is_one_thing_at_a_time_with_the_same_answers(world: World) -> None:
+async def test_gentle_probing_is_sequential_and_gives_the_same_results(world: World) -> None:
     probes = make_blueprint().probes
     assert await observe(world.nodes, probes, gently=True) == await observe(world.nodes, probes)
     for node in world.nodes.values():
@@ -34,7 +34,7 @@ async def test_probes_that_ask_the_same_share_one_request(world: World) -> None:
     assert world.nodes["ctl1"].batches == [(STATE,)]
 
 
-async def test_only_what_is_wanted_is_asked_and_of_no_other_node(world: World) -> None:
+async def test_only_the_selected_probes_and_nodes_are_queried(world: World) -> None:
     snapshot = await observe(world.nodes, make_blueprint().probes, {("ctl2", "store.account")})
     assert [len(node.asked) for node in world.nodes.values()] == [0, 1, 0]
     assert set(snapshot.values) == {"ctl2"}
@@ -54,7 +54,7 @@ async def test_an_answer_that_cannot_be_read_is_absent_with_the_reason(world: Wo
     assert "unreadable: invalid literal" in value.reason
 
 
-def test_what_a_predicate_would_look_at_is_known_without_looking() -> None:
+def test_a_predicates_probes_are_known_without_running_them() -> None:
     predicate = All((Fact("a.b", "c"), OnOthers(NODES, Fact("d.e"))))
     assert consulted((predicate, None), "ctl1", NODES) == {("ctl1", "a.b"), ("ctl2", "d.e"), ("ctl3", "d.e")}
 

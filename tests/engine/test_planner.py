@@ -51,16 +51,16 @@ async def test_on_a_built_cluster_there_is_nothing_to_do(world: World) -> None:
     assert plan.exit_code == 0
 
 
-async def test_a_reason_says_what_is_there_instead(world: World) -> None:
+async def test_a_reason_says_what_was_found(world: World) -> None:
     await built(world)
     world.asleep.add("ctl2")
     plan = await world.plan(make_blueprint())
     assert [(action.step, action.node, action.reason) for action in plan.actions] == [
-        ("store: start store.service", "ctl2", "ctl2: store.state is joining, not: is ready"),
-        ("front: start front.service", "ctl2", "ctl2: store.state is joining, not: is ready")]
+        ("store: start store.service", "ctl2", "ctl2: store.state is joining, expected ready"),
+        ("front: start front.service", "ctl2", "ctl2: store.state is joining, expected ready")]
 
 
-async def test_what_cannot_be_asked_yet_is_decided_when_reached(world: World) -> None:
+async def test_an_unanswered_condition_is_checked_again_when_the_step_runs(world: World) -> None:
     plan = await world.plan(make_blueprint())
     account = next(action for action in plan.actions if action.step == "store: make the account")
     assert account.node == "ctl1"
@@ -98,7 +98,7 @@ async def test_a_file_of_no_service_is_written_without_any_restart(world: World)
     world.nodes["ctl3"].files["/etc/store/motd"] = FakeFile(b"welcome\n", mode=0o600)
     plan = await world.plan(make_blueprint())
     assert [(action.step, action.node, action.reason) for action in plan.actions] == [
-        ("store: write files", "ctl3", "ctl3: /etc/store/motd has mode 0600, not 0644")]
+        ("store: write files", "ctl3", "ctl3: /etc/store/motd has mode 0600, expected 0644")]
 
 
 async def test_a_unit_that_does_not_run_is_configured_and_started_not_restarted(world: World) -> None:
@@ -110,14 +110,13 @@ async def test_a_unit_that_does_not_run_is_configured_and_started_not_restarted(
         ("front: start front.service", "ctl1")]
 
 
-async def test_a_unit_that_cannot_come_up_gets_new_files_and_begins_anew(world: World) -> None:
-    """As a database that waits for a member which its old configuration keeps from starting. With the files
-    that it should have it is left alone: it may be in the middle of a copy."""
+async def test_a_unit_stuck_in_its_start_gets_new_files_and_starts_again(world: World) -> None:
+    """For example, a database that waits for a member which its old configuration keeps from starting."""
     await built(world)
     world.nodes["ctl1"].units["store.service"] = FakeUnit("activating", "start-pre", "enabled")
     plan = await world.plan(make_blueprint(StoreSpec("size = 2")))
     assert next((action.step, action.does) for action in plan.actions if action.node == "ctl1") == (
-        "store: begin anew with store.service", (
+        "store: reconfigure store.service while it starts", (
             "systemctl stop store.service", "write /etc/store/store.conf (0644 root:root)",
             "run systemctl start --no-block store.service"))
     del world.nodes["ctl1"].files["/var/lib/fournines/started/store.service.json"]
@@ -126,19 +125,19 @@ async def test_a_unit_that_cannot_come_up_gets_new_files_and_begins_anew(world: 
         "store: start store.service", "front: start front.service"]
 
 
-async def test_nodes_that_are_another_clusters_block_the_plan(world: World) -> None:
-    """As by a copy of the cluster file without the secrets, for which new ones were made."""
+async def test_nodes_of_another_secret_store_block_the_plan(world: World) -> None:
+    """As when the cluster file was copied without its secret store."""
     await built(world)
     blueprint = make_blueprint(StoreSpec(owner="them"))
     plan = await world.plan(blueprint)
     assert [finding.summary for finding in plan.blocking] == [
-        "set up with secrets that are not here: ctl1, ctl2, ctl3"]
-    with pytest.raises(Refused, match="secrets that are not here"):
+        "deployed with another secret store: ctl1, ctl2, ctl3"]
+    with pytest.raises(Refused, match="another secret store"):
         await apply(plan, blueprint, world.nodes, lambda event: None, mask)
     assert world.changes() == []
 
 
-async def test_the_member_that_is_not_well_is_restarted_first(world: World) -> None:
+async def test_an_unhealthy_member_is_restarted_first(world: World) -> None:
     await built(world)
     world.asleep.add("ctl3")
     plan = await world.plan(make_blueprint(StoreSpec("size = 2")))
@@ -158,7 +157,7 @@ async def test_a_node_that_cannot_be_reached_blocks_the_plan(world: World) -> No
     assert world.changes() == []
 
 
-async def test_equal_worlds_give_equal_plans(world: World) -> None:
+async def test_equal_inputs_give_equal_plans(world: World) -> None:
     one, other = await world.plan(make_blueprint()), await World().plan(make_blueprint())
     assert json.dumps(plan_file.as_data(one)) == json.dumps(plan_file.as_data(other))
 

@@ -1,4 +1,4 @@
-"""A service that reads its configuration anew: what systemd's files say of its unit wants a new start."""
+"""A reloadable service still needs a restart when its systemd unit files change."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ from store_cluster import FRONT, FRONT_UNIT, NODES, STORE, World, front, make_bl
 
 CONFIG, DROP_IN = "/etc/front.conf", f"/etc/systemd/system/{FRONT_UNIT}.d/own.conf"
 STAMP = f"/var/lib/fournines/started/{FRONT_UNIT}.start.json"
-RESTART, ANEW = f"front: restart {FRONT_UNIT}", f"front: start {FRONT_UNIT} anew"
+RESTART, UNIT_RESTART = f"front: restart {FRONT_UNIT}", f"front: restart {FRONT_UNIT} for its unit files"
 LOADED = Run(("front-loaded",))
 
 
 def reloading(config: bytes = b"front\n", drop_in: bytes = b"[Service]\nNice=1\n") -> Blueprint:
-    """The front reads its configuration anew, and has a drop-in."""
+    """The front is reloadable and has a drop-in."""
     def contribute(site: Site) -> Contribution:
         whole = front(site)
         (service,) = whole.services
@@ -51,30 +51,30 @@ def does(plan: Plan) -> list[tuple[str, str, str]]:
     return [(action.step, action.node, action.does[-1]) for action in plan.actions]
 
 
-async def test_a_changed_configuration_is_read_anew(world: World) -> None:
+async def test_a_changed_configuration_is_reloaded(world: World) -> None:
     await built(world)
     plan = await world.plan(reloading(config=b"another\n"))
     assert does(plan) == [(RESTART, node, f"systemctl reload {FRONT_UNIT}") for node in NODES]
 
 
-async def test_a_changed_drop_in_starts_the_unit_anew(world: World) -> None:
+async def test_a_changed_drop_in_restarts_the_unit(world: World) -> None:
     await built(world)
     wanted = reloading(drop_in=b"[Service]\nNice=2\n")
     assert does(await world.plan(wanted))[:3] == [
-        (ANEW, node, f"systemctl restart {FRONT_UNIT}") for node in NODES]
+        (UNIT_RESTART, node, f"systemctl restart {FRONT_UNIT}") for node in NODES]
     await applied(world, wanted)
     assert world.events == [f"{node} restart {FRONT_UNIT}" for node in NODES]
     assert (await world.plan(wanted)).exit_code == 0
 
 
-async def test_who_was_not_started_anew_after_its_drop_in_changed_is_found_by_its_stamp(world: World) -> None:
+async def test_a_missed_restart_after_a_drop_in_change_is_found_by_its_stamp(world: World) -> None:
     await built(world)
     world.nodes["ctl2"].files[STAMP] = FakeFile(b"{}", mode=0o600)
-    assert does(await world.plan(reloading())) == [(ANEW, "ctl2", f"systemctl restart {FRONT_UNIT}")]
+    assert does(await world.plan(reloading())) == [(UNIT_RESTART, "ctl2", f"systemctl restart {FRONT_UNIT}")]
 
 
 def telling(config: bytes) -> Blueprint:
-    """The front says with which configuration it runs."""
+    """The front reports its effective configuration."""
     def contribute(site: Site) -> Contribution:
         whole = front(site)
         (service,) = whole.services
@@ -89,7 +89,7 @@ def telling(config: bytes) -> Blueprint:
     return make_blueprint(layers=(STORE, replace(FRONT, contribute=contribute)))
 
 
-async def test_who_is_not_ready_is_changed_first_though_none_runs_with_the_new_one_yet(world: World) -> None:
+async def test_an_unready_member_is_changed_first_while_all_are_outdated(world: World) -> None:
     runs_with(world, "one")
     await applied(world, telling(b"one"))
     world.asleep.add("ctl3")
@@ -102,7 +102,7 @@ def runs_with(world: World, loaded: str | None) -> None:
         node.script(LOADED, Failed("no answer") if loaded is None else {"loaded": loaded})
 
 
-async def test_who_runs_with_its_old_configuration_after_a_reload_stops_the_next(world: World) -> None:
+async def test_an_ineffective_reload_stops_the_rollout(world: World) -> None:
     runs_with(world, "one")
     await applied(world, telling(b"one"))
     wanted = telling(b"two")
@@ -115,7 +115,7 @@ async def test_who_runs_with_its_old_configuration_after_a_reload_stops_the_next
     assert (await world.plan(wanted)).exit_code == 0
 
 
-async def test_who_runs_with_another_configuration_than_its_stamp_says_reads_it_anew(world: World) -> None:
+async def test_a_member_whose_configuration_contradicts_its_stamp_is_reloaded(world: World) -> None:
     runs_with(world, "one")
     await applied(world, telling(b"one"))
     runs_with(world, None)   # not known

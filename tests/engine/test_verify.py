@@ -31,18 +31,18 @@ async def test_all_invariants_of_a_healthy_cluster_hold(world: World) -> None:
     assert exit_code(checked) == 0
 
 
-async def test_what_does_not_hold_says_why_and_what_to_do(world: World) -> None:
+async def test_a_failing_invariant_has_a_reason_and_a_remedy(world: World) -> None:
     await build(world)
     world.asleep.add("ctl2")
     checked = verify(BLUEPRINT, await observe(world.nodes, BLUEPRINT.probes))
     finding = checked[0].finding
     assert finding is not None
     assert (finding.summary, finding.remedy) == ("does not hold: every store member is ready", "start it")
-    assert finding.detail == "ctl2: store.state is joining, not: is ready"
+    assert finding.detail == "ctl2: store.state is joining, expected ready"
     assert exit_code(checked) == 1
 
 
-async def test_what_cannot_be_known_is_said_to_be_unknown_and_is_no_success(world: World) -> None:
+async def test_an_unknown_invariant_is_no_success(world: World) -> None:
     await build(world)
     world.nodes["ctl3"].unreachable = "no route to host"
     checked = verify(BLUEPRINT, await observe(world.nodes, BLUEPRINT.probes))
@@ -52,21 +52,21 @@ async def test_what_cannot_be_known_is_said_to_be_unknown_and_is_no_success(worl
     assert exit_code(checked) == 1
 
 
-async def test_the_remedy_for_what_a_missing_node_leaves_unknown_is_that_node(world: World) -> None:
+async def test_the_remedy_for_an_unknown_invariant_names_the_unreachable_node(world: World) -> None:
     await build(world)
     world.nodes["ctl3"].unreachable = "no route to host"
     checked = verify(BLUEPRINT, await observe(world.nodes, BLUEPRINT.probes))
     assert {item.finding.remedy for item in checked if item.finding} == {"bring back ctl3, then verify again"}
 
 
-async def test_what_is_known_to_be_broken_keeps_its_remedy_beside_a_missing_node(world: World) -> None:
+async def test_a_failing_invariant_keeps_its_remedy_when_a_node_is_unreachable(world: World) -> None:
     await build(world)
     world.nodes["ctl3"].unreachable = "no route to host"
     world.asleep.add("ctl2")
     assert verify(BLUEPRINT, await observe(world.nodes, BLUEPRINT.probes))[0].remedy == "start it"
 
 
-def test_a_missing_node_is_no_remedy_for_what_is_not_about_it() -> None:
+def test_an_unrelated_unreachable_node_does_not_change_the_remedy() -> None:
     ready = Invariant("ctl1 is ready", OnEvery(("ctl1",), Fact("store.state", wanted="ready")), "start it")
     silent = Snapshot({"ctl1": {"store.state": Absent("timed out")}}, {"ctl3": Gone("no route to host")})
     checked = verify_one(ready, silent)
@@ -81,7 +81,7 @@ async def test_a_warning_alone_is_no_failure(world: World) -> None:
     assert exit_code(checked) == 0
 
 
-async def test_status_names_who_holds_what_and_how_many_may_still_fail(world: World) -> None:
+async def test_status_names_role_holders_and_the_failure_tolerance(world: World) -> None:
     await build(world)
     state = await seen(world)
     assert [(seat.name, seat.holders) for seat in state.seats] == [("account", ("ctl1",))]
@@ -99,7 +99,7 @@ async def test_status_says_what_the_loss_of_a_node_or_a_rack_would_stop(world: W
         ("node ctl1", ()), ("node ctl2", ("store",)), ("node ctl3", ("store",)), ("rack a", ("store",))]
 
 
-async def test_status_of_a_cluster_that_does_not_serve(world: World) -> None:
+async def test_status_of_an_unavailable_cluster(world: World) -> None:
     await build(world)
     world.asleep |= {"ctl1", "ctl2"}
     world.nodes["ctl3"].unreachable = "no route to host"

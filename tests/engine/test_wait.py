@@ -26,38 +26,38 @@ JOINING, SYNCED = Judgement(False, "state is Joining"), Judgement(True, "state i
 UNKNOWN = Judgement(None, "no answer")
 
 
-async def test_it_returns_as_soon_as_what_it_waits_for_is_there() -> None:
+async def test_it_returns_as_soon_as_the_condition_holds() -> None:
     looks = Looks(UNKNOWN, JOINING, SYNCED)
     assert await wait_until(looks, "the member", 5) is SYNCED
     assert looks.count == 3
 
 
-async def test_every_change_in_what_is_seen_is_told_once() -> None:
+async def test_each_new_reason_is_reported_once() -> None:
     seen: list[str] = []
     looks = Looks(UNKNOWN, UNKNOWN, JOINING, SYNCED)
     await wait_until(looks, "the member", 5, progress=lambda last, elapsed_s: seen.append(last))
     assert seen == ["no answer", "state is Joining"]
 
 
-async def test_it_gives_up_and_says_what_was_there_instead() -> None:
-    with pytest.raises(GateTimeout, match=r"the member: not within 0\.01 s; last seen: state is Joining"):
+async def test_a_timeout_reports_what_was_found() -> None:
+    with pytest.raises(GateTimeout, match=r"after 0\.01 s\nexpected: the member\nfound: state is Joining"):
         await wait_until(Looks(JOINING), "the member", 0.01)
 
 
-async def test_a_look_that_never_ends_is_bounded_too() -> None:
+async def test_a_hanging_poll_times_out() -> None:
     async def hang() -> Judgement:
         await asyncio.Event().wait()
         return SYNCED
 
-    with pytest.raises(GateTimeout, match="last seen: no answer at all"):
+    with pytest.raises(GateTimeout, match="found: no answer at all"):
         await wait_until(hang, "the member", 0.01)
 
 
-async def test_it_looks_at_least_once_and_believes_it() -> None:
+async def test_it_polls_at_least_once() -> None:
     assert await wait_until(Looks(SYNCED), "the member", 0.001) is SYNCED
 
 
-async def test_told_to_stop_it_stops_between_two_looks() -> None:
+async def test_an_interrupt_stops_it_between_polls() -> None:
     stop = asyncio.Event()
     stop.set()
     looks = Looks(JOINING)
@@ -66,9 +66,9 @@ async def test_told_to_stop_it_stops_between_two_looks() -> None:
     assert looks.count == 1
 
 
-async def test_who_looks_leaves_most_of_the_time_to_what_is_looked_at(
+async def test_slow_polls_are_spaced_out(
         monkeypatch: pytest.MonkeyPatch) -> None:
-    """A look that takes 2 s is made every 10 s, and more often at first: nothing is seen much later."""
+    """A poll that takes 2 s runs every 10 s, and more often at first."""
     now_s, looks_at, looking_s = 0.0, list[float](), 2.0
     loop = asyncio.get_running_loop()
     monkeypatch.setattr(loop, "time", lambda: now_s)

@@ -1,4 +1,4 @@
-"""An apply is done when every invariant that must hold does, and not when every step is."""
+"""An apply succeeds only if the required invariants hold after its last step."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ from fournines.nodes.fake import FakeFile
 from store_cluster import ACCOUNT, PASSWORD, STATE, World, make_blueprint, mask
 
 BLUEPRINT = make_blueprint()
-TWICE = "does not hold: one node has the account: store.account is True: on 2 of 3"
+TWICE = "does not hold: one node has the account: store.account is true: on 2 of 3, expected on 1"
 
 
-def nobody(_: Event) -> None:
-    """Who listens to nothing."""
+def ignore(_: Event) -> None:
+    """Ignore the event."""
 
 
-async def run(world: World, tell: Callable[[Event], None] = nobody, *, comes_late_s: float = 5.0,
+async def run(world: World, tell: Callable[[Event], None] = ignore, *, comes_late_s: float = 5.0,
               stop: asyncio.Event | None = None) -> ApplyEnded:
     return await apply(await world.plan(BLUEPRINT), BLUEPRINT, world.nodes, tell, mask, stop=stop,
                        comes_late_s=comes_late_s)
@@ -31,14 +31,14 @@ async def run(world: World, tell: Callable[[Event], None] = nobody, *, comes_lat
 
 @pytest.fixture
 async def built() -> World:
-    """One that is as its file says, but for a file that nothing is restarted for."""
+    """A deployed cluster with one outdated file that needs no restart."""
     world = World()
     assert (await run(world)).outcome == "done"
     world.nodes["ctl1"].files["/etc/store/motd"] = FakeFile(b"hello\n")
     return world
 
 
-async def test_a_cluster_that_is_not_whole_after_the_last_step_is_not_done(built: World) -> None:
+async def test_an_unhealthy_cluster_after_the_last_step_is_not_done(built: World) -> None:
     built.accounts.add("ctl2")
     heard: list[Event] = []
     ended = await run(built, heard.append, comes_late_s=0.2)
@@ -49,7 +49,7 @@ async def test_a_cluster_that_is_not_whole_after_the_last_step_is_not_done(built
     assert heard[-1] == ended
 
 
-async def test_what_comes_late_is_waited_for(built: World) -> None:
+async def test_a_late_invariant_is_waited_for(built: World) -> None:
     built.accounts.add("ctl2")
 
     def tell(event: Event) -> None:
@@ -60,7 +60,7 @@ async def test_what_comes_late_is_waited_for(built: World) -> None:
     assert (ended.outcome, ended.missing) == ("done", ())
 
 
-async def test_where_there_is_nothing_to_do_one_look_tells(built: World) -> None:
+async def test_an_empty_plan_checks_the_invariants_once(built: World) -> None:
     await run(built)
     built.accounts.add("ctl2")
     waited: list[Event] = []
@@ -70,14 +70,14 @@ async def test_where_there_is_nothing_to_do_one_look_tells(built: World) -> None
 
 
 @pytest.mark.parametrize(("silences", "outcome"), [(1, "done"), (2, "not whole")])
-async def test_who_gives_that_look_no_answer_is_asked_a_second_time(built: World, silences: int,
+async def test_that_check_retries_unanswered_probes(built: World, silences: int,
                                                                     outcome: str) -> None:
     await run(built)
     plan = await built.plan(BLUEPRINT)
     silent = [Failed("store-state was killed: not done within 5 s")] * silences
     built.nodes["ctl3"].script(STATE, lambda _: silent.pop() if silent else built.state("ctl3"))
     built.nodes["ctl3"].asked.clear()
-    assert (await apply(plan, BLUEPRINT, built.nodes, nobody, mask)).outcome == outcome
+    assert (await apply(plan, BLUEPRINT, built.nodes, ignore, mask)).outcome == outcome
     assert [built.nodes["ctl3"].asked.count(each) for each in (STATE, ACCOUNT)] == [2, 1]
 
 
@@ -85,10 +85,10 @@ async def test_a_warning_is_not_waited_for(built: World) -> None:
     built.accounts.add("ctl2")
     mild = replace(BLUEPRINT, invariants=tuple(replace(item, severity=Severity.WARNING)
                                                for item in BLUEPRINT.invariants))
-    assert (await apply(await built.plan(mild), mild, built.nodes, nobody, mask)).outcome == "done"
+    assert (await apply(await built.plan(mild), mild, built.nodes, ignore, mask)).outcome == "done"
 
 
-async def test_told_to_stop_while_it_waits_it_is_interrupted(built: World) -> None:
+async def test_the_final_check_can_be_interrupted(built: World) -> None:
     built.accounts.add("ctl2")
     stop = asyncio.Event()
 
@@ -113,6 +113,6 @@ async def test_no_check_follows_a_step_that_failed(built: World) -> None:
     assert not any(isinstance(event, CheckBegan) for event in heard)
 
 
-def test_secrets_are_masked_in_what_is_missing() -> None:
+def test_secrets_are_masked_in_unmet_invariants() -> None:
     shown = masked(ApplyEnded("not whole", 1.0, 1, 0, 0, 0, (f"it says {PASSWORD}", "other")), mask)
     assert shown == ApplyEnded("not whole", 1.0, 1, 0, 0, 0, ("it says ********", "other"))

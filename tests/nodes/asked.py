@@ -1,4 +1,4 @@
-"""One request to a node, and what came of it."""
+"""Helpers that send one request to a node."""
 
 from __future__ import annotations
 

@@ -30,7 +30,7 @@ async def test_a_failing_command_is_a_failed_request(node: PipeNode) -> None:
     assert "cannot be started: No such file" in await refused(node, Run(("/does/not/exist",)))
 
 
-async def test_of_a_long_complaint_both_ends_are_told(node: PipeNode) -> None:
+async def test_a_long_error_keeps_both_ends(node: PipeNode) -> None:
     script = "echo the cause >&2; head -c 9000 /dev/zero | tr '\\0' x >&2; echo noise at exit >&2; exit 3"
     (reply,) = await node.ask([Run(("sh", "-c", script))])
     assert isinstance(reply, Failed)
@@ -48,7 +48,7 @@ async def test_only_the_end_of_a_long_output_is_kept(node: PipeNode) -> None:
     assert text.endswith("end\n")
 
 
-async def test_a_part_of_an_answer_is_no_answer(node: PipeNode) -> None:
+async def test_truncated_output_is_a_failure(node: PipeNode) -> None:
     long = Run(("sh", "-c", "yes 0123456 | head -c 3000000"))
     assert "printed more than 1 MiB" in await refused(node, long)
 

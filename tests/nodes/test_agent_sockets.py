@@ -1,4 +1,4 @@
-"""Other processes, asked by the real agent on this machine."""
+"""HTTP, TCP and UNIX socket requests, sent by the real agent on this machine."""
 
 from __future__ import annotations
 

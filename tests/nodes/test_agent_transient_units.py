@@ -1,5 +1,4 @@
-"""What the agent has systemd run: what systemd is told, and whose turn it is. The agent is real; scripts
-stand in for ``systemd-run`` and ``systemctl``, and ``tests/lab/test_entering.py`` has those as well."""
+"""Commands in transient units. The agent is real, and scripts stand in for systemd's programs."""
 
 from __future__ import annotations
 
@@ -49,7 +48,7 @@ def migrate(timeout_s: float) -> RunInUnit:
     return RunInUnit(UNIT, ("sh", "-c", "echo $HOME"), {"SECRET": SECRET}, timeout_s=timeout_s)
 
 
-async def test_a_secret_is_in_nothing_that_others_can_read(node: PipeNode, tmp_path: Path) -> None:
+async def test_secrets_are_not_in_unit_properties_or_arguments(node: PipeNode, tmp_path: Path) -> None:
     """Every user may ask systemd for the properties of a unit, and see what runs with which arguments."""
     assert await mapping(node, migrate(20.0)) == {}
     told = (tmp_path / "told").read_text()
@@ -60,7 +59,7 @@ async def test_a_secret_is_in_nothing_that_others_can_read(node: PipeNode, tmp_p
     assert (read["SECRET"], read["LANG"]) == (SECRET, "C.UTF-8")
 
 
-async def test_what_somebody_began_who_is_gone_is_waited_for(node: PipeNode, tmp_path: Path) -> None:
+async def test_a_command_left_by_an_earlier_session_is_waited_for(node: PipeNode, tmp_path: Path) -> None:
     (tmp_path / "state").write_text("active")
     assert await refused(node, migrate(0.2)) == f"{UNIT} is not done in the time it was given, and goes on"
     second = asyncio.create_task(mapping(node, migrate(20.0)))

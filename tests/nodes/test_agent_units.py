@@ -1,4 +1,4 @@
-"""Units and packages, and what is no request, told by the real agent on this machine."""
+"""Unit and package queries and invalid requests, with the real agent on this machine."""
 
 from __future__ import annotations
 

@@ -22,7 +22,7 @@ from fournines.errors import Unreachable
 from fournines.nodes.fake import FakeFile, FakeNode, FakeUnit
 
 
-async def test_files_are_written_looked_at_read_and_removed() -> None:
+async def test_files_are_written_inspected_read_and_removed() -> None:
     node = FakeNode("ctl1")
     write = WriteFile("/etc/x", b"one", 0o600, "mysql", "mysql")
     first, again, facts, read, gone, after = await node.ask([

@@ -147,14 +147,14 @@ async def until(condition: Callable[[], bool]) -> None:
             await asyncio.sleep(0.02)
 
 
-async def test_an_unknown_host_key_is_refused_with_the_way_out(sshd: Sshd) -> None:
+async def test_an_unknown_host_key_is_refused_with_a_hint(sshd: Sshd) -> None:
     problem = await why_unreachable(sshd.node(sshd.files(known="")))
     assert f"the host key of [127.0.0.1]:{sshd.port} is not known" in problem.message
     assert sshd.host_key.get_fingerprint() in problem.message
     assert f"ssh -p {sshd.port} root@127.0.0.1" in problem.hint
 
 
-async def test_a_changed_host_key_is_refused_with_the_way_out(sshd: Sshd) -> None:
+async def test_a_changed_host_key_is_refused_with_a_hint(sshd: Sshd) -> None:
     other = asyncssh.generate_private_key("ssh-ed25519")
     entry = f"[127.0.0.1]:{sshd.port}"
     files = sshd.files(known=f"{entry} {other.export_public_key().decode()}")
@@ -229,7 +229,7 @@ async def test_a_jump_host_is_used_and_checked(sshd: Sshd, tmp_path: Path,
         assert "Host key is not trusted" in problem.message
 
 
-async def test_nobody_listens_there() -> None:
+async def test_a_refused_connection() -> None:
     node = PipeNode(SshDoor("ctl1", Reach("127.0.0.1", "root", 1), SshFiles((), ())))
     problem = await why_unreachable(node)
     assert "ctl1: SSH to 127.0.0.1:1: " in problem.message

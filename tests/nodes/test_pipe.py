@@ -102,7 +102,7 @@ def counted_door(tmp_path: Path) -> tuple[PipeNode, Path]:
     return PipeNode(CommandDoor("ctl1", ("sh", "-c", f"echo $$ >> {log}; exec \"$@\"", "sh"))), log
 
 
-async def test_an_approach_is_what_the_first_ask_goes_through(tmp_path: Path) -> None:
+async def test_the_first_request_uses_the_early_connection(tmp_path: Path) -> None:
     node, log = counted_door(tmp_path)
     node.approach()
     await until(log.exists)   # nobody has asked anything yet
@@ -111,7 +111,7 @@ async def test_an_approach_is_what_the_first_ask_goes_through(tmp_path: Path) ->
     await node.close()
 
 
-async def test_an_approach_that_failed_is_told_once_by_the_first_ask() -> None:
+async def test_a_failed_early_connection_is_reported_once() -> None:
     node = PipeNode(CommandDoor("ctl1", ("/no/such/nsenter",)))
     node.approach()
     with pytest.raises(Unreachable, match="nsenter cannot be started"):
@@ -122,7 +122,7 @@ async def test_an_approach_that_failed_is_told_once_by_the_first_ask() -> None:
 
 
 @pytest.mark.parametrize("late", [False, True])
-async def test_an_approach_that_nobody_used_leaves_nothing(tmp_path: Path, late: bool) -> None:
+async def test_an_unused_early_connection_is_closed(tmp_path: Path, late: bool) -> None:
     node, log = counted_door(tmp_path)
     node.approach()
     await until(lambda: log.exists() and log.read_text().endswith("\n"))
@@ -132,7 +132,7 @@ async def test_an_approach_that_nobody_used_leaves_nothing(tmp_path: Path, late:
     await until(lambda: not os.path.exists(f"/proc/{int(log.read_text())}"))
 
 
-async def test_no_such_door() -> None:
+async def test_a_missing_transport_command() -> None:
     node = PipeNode(CommandDoor("ctl1", ("/no/such/nsenter",)))
     with pytest.raises(Unreachable, match="nsenter cannot be started"):
         await node.ask([counting(1)])
@@ -146,7 +146,7 @@ async def test_a_banner_before_the_agent_is_skipped() -> None:
     await node.close()
 
 
-async def test_a_shell_that_only_talks_is_quoted() -> None:
+async def test_the_output_of_a_shell_that_runs_nothing_is_quoted() -> None:
     node = PipeNode(CommandDoor("ctl1", ("sh", "-c", "echo Account not available; exit 1")))
     with pytest.raises(Unreachable, match="exit status 1; it printed: Account not available"):
         await node.ask([counting(1)])
@@ -185,7 +185,7 @@ async def test_an_agent_that_dies_is_unreachable_and_then_connected_again(
 
 async def test_an_agent_that_died_between_two_asks_is_not_noticed(node: PipeNode) -> None:
     agent = await agent_pid(node)
-    conversation = node._conversation
+    conversation = node._session
     assert conversation is not None
     os.kill(agent, signal.SIGKILL)
     await until(lambda: not conversation.alive)   # what is asked before its end is heard is lost with it
@@ -217,7 +217,7 @@ async def test_a_cancelled_ask_ends_its_command_and_leaves_nothing_for_the_next(
     assert not after.exists()
 
 
-async def test_closing_takes_the_children_along(tmp_path: Path) -> None:
+async def test_closing_kills_the_agents_children(tmp_path: Path) -> None:
     node = PipeNode(CommandDoor("here"))
     pid = tmp_path / "pid"
     asked = long_run(node, f"echo $$ > {pid}")

@@ -1,4 +1,4 @@
-"""How a command reaches the machines: into the lab of the cluster, or over SSH."""
+"""Connections to the nodes, either into the cluster's lab or over SSH."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ if TYPE_CHECKING:
 
 
 class Via(StrEnum):
-    """Which machines are meant."""
+    """Which nodes to use."""
 
-    AUTO = "auto"   # those of the lab where one of this cluster is up, else real ones
+    AUTO = "auto"   # the lab's if it is running, else the real hosts
     LAB = "lab"
     SSH = "ssh"
 
@@ -31,11 +31,18 @@ class Via(StrEnum):
 @asynccontextmanager
 async def connected(opened: Opened, via: Via = Via.AUTO,
                     ssh_config: Path | None = None) -> AsyncIterator[Mapping[str, Node]]:
-    """All nodes of the cluster by name. Connecting begins at once, all are left at the end."""
+    """Yield all nodes by name, and close their connections afterwards.
+
+    Controllers and arbitrators start connecting at once. The other nodes connect on demand, within the limits
+    of ``nodes.pool``.
+    """
     from fournines.nodes.pipe import PipeNode
+    from fournines.nodes.pool import Pool
 
     doors = doors_of(opened, via, ssh_config)
-    nodes = {name: PipeNode(door) for name, door in doors.items()}
+    pool, voters = Pool(), {node.name for node in opened.cluster.voters}
+    nodes = {name: PipeNode(door) if name in voters else pool.node(PipeNode(pool.door(door)))
+             for name, door in doors.items()}
     for node in nodes.values():
         node.approach()
     try:
@@ -45,21 +52,22 @@ async def connected(opened: Opened, via: Via = Via.AUTO,
 
 
 async def leave(nodes: Mapping[str, Node], doors: Mapping[str, Door]) -> None:
-    """End every conversation, then what they went through."""
+    """Close the nodes, then their transports."""
     await asyncio.gather(*(node.close() for node in nodes.values()))
     await asyncio.gather(*(door.close() for door in doors.values()))
 
 
 def doors_of(opened: Opened, via: Via = Via.AUTO, ssh_config: Path | None = None) -> dict[str, Door]:
-    """A door to every node by name; nothing is connected yet."""
+    """A transport for each node, by name. Nothing is connected yet."""
     return _lab_doors(opened) if is_lab(opened, via) else _ssh_doors(opened, ssh_config)
 
 
 def is_lab(opened: Opened, via: Via) -> bool:
-    """Whether the machines of the lab are meant. Raises ``FourninesError`` where they are, and are not up."""
+    """Whether ``via`` selects the lab. Raises ``FourninesError`` if it demands a lab and none is running."""
+    via = Via(via)   # Python callers may pass its value
     if via is Via.LAB and not opened.has_lab:
-        raise FourninesError(f"no lab of the cluster {opened.cluster.name} is up on this computer",
-                             hint=f"fournines lab up {opened.file}, or --via ssh for real machines")
+        raise FourninesError(f"no lab of the cluster {opened.cluster.name} is up on this host",
+                             hint=f"fournines lab up {opened.file}, or --via ssh for real hosts")
     return opened.has_lab and via is not Via.SSH
 
 
@@ -78,8 +86,7 @@ def _ssh_doors(opened: Opened, ssh_config: Path | None) -> dict[str, Door]:
 
 
 def _files(ssh_config: Path | None) -> SshFiles:
-    """The operator's own; ``ssh_config`` takes the place of his configuration only, as by ``ssh -F``: the
-    hosts that he knows are known."""
+    """The user's OpenSSH files. Like ``ssh -F``, ``ssh_config`` does not replace the known hosts."""
     from fournines.nodes.openssh import SshFiles
 
     files = SshFiles.of_operator()
@@ -87,8 +94,10 @@ def _files(ssh_config: Path | None) -> SshFiles:
 
 
 def doors_of_hosts(hosts: Sequence[str], ssh_config: Path | None, *, as_root: bool) -> dict[str, Door]:
-    """A door to each ``[USER@]HOST[:PORT]`` over SSH, by its host, and by the port too where it is not the
-    first behind that; nothing is connected yet."""
+    """An SSH transport for each ``[USER@]HOST[:PORT]``. Nothing is connected yet.
+
+    The key is the host, with the port added if the host is repeated.
+    """
     from fournines.cluster.topology import Reach
     from fournines.nodes.hosts import SshDoor
 
@@ -97,8 +106,8 @@ def doors_of_hosts(hosts: Sequence[str], ssh_config: Path | None, *, as_root: bo
     for text in hosts:
         match = _HOST.fullmatch(text)
         if match is None:
-            raise FourninesError(f"{text!r} is no host", hint="write [USER@]HOST[:PORT], such as "
-                                                              "admin@ctl1:22")
+            raise FourninesError(f"{text!r} is not a host", hint="write [USER@]HOST[:PORT], such as "
+                                                                 "admin@ctl1:22")
         port = int(match["port"] or 0)
         host = match["host"].strip("[]")
         name = f"{host}:{port}" if host in found else host

@@ -1,4 +1,4 @@
-"""From the name of a cluster file to what commands work with: cluster, timers, secrets, blueprint."""
+"""A loaded cluster file, with its timers, secrets and blueprint."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeAlias
 
-from fournines.cluster.topology import Cluster
+from fournines.cluster.topology import ROLES, Cluster
 from fournines.durable import write_durably
 from fournines.errors import FourninesError
 from fournines.lab.paths import Places
 
-if TYPE_CHECKING:   # what a command does not use is not imported: it has to answer at once
+if TYPE_CHECKING:   # imported on use, so that commands start quickly
     from fournines.blueprint.contribution import Exchange
     from fournines.blueprint.hardware import Hardware
     from fournines.cluster.needs import SecretNeed
@@ -38,15 +38,17 @@ def ignore(message: object) -> None:
 
 @dataclass(frozen=True, slots=True)
 class Opened:
-    """A cluster file that has been read, judged, and found good."""
+    """A cluster file that has been read and validated."""
 
     file: Path
+    """Its path, as given."""
     cluster: Cluster
     timers: Timers
+    """The timers derived from the recovery target, with the file's overrides."""
 
     @property
     def state(self) -> Path:
-        """Where this computer keeps what belongs to the cluster: secrets, journals, the lock."""
+        """The local directory with the cluster's secret store, journals and lock."""
         return self.file.resolve().parent / ".fournines" / self.cluster.name
 
     @property
@@ -55,33 +57,39 @@ class Opened:
         return self.state / "secrets.age"
 
     @property
+    def role_counts(self) -> dict[str, int]:
+        """The number of nodes with each role, and of arbitrators. A node may have several roles."""
+        return {**{role: len(self.cluster.with_role(role)) for role in ROLES},
+                "arbitrator": len(self.cluster.arbitrators)}
+
+    @property
     def warnings(self) -> tuple[Finding, ...]:
-        """What is allowed and unwise: overrides that break the promise, one rack or switch for too many."""
+        """Valid but risky settings: overrides that miss the recovery target, or shared failure domains."""
         from fournines.cluster.rules import advice
 
         return (*self.timers.warnings, *advice(self.cluster))
 
     def tell_warnings(self) -> None:
-        """One line each, on standard error."""
+        """Print the warnings on standard error."""
         for finding in self.warnings:
-            print(f"{finding.severity}: {finding}", file=sys.stderr)
+            print(f"{finding.severity}: {finding.as_lines()}", file=sys.stderr)
 
     def store(self) -> SecretStore:
-        """The secrets of the cluster; none is made yet."""
+        """Open the secret store. This creates the user's identity if needed, but no secret."""
         from fournines.cluster.identity import identity_file
         from fournines.cluster.secrets import open_store
 
         return open_store(self.secrets_file, identity_file(os.environ, Path.home()))
 
     def _exchange(self) -> Exchange:
-        """What the layers ask of one another, of the secret store and of the machines."""
+        """What the layers need from one another, from the secret store and from the hardware."""
         from fournines.engine.compile import exchange
         from fournines.layers import LAYERS
 
         return exchange(self.cluster, self.timers, LAYERS)
 
     def secrets(self, store: SecretStore) -> Mapping[str, str]:
-        """The values of all secrets that the layers need, by name; those not there yet are made."""
+        """The values of all secrets that the layers need, by name. Missing ones are generated and stored."""
         from fournines.cluster.secrets import given_by, given_by_files
 
         needs = self._exchange().secrets
@@ -89,7 +97,7 @@ class Opened:
                                     **given_by_files(self.file.resolve().parent, needs)})
 
     def _given_by_lab(self, needs: Iterable[SecretNeed]) -> Mapping[str, str]:
-        """What only the lab of this cluster knows: how to log in to the power switches of its machines."""
+        """The password of the lab's BMC, which only the lab knows."""
         from fournines.cluster.needs import LAB_SWITCHES
 
         if not self.has_lab or LAB_SWITCHES not in needs:
@@ -99,20 +107,20 @@ class Opened:
         return {LAB_SWITCHES.name: Lab(self.cluster).bmc.password}
 
     def hardware(self) -> Mapping[str, Hardware]:
-        """What the layers need of the machines themselves, by node; most need nothing."""
+        """The hardware that the layers need, by node. Most need none."""
         from fournines.blueprint.hardware import by_node
 
         return by_node(self._exchange().hardware)
 
     def blueprint(self, store: SecretStore) -> Blueprint:
-        """What the machines should be."""
+        """The desired state of every node."""
         from fournines.engine.compile import compile
         from fournines.layers import LAYERS
 
         return compile(self.cluster, self.timers, self.secrets(store), LAYERS)
 
     def blueprint_with_placeholders(self) -> Blueprint:
-        """The same with a word in the place of each secret, so that none has to be made or opened for it."""
+        """The blueprint with a placeholder for each secret. It does not touch the secret store."""
         from fournines.engine.compile import compile
         from fournines.layers import LAYERS
 
@@ -121,23 +129,28 @@ class Opened:
 
     @property
     def has_lab(self) -> bool:
-        """Whether a lab of this cluster is up on this computer, and this user may enter it."""
+        """Whether this host runs a lab of this cluster that this user may enter."""
         return os.access(Places().lab(self.cluster.name).state, os.R_OK)
 
     def note_in_lab(self) -> None:
-        """Leave the name of the cluster file in its lab, so that commands without one find it."""
+        """Record the cluster file's path in its lab, as the default for later commands."""
         note = Places().lab(self.cluster.name).directory / _NOTE
         write_durably(note, str(self.file.resolve()).encode())
 
 
+def load(file: str | os.PathLike[str]) -> Opened:
+    """Read and validate a cluster file. Raises ``ClusterFileError``, which has every problem in it."""
+    return open_cluster(Path(file))
+
+
 def open_cluster(file: Path | None) -> Opened:
-    """The cluster of the file, or of the default. Raises ``ClusterFileError`` with every problem in it."""
-    from fournines.cluster.file import load
+    """Like ``load``, but None selects the default cluster file."""
+    from fournines.cluster.file import load as load_file
     from fournines.cluster.timers import derive
     from fournines.layers import SPECS
 
     path = file or _default_file()
-    cluster = load(path, SPECS)
+    cluster = load_file(path, SPECS)
     return Opened(path, cluster, derive(cluster))
 
 
@@ -158,8 +171,10 @@ def _placeholder(need: SecretNeed) -> str:
 
 
 def labs_of(file: Path | None) -> tuple[str, ...]:
-    """The names of the labs that were made from the file, or from the default, whatever it says by now and
-    though it may be gone; where none was, that of its cluster."""
+    """The names of the labs built from the file, even if it has since been changed or removed.
+
+    If there is no such lab, the name of the file's cluster.
+    """
     path = file or _default_file()
     made = tuple(note.parent.name for note in sorted(Places().labs.glob(f"*/{_NOTE}"))
                  if Path(note.read_text(encoding="utf-8")) == path.resolve())
@@ -167,11 +182,11 @@ def labs_of(file: Path | None) -> tuple[str, ...]:
 
 
 def _default_file() -> Path:
-    """That of the only lab on this computer, else ``cluster.yaml`` here."""
+    """The cluster file of the only lab on this host, else ``./cluster.yaml``."""
     noted = [Path(note.read_text(encoding="utf-8")) for note in sorted(Places().labs.glob(f"*/{_NOTE}"))]
     if len(noted) == 1:
         if DEFAULT_FILE.exists() and DEFAULT_FILE.resolve() != noted[0]:
-            print(f"note: this is about the lab of {noted[0]}, not about ./{DEFAULT_FILE}", file=sys.stderr)
+            print(f"note: using the lab of {noted[0]}, not ./{DEFAULT_FILE}", file=sys.stderr)
         return noted[0]
     if DEFAULT_FILE.exists():
         return DEFAULT_FILE

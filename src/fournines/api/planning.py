@@ -1,19 +1,20 @@
-"""Look at connected nodes and plan, without what it takes to carry a plan out."""
+"""Observe connected nodes and make a plan."""
 
 from __future__ import annotations
 
 import asyncio
 import base64
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from fournines.blueprint.requests import ReadFile
+from fournines.blueprint.requests import ReadFile, Reply
 from fournines.blueprint.snapshot import Snapshot
 from fournines.engine import os_release
 from fournines.engine.compile import Blueprint
 from fournines.engine.observe import consulted_by, observe_twice
 from fournines.engine.plan import Plan
 from fournines.engine.planner import contents_to_read, make_plan
+from fournines.errors import Unreachable
 
 if TYPE_CHECKING:
     from fournines.engine.diff import Mask
@@ -21,13 +22,13 @@ if TYPE_CHECKING:
 
 
 async def snapshot_for_plan(blueprint: Blueprint, nodes: Mapping[str, Node]) -> Snapshot:
-    """What has to be looked at to plan: no more than that. What does not answer may be started."""
+    """Run only the probes that planning needs. Unanswered ones are retried, to avoid needless starts."""
     needed = consulted_by(blueprint.steps, blueprint.nodes) | {(node, os_release.PROBE) for node in nodes}
     return await observe_twice(nodes, blueprint.probes, needed)
 
 
 async def plan_with_diffs(blueprint: Blueprint, nodes: Mapping[str, Node], mask: Mask) -> Plan:
-    """Observe and plan; the content of files that will change is read for the diffs."""
+    """Observe and plan, then read the files that will change to show their diffs."""
     snapshot = await snapshot_for_plan(blueprint, nodes)
     plan = make_plan(blueprint, snapshot, mask)
     wanted = contents_to_read(plan)
@@ -36,8 +37,16 @@ async def plan_with_diffs(blueprint: Blueprint, nodes: Mapping[str, Node], mask:
     by_node: dict[str, list[str]] = {}
     for node, path in wanted:
         by_node.setdefault(node, []).append(path)
-    replies = await asyncio.gather(*(nodes[node].ask([ReadFile(path) for path in paths], together=True)
-                                     for node, paths in by_node.items()))
+
+    async def read(node: str, paths: Sequence[str]) -> Sequence[Reply]:
+        try:
+            return await nodes[node].ask([ReadFile(path) for path in paths], together=True)
+        except Unreachable:
+            if node not in blueprint.computes:
+                raise
+            return [None] * len(paths)   # its changes are listed without diffs
+
+    replies = await asyncio.gather(*(read(node, paths) for node, paths in by_node.items()))
     old = {(node, path): base64.b64decode(str(reply["content"]))
            for (node, paths), answers in zip(by_node.items(), replies, strict=True)
            for path, reply in zip(paths, answers, strict=True) if isinstance(reply, dict)}

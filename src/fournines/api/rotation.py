@@ -1,8 +1,8 @@
-"""Rotation of the keys that sign tokens: never a second one before the first is on all nodes, for they would
-meet tokens signed with a key that they have never seen.
+"""Fernet key rotation.
 
-The lab and the real machines of a cluster file share its secrets, so each of them has to get every rotation:
-which keys they have is noted beside the secrets, by what one cannot be made from.
+A second rotation is refused until the first is on all nodes. Otherwise a node could get tokens signed with a
+key that it has never seen. A cluster file's lab and its real hosts share the secrets, so both need every
+rotation. A digest of the keys that each has is stored beside the secrets.
 """
 
 from __future__ import annotations
@@ -25,28 +25,28 @@ _NOTE = "fernet_keys.json"
 
 
 def rotate_fernet(opened: Opened) -> int:
-    """Make new keys in the store; an apply brings them to the nodes. Raises ``Refused``."""
+    """Rotate the keys in the secret store. The next apply installs them. Raises ``Refused``."""
     with only_one(opened.state, f"rotation for {opened.cluster.name}"):
         store = opened.store()
-        now = _known_by(opened, store)
+        now = _keys_digest(opened, store)
         if not now:
             raise Refused(f"the cluster {opened.cluster.name} has no Fernet keys",
                           hint="they belong to keystone: list it under api: services:")
         if not _noted(opened):
             note_keys(opened, store, Via.AUTO)
         for via, keys in _noted(opened).items():
-            # A lab that is down gets all keys when it is made.
+            # A lab that is down gets the current keys when it is built again.
             if keys != now and (via is Via.SSH or opened.has_lab):
                 raise Refused("the last rotation has not been applied to every node yet",
                               hint=f"fournines apply {opened.file} --via {via}, then rotate again")
         store.rotate_fernet_keys(FERNET_SECRET)
-    print(f"rotated; bring the keys to the nodes with: fournines apply {opened.file}")
+    print(f"rotated; to install the keys on the nodes: fournines apply {opened.file}")
     return 0
 
 
 def note_keys(opened: Opened, store: SecretStore, via: Via) -> None:
-    """All nodes of the lab, or all real ones, have the keys of the store."""
-    if now := _known_by(opened, store):
+    """Record that the lab, or the real hosts, now have the store's keys."""
+    if now := _keys_digest(opened, store):
         where = Via.LAB if is_lab(opened, via) else Via.SSH
         write_durably(opened.state / _NOTE, json.dumps({**_noted(opened), where: now}).encode())
 
@@ -56,7 +56,7 @@ def _noted(opened: Opened) -> dict[Via, str]:
     return {Via(via): keys for via, keys in json.loads(note.read_bytes()).items()} if note.exists() else {}
 
 
-def _known_by(opened: Opened, store: SecretStore) -> str:
-    """What tells the keys from others; empty where the cluster has none."""
+def _keys_digest(opened: Opened, store: SecretStore) -> str:
+    """A digest of the keys, or an empty string if the cluster has none."""
     keys = opened.secrets(store).get(FERNET_SECRET, "")
     return keys and hashlib.sha256(keys.encode()).hexdigest()

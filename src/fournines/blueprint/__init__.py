@@ -1,5 +1,4 @@
-"""WHAT A LAYER MAY SAY: files, requests, probes, predicates, steps, services. Values only; nothing here acts.
+"""The types that layers, the engine and nodes share: files, requests, probes, predicates, steps, services.
 
-Layers (``fournines.layers``) build these from the cluster; the engine compiles, plans and carries them out;
-nodes answer the requests. A layer never sees a node and a node never sees a layer: they meet in these words.
+Layers build these values, the engine plans and runs them, and nodes answer the requests. No I/O.
 """

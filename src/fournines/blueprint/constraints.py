@@ -1,7 +1,7 @@
-"""What groups and constraints demand of single resources: who runs beside whom, and who starts first.
+"""The colocation and ordering that groups and constraints impose on single resources.
 
-Only what must be; a score below INFINITY and an optional order are wishes. Source: Pacemaker Explained 2.1,
-resource constraints and groups.
+Only mandatory constraints count: scores below INFINITY and optional orders are preferences. Source: Pacemaker
+Explained 2.1, resource constraints and groups.
 """
 
 from __future__ import annotations
@@ -16,22 +16,22 @@ from fournines.blueprint.resources import Runs
 
 @dataclass(frozen=True, slots=True)
 class Precedence:
-    """``then`` is started when ``first`` was (``verb`` start) or was promoted (``verb`` promote), and is
-    stopped before that is undone."""
+    """``then`` starts after ``first`` has started or been promoted, and stops before that is undone."""
 
     first: str
     verb: str
+    """The action on ``first``: start or promote."""
     then: str
 
 
 def primitives_of(asked: Resources, name: str) -> tuple[str, ...]:
-    """Of a clone, a group or a primitive, in their order."""
+    """The primitives of a clone, group or primitive, in order."""
     name = next((clone.of for clone in asked.clones if clone.id == name), name)
     return next((group.members for group in asked.groups if group.id == name), (name,))
 
 
 def together(asked: Resources, nodes: tuple[str, ...]) -> tuple[OnEvery, ...]:
-    """For each resource that has to run beside another: wherever it runs, that one does."""
+    """One predicate per colocation: wherever the dependent resource runs, so does its anchor."""
     pairs = [(Runs(later, nodes), Runs(earlier, nodes))
              for group in asked.groups for earlier, later in pairwise(group.members)]
     pairs += [(Runs(primitives_of(asked, each.resource)[0], nodes, each.role),
@@ -41,7 +41,7 @@ def together(asked: Resources, nodes: tuple[str, ...]) -> tuple[OnEvery, ...]:
 
 
 def precedences(asked: Resources) -> tuple[Precedence, ...]:
-    """Not after the start of a clone, of which any instance will do."""
+    """The mandatory orderings, except those after a clone's start, which any instance satisfies."""
     clones = {clone.id for clone in asked.clones}
     found = [Precedence(earlier, "start", later)
              for group in asked.groups for earlier, later in pairwise(group.members)]

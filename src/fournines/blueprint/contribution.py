@@ -1,4 +1,4 @@
-"""What a layer gives to the blueprint, and what layers ask of one another through it."""
+"""What a layer contributes to the blueprint, and what layers request from one another."""
 
 from __future__ import annotations
 
@@ -12,60 +12,63 @@ from fournines.blueprint.predicate import Fact, Predicate
 from fournines.blueprint.resources import Resources
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Service, Step
-from fournines.cluster.needs import SecretKind as SecretKind  # layers find all their words here
+from fournines.cluster.needs import SecretKind as SecretKind  # re-exported for the layers
 from fournines.cluster.needs import SecretNeed as SecretNeed
 from fournines.findings import Severity
 
 
 class Spread(StrEnum):
-    """How a listener chooses among its members."""
+    """How a listener balances its members."""
 
     LEAST_CONNECTIONS = "leastconn"
-    ONE_ACTIVE = "one active"   # one member takes everything until it fails; no automatic fail-back
+    ONE_ACTIVE = "one active"   # one member gets all traffic until it fails; no automatic failback
 
 
 @dataclass(frozen=True, slots=True)
 class Listener:
-    """A service that clients reach through a VIP. ``check_path`` empty means a TCP check on ``check_port``
-    (0: the service's own port). ``kind`` chooses the timers: api, database, messaging. ``unit`` is what
-    serves it on each member. ``repeatable_post`` is the path of a POST that leaves nothing behind: one
-    without an answer may go to another member. At ``errand_port`` the node of a member tells whether it
-    serves what clients ask for (0: nobody tells): one that does not gets no requests while another does.
-    ``at_once`` is how many requests a member is given at a time (0: any number); the others wait in front of
-    it, for whichever member is free first."""
+    """A service that clients reach through a VIP."""
 
     name: str
     vip: str
     port: int
     kind: str
+    """Selects the timers: api, database or messaging."""
     members: tuple[str, ...]
     spread: Spread = Spread.LEAST_CONNECTIONS
     mode: str = "http"
     check_path: str = ""
+    """The path of the HTTP health check. Empty for a TCP check."""
     check_port: int = 0
+    """The port of the health check, or 0 for the service's own."""
     unit: str = ""
+    """The systemd unit that serves it on each member."""
     repeatable_post: str = ""
+    """The path of a POST without side effects, which may be retried on another member."""
     errand_port: int = 0
+    """HAProxy's agent-check port, or 0. A member that fails it gets no requests while another passes."""
     at_once: int = 0
+    """The most concurrent requests per member, or 0 for no limit. Others queue for the first free member."""
     public: bool = False
     """Whether HAProxy also serves it on ``Cluster.public_vip``."""
 
 
 @dataclass(frozen=True, slots=True)
 class SqlAccount:
-    """A database and the account that owns it; ``secret`` names the password in the secret store."""
+    """A database and the account that owns it."""
 
     database: str
     user: str
     secret: str
+    """The name of its password in the secret store."""
 
 
 @dataclass(frozen=True, slots=True)
 class BrokerAccount:
-    """A message broker account; ``secret`` names the password in the secret store."""
+    """A RabbitMQ account."""
 
     user: str
     secret: str
+    """The name of its password in the secret store."""
     administrator: bool = False
 
 
@@ -91,82 +94,84 @@ class RbdClient:
 
 @dataclass(frozen=True, slots=True)
 class Exchange:
-    """Phase one: what a layer needs others to provide for it.
-
-    ``resources`` is what Pacemaker is to run, once the steps named in ``before_resources`` have gone (a file
-    system made, a service's own start at boot taken away). ``service_resources`` is what it may start only
-    when those run and the steps in ``before_service_resources`` have gone: an API whose tables are made in a
-    database that is a resource itself. ``before_pacemaker`` names steps that must succeed before Pacemaker is
-    started, because on a new node it would at once use the disks of resources that it already has.
-    """
+    """Phase one: what a layer needs others to provide."""
 
     listeners: tuple[Listener, ...] = ()
     sql_accounts: tuple[SqlAccount, ...] = ()
     broker_accounts: tuple[BrokerAccount, ...] = ()
     secrets: tuple[SecretNeed, ...] = ()
     resources: Resources = field(default_factory=Resources)
+    """Resources for Pacemaker to run."""
     before_resources: tuple[str, ...] = ()
+    """Steps that must run before ``resources`` are loaded, such as making a file system."""
     service_resources: Resources = field(default_factory=Resources)
+    """Resources that may start only once ``resources`` run, such as an API whose database is a resource."""
     before_service_resources: tuple[str, ...] = ()
+    """Steps that must run before ``service_resources`` are loaded, such as schema migrations."""
     hardware: tuple[Hardware, ...] = ()
     before_pacemaker: tuple[str, ...] = ()
+    """Steps that must succeed before Pacemaker starts. On a new node it would at once use the disks of the
+    resources that it already has."""
     rbd_clients: tuple[RbdClient, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
 class Invariant:
-    """Something that must hold now, judged by ``verify``. ``name`` reads as a sentence:
-    ``exactly one node holds the address internal (192.168.42.101)``."""
+    """A condition that ``verify`` checks."""
 
     name: str
+    """A sentence, such as ``exactly one node holds the address internal (192.168.42.101)``."""
     holds: Predicate
     remedy: str
+    """What to do if it fails."""
     severity: Severity = Severity.ERROR
+    """Only an error changes the exit code."""
 
 
 @dataclass(frozen=True, slots=True)
 class Seat:
-    """A role that one node holds at a time, shown by ``status``: ``vip internal``, ``database writer``."""
+    """A singleton role shown by ``status``, such as ``vip internal`` or ``database writer``."""
 
     name: str
     holder: Predicate
+    """True on the node that has the role."""
     candidates: tuple[str, ...]
+    """The nodes that may have it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Members:
-    """The members of a layer, for ``status``: who is well, and how many may still fail.
-    ``needs`` is how many must stay (a majority, or one)."""
+    """A layer's members, shown by ``status``."""
 
     layer: str
     well: Predicate
+    """True on a healthy member."""
     nodes: tuple[str, ...]
     needs: int
+    """The fewest healthy members with which the layer works, usually one or a majority."""
 
 
 @dataclass(frozen=True, slots=True)
 class Proof:
-    """Something that has to work once it is needed, for ``status``: when it was last seen to. ``facts`` are
-    numbers, in seconds since the epoch, on any of ``nodes``; the latest holds."""
+    """A standby mechanism, such as fencing, whose last successful test ``status`` shows."""
 
     name: str
     facts: tuple[Fact, ...]
+    """Times of successful tests, in seconds since the epoch. The latest on any of ``nodes`` counts."""
     nodes: tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class Contribution:
-    """Phase two: everything a layer puts on the nodes, by node name, and how it is brought up and judged.
-
-    ``gates`` maps units of other layers to what must hold too, on the node that was touched, before the unit
-    counts as back and the next member may be touched.
-    """
+    """Phase two: a layer's desired state, steps and checks. Packages and paths are keyed by node name."""
 
     packages: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     directories: Mapping[str, tuple[NodeDirectory, ...]] = field(default_factory=dict)
     files: Mapping[str, tuple[NodeFile, ...]] = field(default_factory=dict)
     services: tuple[Service, ...] = ()
     gates: Mapping[str, Predicate] = field(default_factory=dict)
+    """Extra readiness conditions for other layers' units, by unit. They must hold on a changed member before
+    the next one is changed."""
     steps: tuple[Step, ...] = ()
     probes: tuple[Probe, ...] = ()
     invariants: tuple[Invariant, ...] = ()

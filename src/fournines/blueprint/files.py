@@ -1,16 +1,21 @@
-"""Files and directories that a layer wants on a node."""
+"""The files and directories that a layer puts on a node."""
 
 from __future__ import annotations
 
 import hashlib
 from dataclasses import dataclass, field
+from functools import lru_cache
+
+
+@lru_cache(maxsize=256)
+def digest(content: bytes) -> str:
+    """SHA-256 in hexadecimal. Cached, because a file such as /etc/hosts is the same on every node."""
+    return hashlib.sha256(content).hexdigest()
 
 
 @dataclass(frozen=True, slots=True)
 class NodeFile:
-    """One file. ``secret`` content is never shown, not even masked; other content is shown with every known
-    secret value masked. ``claims``: it says whose the node is, and where it says somebody else's, no node is
-    changed."""
+    """One file."""
 
     path: str
     content: bytes = field(repr=False)
@@ -18,12 +23,14 @@ class NodeFile:
     owner: str = "root"
     group: str = "root"
     secret: bool = False
+    """Never show the content. Other files are shown with the known secrets masked."""
     claims: bool = False
+    """The file identifies the node's owner. If a node has it with other content, the plan is blocked."""
 
     @property
     def sha256(self) -> str:
-        """Of the content, in hexadecimal."""
-        return hashlib.sha256(self.content).hexdigest()
+        """The digest of the content, in hexadecimal."""
+        return digest(self.content)
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,4 +1,4 @@
-"""Hardware: what a layer needs of the machine itself. A lab makes it; a real machine has to have it."""
+"""The hardware that a layer needs. A lab provides it, and a real host must have it."""
 
 from __future__ import annotations
 
@@ -8,30 +8,30 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Disk:
-    """A block device, empty at first; ``path`` is where the cluster file says that it is, such as
-    ``/dev/disk/by-id/virtio-mysql``. ``size_mib`` is what a lab makes it; a real one is as it is. One that is
-    ``shared`` is the same disk on every node that asks for this path; others are the node's own."""
+    """A block device that is blank at first."""
 
     path: str
+    """Its path in the cluster file, such as ``/dev/disk/by-id/virtio-mysql``."""
     size_mib: int = 1024
+    """Its size in a lab. Real disks may have any size."""
     shared: bool = False
+    """It is the same disk on every node that requests this path."""
 
 
 @dataclass(frozen=True, slots=True)
 class Hardware:
-    """Of one node. ``kernel_modules`` are loaded by the layer; here it says that the machine's kernel must
-    have them, be its own, and may be changed. ``watchdog``: it resets itself when nobody feeds /dev/watchdog,
-    as the board of a real machine does."""
+    """The requirements of one node."""
 
     node: str
     kernel_modules: tuple[str, ...] = ()
+    """Modules that the layer loads. The node needs its own kernel, with these modules available."""
     disks: tuple[Disk, ...] = ()
     watchdog: bool = False
+    """The node resets itself when /dev/watchdog is no longer fed."""
 
 
 def by_node(asked: Iterable[Hardware]) -> Mapping[str, Hardware]:
-    """What all layers together ask of each node that any of them asks something of. Raises ``ValueError``
-    for two sizes or kinds of one disk: a mistake in a layer."""
+    """Merge the layers' requirements by node. Raises ValueError if two describe one disk differently."""
     together: dict[str, Hardware] = {}
     for item in asked:
         before = together.get(item.node, Hardware(item.node))

@@ -1,7 +1,7 @@
-"""Whether what Pacemaker runs was started with the files that are wanted, and its restart where it was not.
+"""Detect a Pacemaker resource that runs with outdated files, and restart it.
 
-Pacemaker starts such a unit where and when it decides, so there is no stamp of what it was started with: what
-is newer than its main process, or still has to be written, is not in force.
+Pacemaker starts the unit at any time on any node, so there is no stamp. Instead, a file is not in effect if
+it is newer than the unit's main process or has yet to be written.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, On, Step
 
 _RESTARTING = "fournines-restart.service"
-_RESTART_S = 600.0   # a broker reads all that is in its queues before it answers
+_RESTART_S = 600.0   # RabbitMQ reads all its queues before it answers
 _IN_PLACE_S = 120.0
-_STARTED_S = 300.0   # for crm_resource a resource is there again as soon as its start has begun
+_STARTED_S = 300.0   # crm_resource returns as soon as the start has begun
 _CHANGED = r"""
 export LC_ALL=C
 units=$1 runs=
@@ -38,32 +38,33 @@ done
 [ -z "$runs" ] || sha256sum --check --quiet 2>/dev/null
 exit 0
 """
-_FAILED = ": FAILED"   # and, where there is no such file, "open or read" after it
+_FAILED = ": FAILED"   # from sha256sum; "open or read" follows for a missing file
 
 
 @dataclass(frozen=True, slots=True)
 class Configuration:
-    """``newer`` are files that changed after the service was started here, ``unwritten`` those that are not
-    yet as wanted; none where it does not run."""
+    """The files that are not in effect on a node. There are none where the service does not run."""
 
     newer: tuple[str, ...]
+    """Files changed since the service started."""
     unwritten: tuple[str, ...] = ()
+    """Files that are not up to date yet."""
 
     @property
     def behind(self) -> bool:
-        """Whether the service runs with what the files said before."""
+        """Whether the files have changed since the service started."""
         return bool(self.newer)
 
     @property
     def older(self) -> bool:
-        """Whether it does, or will as soon as they are written."""
+        """Whether they have, or will once they are written."""
         return bool(self.newer or self.unwritten)
 
 
 def parse_configuration(reply: JsonValue) -> Configuration:
-    """The answer to what ``changed`` asks."""
+    """Parse the reply to ``changed``."""
     if not isinstance(reply, dict) or reply.get("rc") != 0:
-        raise Unreadable("not what the node says of changed files")
+        raise Unreadable("not a list of changed files")
     lines = str(reply.get("stdout", "")).splitlines()
     return Configuration(
         newer=tuple(dict.fromkeys(line for line in lines if _FAILED not in line)),
@@ -71,47 +72,55 @@ def parse_configuration(reply: JsonValue) -> Configuration:
 
 
 def changed(units: Sequence[str], files: Sequence[NodeFile]) -> Run:
-    """Which files changed after one of the units was started, or are not yet as wanted: their paths. Digests
-    go by standard input, for those of files with secrets."""
+    """A command that lists the files that changed after a unit started or are not up to date.
+
+    The digests go through stdin, because some files contain secrets.
+    """
     sums = "".join(f"{item.sha256}  {item.path}\n" for item in files)
     return Run(("sh", "-c", _CHANGED, "sh", " ".join(units), *(item.path for item in files)), stdin=sums)
 
 
 @dataclass(frozen=True, slots=True)
 class InForce:
-    """``service`` is one of ``layer`` that may run on ``nodes``; Pacemaker calls it ``resource`` and systemd
-    holds its processes in ``units``."""
+    """The effective configuration of one service that Pacemaker runs."""
 
     layer: str
     service: str
     resource: str
+    """Its Pacemaker resource."""
     units: tuple[str, ...]
+    """The systemd units with its processes."""
     nodes: tuple[str, ...]
+    """The nodes where it may run."""
 
     @property
     def probe(self) -> str:
-        """What the question is called; its answer is a ``Configuration``."""
+        """The name of the probe, whose value is a ``Configuration``."""
         return f"{self.layer}.configuration.{self.service}"
 
     def asked(self, files: Mapping[str, Sequence[NodeFile]], read: Collection[str] | None = None) -> Probe:
-        """Asked of every node. ``files`` are, by node, those that are written; when it was started it has
-        read those at the paths ``read``, or all."""
+        """The probe. ``files`` are by node. ``read`` limits them to the paths that are read at start."""
         return Probe(self.probe, {node: changed(self.units, [item for item in files[node]
                                                              if read is None or item.path in read])
                                   for node in self.nodes}, parse_configuration)
 
     def restart(self, why: str, needs: Sequence[str]) -> Step:
-        """By Pacemaker, wherever it runs; ``why`` says what else that ends. One at a time: of two, each waits
-        for what the other has stopped, and for good. It stops the resource by its target role and then takes
-        that back, so it must come to its end though whoever asked is gone."""
+        """Restart it through Pacemaker, wherever it runs. ``why`` names what else is interrupted.
+
+        Such steps run one at a time, because two would deadlock on each other's stopped resources.
+        crm_resource sets the target role and then restores it, so it must finish even if the connection is
+        lost.
+        """
         command = RunInUnit(_RESTARTING, ("crm_resource", "--restart", "--resource", self.resource,
                                           "--timeout", f"{_RESTART_S:g}s"), timeout_s=_RESTART_S + 60.0)
         return self._restart(On.FIRST, command, self._nowhere("older"), why, needs)
 
     def restart_in_place(self, why: str, needs: Sequence[str]) -> Step:
-        """By systemd where it runs, for a service whose stop by Pacemaker takes away what it made, as it must
-        before another node has it. Pacemaker looks after it all the while: a monitor that comes then waits
-        (``ocf.unit.settle``). One that does not run, or is just being stopped, is left alone."""
+        """Restart it through systemd, for a service whose Pacemaker stop tears down what it has built.
+
+        Pacemaker keeps monitoring, and a monitor during the restart waits (``ocf.unit.settle``). A unit that
+        is stopped or stopping is not touched.
+        """
         command = Run(("systemctl", "try-restart", *self.units), timeout_s=_IN_PLACE_S)
         return self._restart(On.EACH, command, Not(Fact(self.probe, "older")), why, needs)
 
@@ -122,7 +131,7 @@ class InForce:
             until=Gate(All((self._nowhere("older"), runs_on_one(self.resource, self.nodes))), _STARTED_S))
 
     def invariant(self) -> Invariant:
-        """It runs with what was written."""
+        """It runs with the files on disk."""
         return Invariant(f"{self.service} runs with the configuration that was written",
                          self._nowhere("behind"), "fournines apply")
 

@@ -1,7 +1,6 @@
-"""Units that systemd starts nowhere at boot, above all those of services that Pacemaker runs on one node.
+"""Units that must be disabled at boot, above all those that Pacemaker runs on one node.
 
-Their packages enable them, until a step lets go of them: at boot systemd would start the service on every
-node, beside the one where Pacemaker has it.
+Their packages enable them. Unless a step disables them, systemd would start them on every node.
 """
 
 from __future__ import annotations
@@ -21,12 +20,14 @@ _SEEN_S = 30.0
 
 @dataclass(frozen=True, slots=True)
 class Boot:
-    """``starts`` are those of the units that systemd would start at boot, ``active`` those that run, start or
-    stop, whoever had it done. ``pacemaker``: its unit is not at rest; if it failed, what it ran may run."""
+    """The state of some units on a node."""
 
     starts: tuple[str, ...]
+    """Those that are enabled."""
     active: tuple[str, ...] = ()
+    """Those that are running, starting or stopping."""
     pacemaker: bool = False
+    """Pacemaker's unit is not inactive. If it has failed, its resources may still be running."""
 
     @property
     def left_alone(self) -> bool:
@@ -34,12 +35,12 @@ class Boot:
 
 
 def parse_boot(reply: JsonValue) -> Boot:
-    """The answer of ``UnitFacts``, about Pacemaker's unit too."""
+    """Parse a ``UnitFacts`` reply that includes Pacemaker's unit."""
     if not isinstance(reply, dict):
-        raise Unreadable("not what systemd says of units")
+        raise Unreadable("not a table of units")
     units = {name: facts for name, facts in reply.items() if isinstance(facts, dict)}
     if len(units) < len(reply):
-        raise Unreadable("not what systemd says of units")
+        raise Unreadable("not a table of units")
     pacemaker = units.pop(PACEMAKER_UNIT, {})
     return Boot(
         tuple(name for name, facts in units.items() if str(facts.get("enabled", "")).startswith("enabled")),
@@ -50,24 +51,25 @@ def parse_boot(reply: JsonValue) -> Boot:
 
 @dataclass(frozen=True, slots=True)
 class LeftAlone:
-    """``units`` of one layer on ``nodes``; ``probe`` is what it calls the question about them."""
+    """Units of one layer that are disabled at boot on ``nodes``."""
 
     probe: str
+    """The name of their probe."""
     units: tuple[str, ...]
     nodes: tuple[str, ...]
 
     @property
     def alone(self) -> Fact:
-        """Systemd starts none of them on a node."""
+        """None of them is enabled on the node."""
         return Fact(self.probe, "left_alone")
 
     def asked(self) -> Probe:
-        """Its value is a ``Boot``."""
+        """The probe. Its value is a ``Boot``."""
         return Probe(self.probe, dict.fromkeys(self.nodes, UnitFacts((*self.units, PACEMAKER_UNIT))),
                      parse_boot)
 
     def let_go(self, step: str, why: str, *, stop: bool = False, needs: Sequence[str] = ()) -> Step:
-        """With ``stop`` what a package has started ends too."""
+        """The step that disables them. With ``stop`` it also stops them."""
         stops = [Unit("stop", unit) for unit in self.units] if stop else []
         requests: tuple[Request, ...] = (
             *(Unit("disable", unit) for unit in self.units), Unit("daemon-reload"), *stops)
@@ -75,12 +77,12 @@ class LeftAlone:
                     until=Gate(self.alone, _SEEN_S), needs=tuple(needs))
 
     def stop(self, step: str, resource: str) -> Step:
-        """Before they are let go: what systemd has started of them ends, but nothing that Pacemaker runs as
-        ``resource``. Before there is a Pacemaker there is nothing of it."""
+        """The step before ``let_go``: stop those that systemd started, but not where Pacemaker runs
+        ``resource``. Before Pacemaker is started, it runs nothing."""
         at_rest, runs = Fact(self.probe, "active", Test.EQ, ()), Runs(resource, self.nodes)
         stops: tuple[Request, ...] = tuple(Unit("stop", each) for each in self.units)
         return Step(step, On.EACH, dict.fromkeys(self.nodes, stops),
-                    why="systemd started it, and Pacemaker is to have it",
+                    why="systemd started it, but Pacemaker must manage it",
                     unless=Either((self.alone, at_rest, runs)),
                     only_if=Either((Fact(self.probe, "pacemaker", Test.EQ, False), Not(runs))),
                     refusal=f"it cannot be known whether Pacemaker runs {resource} there (crm_mon -1); if it "
@@ -88,12 +90,12 @@ class LeftAlone:
                     until=Gate(at_rest, _SEEN_S))
 
     def invariant(self, name: str, remedy: str = "fournines apply") -> Invariant:
-        """``name`` says of what systemd starts none."""
+        """None of them is enabled on any node."""
         return Invariant(name, OnEvery(self.nodes, self.alone), remedy)
 
 
 def on_one_node(what: str, resource: str, nodes: tuple[str, ...]) -> Invariant:
-    """Exactly one node runs ``what``, which Pacemaker calls ``resource``."""
+    """Exactly one node runs ``resource``, which messages call ``what``."""
     return Invariant(f"exactly one node runs {what}", runs_on_one(resource, nodes),
-                     "crm_mon -1 says what Pacemaker tried; then: crm_resource --cleanup --resource "
+                     "crm_mon -1 shows what Pacemaker tried; then: crm_resource --cleanup --resource "
                      f"{resource}")

@@ -1,8 +1,7 @@
-"""Predicates over a Snapshot, as data: they can be printed, saved and judged again.
+"""Conditions on a Snapshot. They are data, so they can be printed and evaluated again.
 
-Three-valued: True, False, or None when it cannot be known (no answer, unreachable). A judgement always says
-why. Per-node predicates (``Fact``) are judged for one node; the quantifiers look at several nodes and
-ignore it.
+A result is True, False or None (unknown: no answer, or an unreachable node), and always has a reason.
+``Fact`` is evaluated for one node. The quantifiers evaluate their own list of nodes.
 """
 
 from __future__ import annotations
@@ -12,21 +11,24 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Protocol
 
+from fournines.blueprint.node_names import grouped, name_list
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 
 
 @dataclass(frozen=True, slots=True)
 class Judgement:
-    """``truth`` and the sentence that explains it; ``consulted`` are the facts looked at, for staleness:
-    (node, "probe.field", what was there)."""
+    """The result of evaluating a predicate."""
 
     truth: bool | None
+    """None means unknown."""
     because: str
+    """The explanation."""
     consulted: tuple[tuple[str, str, str], ...] = ()
+    """The observations used, as (node, "probe.field", value). They tell whether a saved plan is stale."""
 
 
 class Predicate(Protocol):
-    """Anything that can be judged against a snapshot, for a node."""
+    """A condition that can be evaluated against a snapshot, for a node."""
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement: ...
 
@@ -42,17 +44,35 @@ class Test(StrEnum):
     HAS = "contains"
 
 
+_EXPECTED = {Test.EQ: "{}", Test.NE: "anything else", Test.GE: "at least {}", Test.LE: "at most {}",
+             Test.IN: "one of {}", Test.HAS: "it to contain {}"}
+
+
+def _in_words(value: object) -> str:
+    """A value without Python's notation."""
+    if isinstance(value, bool):
+        return "true" if value else "false"
+    if value is None:
+        return "not set"
+    if isinstance(value, tuple | list | set | frozenset):
+        items = [_in_words(item) for item in value]
+        ordered = items if isinstance(value, tuple | list) else sorted(items)
+        return f"[{name_list(ordered)}]" if items else "empty"
+    return str(value) or "empty"
+
+
 @dataclass(frozen=True, slots=True)
 class Fact:
-    """``Fact("database.wsrep", "state", Test.EQ, "Synced")``. ``field`` is an attribute of the probe's value,
-    dotted for nested ones, a key where it is a mapping, or empty for the value itself. ``reason`` is another
-    of its fields: why the first is what it is, for the sentence about a fact that does not hold."""
+    """A comparison of one observed value, such as ``Fact("database.wsrep", "state", Test.EQ, "Synced")``."""
 
     probe: str
     field: str = ""
+    """A dotted path of attributes or keys in the probe's value. Empty for the value itself."""
     test: Test = Test.EQ
     wanted: object = True
+    """The expected value."""
     reason: str = ""
+    """Another field that explains the value. It is quoted when the comparison fails."""
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
         name = f"{self.probe}.{self.field}" if self.field else self.probe
@@ -61,14 +81,14 @@ class Fact:
         if isinstance(value, Absent | Gone):
             return Judgement(None, f"{node}: {name}: {value}", seen)
         truth = self._compare(value)
-        wanted = f"{self.test.value} {self.wanted}"
-        relation = wanted if truth else f"is {value}, not: {wanted}"
-        if self.reason and not truth:
-            relation = f"is {value}: {Fact(self.probe, self.reason).seen(snapshot, node)}"
-        return Judgement(truth, f"{node}: {name} {relation}", seen)
+        if truth:
+            return Judgement(True, f"{node}: {self}", seen)
+        expected = _EXPECTED[self.test].format(_in_words(self.wanted))
+        why = f": {Fact(self.probe, self.reason).seen(snapshot, node)}" if self.reason else ""
+        return Judgement(False, f"{node}: {name} is {_in_words(value)}, expected {expected}{why}", seen)
 
     def seen(self, snapshot: Snapshot, node: str) -> object:
-        """What is there: the fact's value, ``Absent`` or ``Gone``."""
+        """The observed value, ``Absent`` or ``Gone``."""
         value = snapshot.value(node, self.probe)
         for part in self.field.split(".") if self.field else ():
             if isinstance(value, Absent | Gone):
@@ -94,14 +114,15 @@ class Fact:
 
     def __str__(self) -> str:
         name = f"{self.probe}.{self.field}" if self.field else self.probe
-        return f"{name} {self.test.value} {self.wanted}"
+        return f"{name} {self.test.value} {_in_words(self.wanted)}"
 
 
 def _join(judgements: Sequence[Judgement], truth: bool | None) -> Judgement:
-    """The reason shown is that of the judgements which decided."""
+    """Combine judgements. The reason comes from those that decided the result."""
     deciding = [item for item in judgements if item.truth is truth] or list(judgements)
     consulted = tuple(fact for item in judgements for fact in item.consulted)
-    return Judgement(truth, "; ".join(dict.fromkeys(item.because for item in deciding)), consulted)
+    reasons = grouped((item.because for item in deciding), {node for node, _, _ in consulted})
+    return Judgement(truth, "; ".join(reasons), consulted)
 
 
 def _all(judgements: Sequence[Judgement]) -> Judgement:
@@ -142,7 +163,7 @@ class Either:
 
 @dataclass(frozen=True, slots=True)
 class Surely:
-    """The part is known to hold; what is unknown does not."""
+    """The part is known to hold. Unknown becomes false."""
 
     part: Predicate
 
@@ -151,7 +172,7 @@ class Surely:
         return Judgement(inner.truth is True, inner.because, inner.consulted)
 
     def __str__(self) -> str:
-        return f"surely {self.part}"
+        return f"it is known that {self.part}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -170,7 +191,7 @@ class Not:
 
 @dataclass(frozen=True, slots=True)
 class Answers:
-    """The probe has a value on this node. False (not unknown) when absent; unknown when the node is gone."""
+    """The probe has a value on this node. False if it is ``Absent``, and unknown if the node is ``Gone``."""
 
     probe: str
 
@@ -195,7 +216,7 @@ class OnEvery:
         return _all([self.part.judge(snapshot, each) for each in self.nodes])
 
     def __str__(self) -> str:
-        return f"on every one of {', '.join(self.nodes)}: {self.part}"
+        return f"on each of {name_list(self.nodes)}: {self.part}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -209,12 +230,12 @@ class OnAny:
         return _any([self.part.judge(snapshot, each) for each in self.nodes])
 
     def __str__(self) -> str:
-        return f"on any of {', '.join(self.nodes)}: {self.part}"
+        return f"on any of {name_list(self.nodes)}: {self.part}"
 
 
 @dataclass(frozen=True, slots=True)
 class OnOthers:
-    """Holds on each of ``nodes`` but the one judged: guards a rolling restart ("never two of three")."""
+    """Holds on each of ``nodes`` except the evaluated one. The precondition of a rolling restart."""
 
     nodes: tuple[str, ...]
     part: Predicate
@@ -223,7 +244,7 @@ class OnOthers:
         return _all([self.part.judge(snapshot, each) for each in self.nodes if each != node])
 
     def __str__(self) -> str:
-        return f"on every other of {', '.join(self.nodes)}: {self.part}"
+        return f"on all others of {name_list(self.nodes)}: {self.part}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -240,17 +261,17 @@ class OnExactly:
         possible = certain + sum(item.truth is None for item in judged)
         truth = None if certain != possible and certain <= self.count <= possible else certain == self.count
         more = "" if certain == possible else " (or more)"
-        because = f"{self.part}: on {certain} of {len(self.nodes)}{more}"
+        expected = "" if truth else f", expected on {self.count}"
+        because = f"{self.part}: on {certain} of {len(self.nodes)}{more}{expected}"
         return Judgement(truth, because, tuple(fact for item in judged for fact in item.consulted))
 
     def __str__(self) -> str:
-        return f"on exactly {self.count} of {', '.join(self.nodes)}: {self.part}"
+        return f"on exactly {self.count} of {name_list(self.nodes)}: {self.part}"
 
 
 @dataclass(frozen=True, slots=True)
 class Agree:
-    """The fact is the same on each of ``nodes``, whatever it is; unknown while one does not tell and the
-    others agree. ``probe`` and ``field`` as in ``Fact``."""
+    """The field has one value on all ``nodes``. Unknown if one does not answer and the others agree."""
 
     nodes: tuple[str, ...]
     probe: str
@@ -262,15 +283,16 @@ class Agree:
         known = {each: value for each, value in found.items() if not isinstance(value, Absent | Gone)}
         consulted = tuple((each, f"{self.probe}.{self.field}", str(value)) for each, value in found.items())
         if len(set(map(str, known.values()))) > 1:
-            told = ", ".join(f"{each} {value}" for each, value in known.items())
-            return Judgement(False, f"{self.probe}.{self.field} differs: {told}", consulted)
+            each_value = (f"{each}: {_in_words(value)}" for each, value in known.items())
+            values = ", ".join(grouped(each_value, known))
+            return Judgement(False, f"{self.probe}.{self.field} differs: {values}", consulted)
         if len(known) < len(found):
             silent = (f"{each}: {self.probe}: {value}" for each, value in found.items() if each not in known)
-            return Judgement(None, "; ".join(silent), consulted)
-        return Judgement(True, f"{self.probe}.{self.field} is the same on {', '.join(self.nodes)}", consulted)
+            return Judgement(None, "; ".join(grouped(silent, found)), consulted)
+        return Judgement(True, f"{self.probe}.{self.field} is the same on {name_list(self.nodes)}", consulted)
 
     def __str__(self) -> str:
-        return f"{self.probe}.{self.field} is the same on every one of {', '.join(self.nodes)}"
+        return f"{self.probe}.{self.field} is the same on {name_list(self.nodes)}"
 
 
 def holders(predicate: Predicate, snapshot: Snapshot, nodes: Iterable[str]) -> tuple[str, ...]:

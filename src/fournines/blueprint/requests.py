@@ -1,7 +1,7 @@
-"""What can be asked of a node: the verbs that its agent (``nodes/agent/``) understands, as frozen values.
+"""The requests that the node agent (``nodes/agent/``) understands, as frozen values.
 
-Each request names the shape of its reply. A reply is plain JSON; bytes travel as base64 text.
-A request that cannot be carried out is answered with ``Failed(reason)`` and does not stop the batch.
+Each documents its reply, which is plain JSON with bytes as base64. A request that fails is answered with
+``Failed(reason)`` and does not stop the batch.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import ClassVar, TypeAlias
 JsonValue: TypeAlias = "bool | int | float | str | list[JsonValue] | dict[str, JsonValue] | None"
 
 NODE_PYTHON = ("python3", "-I", "-S")
-"""What runs a script of ours on a node: isolated, and without site, which is half of the time of a start."""
+"""The interpreter for our scripts on nodes: isolated, and without ``site``, which halves its start time."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,7 +28,7 @@ class Request:
         return {"verb": self.verb, **{item.name: _wire(getattr(self, item.name)) for item in fields(self)}}
 
     def describe(self) -> str:
-        """One line for plans and journals; never a content, an environment or an input."""
+        """One line for plans and journals. It never includes file content, environment or stdin."""
         raise NotImplementedError(type(self).__name__)
 
 
@@ -46,19 +46,19 @@ def _wire(value: object) -> JsonValue:
 
 @dataclass(frozen=True, slots=True)
 class FileFacts(Request):
-    """Of each path: ``{path: {"sha256", "mode", "owner", "group", "size"} | null}``; null where nothing is.
-    A directory has ``sha256`` null."""
+    """Reply ``{path: {"sha256", "mode", "owner", "group", "size"} | null}``, with null for a missing path. A
+    directory's ``sha256`` is null."""
 
     verb: ClassVar[str] = "file_facts"
     paths: tuple[str, ...]
 
     def describe(self) -> str:
-        return f"look at {len(self.paths)} files"
+        return f"inspect {len(self.paths)} files"
 
 
 @dataclass(frozen=True, slots=True)
 class ReadFile(Request):
-    """``{"content": base64, "mode", "owner", "group"}``, or null where there is no such file."""
+    """Reply ``{"content": base64, "mode", "owner", "group"}``, or null if the file is missing."""
 
     verb: ClassVar[str] = "read_file"
     path: str
@@ -70,9 +70,11 @@ class ReadFile(Request):
 
 @dataclass(frozen=True, slots=True)
 class ReadTree(Request):
-    """Every plain file at and below ``paths`` whose whole path ``pattern`` matches:
-    ``{"files": {path: {"content": base64, "mode"}}, "unread": {path: reason}}``. Links to files are followed,
-    those to directories are not. Reads, and does nothing else; what would exceed a limit is unread."""
+    """Read every regular file below ``paths`` whose full path matches ``pattern``.
+
+    Reply ``{"files": {path: {"content": base64, "mode"}}, "unread": {path: reason}}``. Links to files are
+    followed, and links to directories are not. Files beyond a limit are listed as unread.
+    """
 
     verb: ClassVar[str] = "read_tree"
     paths: tuple[str, ...]
@@ -116,7 +118,7 @@ class MakeDirectory(Request):
 
 @dataclass(frozen=True, slots=True)
 class RemoveFile(Request):
-    """Remove a file; nothing happens where there is none. Reply ``{"changed": bool}``."""
+    """Remove a file if it exists. Reply ``{"changed": bool}``."""
 
     verb: ClassVar[str] = "remove_file"
     path: str
@@ -140,15 +142,18 @@ class Run(Request):
     check: bool = True
 
     def describe(self) -> str:
-        who = f" as {self.user}" if self.user else ""
-        return f"run {' '.join(self.argv)}{who}"
+        as_user = f" as {self.user}" if self.user else ""
+        return f"run {' '.join(self.argv)}{as_user}"
 
 
 @dataclass(frozen=True, slots=True)
 class RunInUnit(Request):
-    """Run what must not stay half done: systemd holds it in ``unit``, so it comes to its end though whoever
-    asked is gone, or ``timeout_s`` over. What runs there already is waited for first. Secrets go in ``env``.
-    What it prints is in the journal, and in the reason when it fails. Reply ``{}``."""
+    """Run a command that must not be interrupted, in the transient systemd unit ``unit``.
+
+    It finishes even if the connection is lost or ``timeout_s`` expires. A command already running in that
+    unit is awaited first. Secrets go in ``env``. Its output is in the journal, and in the reason if it fails.
+    Reply ``{}``.
+    """
 
     verb: ClassVar[str] = "run_in_unit"
     unit: str
@@ -163,36 +168,41 @@ class RunInUnit(Request):
 
 @dataclass(frozen=True, slots=True)
 class UnitFacts(Request):
-    """Of each systemd unit:
-    ``{unit: {"load", "active", "sub", "enabled", "main_pid", "since_monotonic_us"}}``. The first four
-    are systemd's own words (``enabled`` is its UnitFileState, "" where it has none); since is when it last
-    became active, 0 for never."""
+    """Reply ``{unit: {"load", "active", "sub", "enabled", "main_pid", "since_monotonic_us"}}``.
+
+    The first four are systemd's states. ``enabled`` is UnitFileState, or "" if there is none.
+    ``since_monotonic_us`` is when the unit last became active, or 0.
+    """
 
     verb: ClassVar[str] = "unit_facts"
     units: tuple[str, ...]
 
     def describe(self) -> str:
-        return f"look at {len(self.units)} units"
+        return f"inspect {len(self.units)} units"
 
 
 @dataclass(frozen=True, slots=True)
 class UnitProcesses(Request):
-    """Every living process in the control group of a systemd unit: ``{pid: {"name", "state", "started"}}``,
-    pid as text; ``state`` is the letter of proc(5) (T: stopped), ``started`` in clock ticks since boot."""
+    """List the live processes in a unit's control group. Reply ``{pid: {"name", "state", "started"}}``.
+
+    The pid is a string, ``state`` is the letter from proc(5), and ``started`` is in clock ticks since boot.
+    """
 
     verb: ClassVar[str] = "unit_processes"
     unit: str
 
     def describe(self) -> str:
-        return f"look at the processes of {self.unit}"
+        return f"list the processes of {self.unit}"
 
 
 @dataclass(frozen=True, slots=True)
 class Unit(Request):
-    """``systemctl ACT UNIT``; ``act`` is start, stop, restart, reload, enable, disable, mask, unmask,
-    reset-failed, kill or daemon-reload (then ``unit`` is empty). Waits for the job. Reply ``{}``.
-    What enable and disable change are files, which systemd reads at the next daemon-reload.
-    When a start fails, the reason carries the unit's last journal lines."""
+    """Run ``systemctl ACT UNIT`` and wait for the job. Reply ``{}``.
+
+    ``act`` is start, stop, restart, reload, enable, disable, mask, unmask, reset-failed, kill or
+    daemon-reload, which takes no unit. Enable and disable only change files, which systemd reads at the next
+    daemon-reload. The reason for a failed start includes the unit's last journal lines.
+    """
 
     verb: ClassVar[str] = "unit"
     act: str
@@ -234,7 +244,7 @@ class TcpConnect(Request):
 
 @dataclass(frozen=True, slots=True)
 class UnixAsk(Request):
-    """Send ``question`` to a UNIX socket, read ``answer_bytes`` or (0) to the end of what comes back. Reply
+    """Send ``question`` to a UNIX socket, and read ``answer_bytes``, or to the end if that is 0. Reply
     ``{"answer": base64}``."""
 
     verb: ClassVar[str] = "unix_ask"
@@ -245,7 +255,7 @@ class UnixAsk(Request):
 
     @staticmethod
     def answer(reply: JsonValue) -> bytes:
-        """What came back; nothing where ``reply`` is no reply to such a request."""
+        """The bytes in the reply. Empty if it is not a reply to this request."""
         encoded = reply.get("answer") if isinstance(reply, dict) else None
         return base64.b64decode(encoded) if isinstance(encoded, str) else b""
 
@@ -262,7 +272,7 @@ class PackageFacts(Request):
     names: tuple[str, ...]
 
     def describe(self) -> str:
-        return f"look at {len(self.names)} packages"
+        return f"inspect {len(self.names)} packages"
 
 
 @dataclass(frozen=True, slots=True)
@@ -279,7 +289,7 @@ class InstallPackages(Request):
 
 @dataclass(frozen=True, slots=True)
 class Failed:
-    """The reply to a request that the node could not carry out."""
+    """The reply to a request that failed on the node."""
 
     reason: str
 

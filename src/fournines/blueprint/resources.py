@@ -1,8 +1,8 @@
-"""What layers ask Pacemaker to run, in Pacemaker's own words, and predicates over where it runs.
+"""The Pacemaker resources that layers request, and predicates about where they run.
 
-Ids are global to the cluster, and end with what they are about as in the guide: ``p_ip_mysql``,
-``ms_drbd_mysql``, ``g_mysql``. No parameter holds a secret: the configuration is readable to every user of
-a node in group haclient, so agents read theirs from files.
+IDs are global to the cluster and end with their subject: ``p_ip_mysql``, ``ms_drbd_mysql``, ``g_mysql``. No
+parameter holds a secret, because every user in the group haclient can read the configuration. Agents read
+their secrets from files.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from fournines.artifacts.pacemaker import Clone as Clone  # layers find all their words here
+from fournines.artifacts.pacemaker import Clone as Clone  # re-exported for the layers
 from fournines.artifacts.pacemaker import Colocation as Colocation
 from fournines.artifacts.pacemaker import Group as Group
 from fournines.artifacts.pacemaker import Location as Location
@@ -26,45 +26,49 @@ from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 
 RESOURCES: Final = "membership.resources"
-"""The probe whose value is a ``Placements``: how each node sees the cluster's resources."""
+"""The probe of each node's view of the resources. Its value is a ``Placements``."""
 
 PACEMAKER_UNIT: Final = "pacemaker.service"
-"""Without it nobody runs the cluster's resources on a node."""
+"""The unit that runs the cluster's resources on a node."""
 
 LOAD_RESOURCES: Final = "membership: load the cluster's resources"
-"""The step after which Pacemaker runs ``Exchange.resources``: what has to find them running needs it."""
+"""The step that loads ``Exchange.resources`` into Pacemaker."""
 
 LOAD_SERVICES: Final = "membership: load the services' resources"
-"""The step after which it runs ``Exchange.service_resources`` too; there is none where those are empty."""
+"""The step that loads ``Exchange.service_resources``. It exists only if there are any."""
 
 
 @dataclass(frozen=True, slots=True)
 class Placed:
-    """A resource on a node; ``role`` is Started, Promoted or Unpromoted. Of a clone, ``resource`` is the id
-    of the primitive without its instance number."""
+    """A resource on a node."""
 
     resource: str
+    """Its ID. For a clone, the primitive's ID without the instance number."""
     node: str
     role: str
+    """Started, Promoted or Unpromoted."""
     failed: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class Placements:
-    """How one node sees the cluster. ``offline`` are nodes that are known to run nothing:
-    shut down, or fenced; a node that is lost and not yet fenced is in none of the two lists. ``bans`` are the
-    ids of constraints, or of their rules, that keep a resource off a node, or from being promoted there."""
+    """One node's view of the cluster."""
 
     quorate: bool
     dc: str
+    """The designated controller."""
     online: tuple[str, ...]
     offline: tuple[str, ...]
+    """Nodes that are shut down or fenced. A lost node is neither online nor offline until it is fenced."""
     placed: tuple[Placed, ...]
     bans: tuple[str, ...] = ()
+    """The IDs of constraints or rules that keep a resource off a node, or from being promoted there."""
 
     def runs(self, resource: str, node: str, role: str = "") -> bool | None:
-        """Whether ``resource`` is active on ``node``, in ``role`` unless that is empty. None where its last
-        action there failed: it may be active, half of it, or gone."""
+        """Whether ``resource`` is active on ``node``, in ``role`` if that is given.
+
+        None if its last action there failed, because it may then be fully, partly or not running.
+        """
         found = [each for each in self.placed if (each.resource, each.node) == (resource, node)]
         if any(each.failed for each in found):
             return None
@@ -73,9 +77,11 @@ class Placements:
 
 @dataclass(frozen=True, slots=True)
 class Runs:
-    """The node runs ``resource`` (in ``role``); unknown where it has failed. A node speaks for itself, with
-    or without quorum; for one that does not answer, those of ``nodes`` speak that have quorum, once they
-    know it to be off."""
+    """The node runs ``resource``, in ``role`` if that is given. Unknown if the resource has failed there.
+
+    A node's own view counts, with or without quorum. If it does not answer, the result is false once a
+    quorate node in ``nodes`` reports it offline.
+    """
 
     resource: str
     nodes: tuple[str, ...]
@@ -85,7 +91,7 @@ class Runs:
         own = snapshot.value(node, RESOURCES)
         if isinstance(own, Placements):
             truth = own.runs(self.resource, node, self.role)
-            said = {True: "runs", False: "does not run", None: "may or may not run, for it has failed there,"}
+            said = {True: "runs", False: "does not run", None: "may or may not run the failed resource"}
             return Judgement(truth, f"{node}: {said[truth]} {self._what}",
                              ((node, RESOURCES, self._seen(own)),))
         consulted = [(node, RESOURCES, str(own))]
@@ -94,7 +100,7 @@ class Runs:
             if other != node and isinstance(view, Placements):
                 consulted.append((other, RESOURCES, self._seen(view)))
                 if view.quorate and node in view.offline:
-                    return Judgement(False, f"{node}: {other} knows it to be off", tuple(consulted))
+                    return Judgement(False, f"{node}: {other} reports it offline", tuple(consulted))
         reason = str(own) if isinstance(own, Absent | Gone) else "no answer"
         return Judgement(None, f"{node}: {self._what}: {reason}", tuple(consulted))
 
@@ -121,8 +127,10 @@ def promoted_on_one(resource: str, nodes: tuple[str, ...]) -> OnExactly:
 
 
 def address(cluster: Cluster, timers: Timers, vip: str) -> Primitive:
-    """The VIP of that name in the cluster file as a resource, ``p_ip_NAME``, for a layer that puts it into a
-    group of its own; those that nobody asks for are resources by themselves."""
+    """A VIP of the cluster file as the resource ``p_ip_NAME``, for a layer's group.
+
+    VIPs that no layer requests become resources of their own.
+    """
     held = cluster.vips[vip]
     return Primitive(
         f"p_ip_{vip}", "ocf:heartbeat:IPaddr2",
@@ -131,9 +139,12 @@ def address(cluster: Cluster, timers: Timers, vip: str) -> Primitive:
 
 
 def beside(anchor: str, services: Sequence[str], kind: str = "Mandatory") -> Resources:
-    """``services`` run where ``anchor`` does, and are started after it: Mandatory with it each time, Optional
-    only when both are to be started. Nothing ties them to one another, so that one that fails is recovered
-    alone; one that may not stay on a node takes all of them along."""
+    """Colocate ``services`` with ``anchor`` and start them after it.
+
+    With ``kind`` Mandatory they restart whenever it does. With Optional the order applies only when both are
+    starting. They do not depend on one another, so each recovers alone, but one that must leave a node moves
+    them all.
+    """
     return Resources(
         colocations=tuple(Colocation(f"c_{each}_with_{anchor}", each, anchor) for each in services),
         orders=tuple(Order(f"o_{anchor}_before_{each}", anchor, each, kind=kind) for each in services))
@@ -141,8 +152,10 @@ def beside(anchor: str, services: Sequence[str], kind: str = "Mandatory") -> Res
 
 def operations(timers: Timers, monitor_s: float, start_s: float = 0.0, stop_s: float = 0.0,
                timeout_s: float = 0.0) -> tuple[Operation, ...]:
-    """Start, stop and a monitor every ``monitor_s`` seconds, with the cluster's limits where none are given;
-    ``timeout_s`` is the monitor's."""
+    """Start, stop and a monitor every ``monitor_s`` seconds. ``timeout_s`` is the monitor's timeout.
+
+    A timeout of 0 selects the cluster's default.
+    """
     default_s = timers.seconds("pacemaker.operation_timeout")
     return (Operation("start", 0, start_s or default_s), Operation("stop", 0, stop_s or default_s),
             Operation("monitor", monitor_s, timeout_s or default_s))

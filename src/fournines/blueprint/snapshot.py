@@ -1,4 +1,4 @@
-"""Snapshot: what every node answered to every probe, at one moment. Decisions read it and never call out."""
+"""Snapshot: the results of the probes at one moment. Decisions read it instead of querying nodes."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ from fournines.blueprint.requests import JsonValue, Request
 
 
 class Unreadable(ValueError):
-    """Raised by a probe's ``parse`` when the reply is not what was asked for; becomes ``Absent``."""
+    """Raised by a probe's ``parse`` for an unexpected reply. The value becomes ``Absent``."""
 
 
 @dataclass(frozen=True, slots=True)
 class Absent:
-    """The node answers, but what the probe asks about does not (stopped, refused, timed out, unreadable)."""
+    """The node is reachable, but the probe failed: a stopped service, a timeout or an unreadable reply."""
 
     reason: str
 
@@ -24,7 +24,7 @@ class Absent:
 
 @dataclass(frozen=True, slots=True)
 class Gone:
-    """The node itself cannot be reached: nothing about it is known."""
+    """The node is unreachable, so nothing about it is known."""
 
     reason: str
 
@@ -34,41 +34,41 @@ class Gone:
 
 @dataclass(frozen=True, slots=True)
 class Probe:
-    """A question put to some nodes and the pure function that types its answer.
-
-    ``name`` is ``layer.subject``. ``parse`` gets the successful reply and returns a frozen dataclass, a
-    number, a text or a bool; it raises ``Unreadable``. A failed request becomes ``Absent`` without calling
-    it. ``requests`` maps node name to what that node is asked. What is ``costly`` takes a tenth of a second
-    of a processor or more, and tells nothing of a failover that others do not: a drill asks it only while
-    no client is measured.
-    """
+    """A request to some nodes, and the pure function that parses its reply."""
 
     name: str
+    """``LAYER.SUBJECT``."""
     requests: Mapping[str, Request]
+    """The request for each node."""
     parse: Callable[[JsonValue], object]
+    """Turns a successful reply into a frozen dataclass, number, string or bool, or raises ``Unreadable``. A
+    failed request becomes ``Absent`` without calling it."""
     costly: bool = False
+    """It takes 0.1 s of CPU or more and adds nothing about a failover, so drills skip it while measuring."""
 
 
 @dataclass(frozen=True, slots=True)
 class Snapshot:
-    """``values[node][probe]`` is a typed value or ``Absent``; nodes in ``gone`` have no values at all."""
+    """The parsed results of the probes."""
 
     values: Mapping[str, Mapping[str, object]]
+    """By node and probe: a parsed value or ``Absent``."""
     gone: Mapping[str, Gone]
+    """The unreachable nodes. They have no values."""
 
     def value(self, node: str, probe: str) -> object:
-        """The typed value, ``Absent`` or ``Gone``; a probe that this node was not asked is ``Absent``."""
+        """The parsed value, ``Absent`` or ``Gone``. A probe that was not run on the node is ``Absent``."""
         if node in self.gone:
             return self.gone[node]
         return self.values.get(node, {}).get(probe, Absent("not asked"))
 
     def known(self, probe: str) -> dict[str, object]:
-        """node -> typed value, only where there is one."""
+        """The parsed values by node, without ``Absent`` and ``Gone``."""
         found = {node: self.value(node, probe) for node in self.values}
         return {node: value for node, value in found.items() if not isinstance(value, Absent | Gone)}
 
     def merged(self, newer: Snapshot) -> Snapshot:
-        """This snapshot with what ``newer`` has seen laid over it."""
+        """This snapshot, updated with ``newer``."""
         gone = {node: why for node, why in self.gone.items() if node not in newer.values} | dict(newer.gone)
         values = {node: {**self.values.get(node, {}), **newer.values.get(node, {})}
                   for node in {**self.values, **newer.values} if node not in gone}

@@ -1,4 +1,4 @@
-"""Steps, gates and services: how a layer says what must happen, in which order, and how one knows it did."""
+"""Steps, gates and services: what a layer runs, in which order, and how success is checked."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ class On(StrEnum):
     FIRST = "first"       # only the first node
     REST = "rest"         # all but the first, together
     EACH = "each"         # all, together
-    ROLLING = "rolling"   # all, one after the other, each behind the step's gate
+    ROLLING = "rolling"   # all, one at a time, each followed by the gate; compute-only nodes in batches
 
 
 @dataclass(frozen=True, slots=True)
 class Gate:
-    """Go on once ``holds`` is true; give up after ``timeout_s`` and say what was last seen."""
+    """Wait until ``holds`` is true, and fail after ``timeout_s``."""
 
     holds: Predicate
     timeout_s: float
@@ -29,29 +29,32 @@ class Gate:
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One thing to do. ``name`` is unique and begins with the layer: ``database: start the first member``.
-
-    ``do`` maps node name to its requests; its order is the order of the nodes. For each node: where
-    ``unless`` holds there is nothing to do; else ``only_if`` must hold (not unknown) at the moment of acting,
-    or the step is refused; then the requests; then ``until``. ``needs`` names steps that must have gone
-    before. ``why`` says in a sentence why this is done; ``refusal`` what to do when ``only_if`` does not
-    hold. One that is ``alone`` waits for every other such step, and for those that go from node to node.
-    """
+    """One operation. On each node the engine checks ``unless`` and ``only_if``, runs ``do``, and waits for
+    ``until``."""
 
     name: str
+    """Unique, and starts with the layer: ``database: start the first member``."""
     on: On
     do: Mapping[str, tuple[Request, ...]]
+    """The requests for each node. Its order is the order of the nodes."""
     why: str
+    """The reason, for plans."""
     unless: Predicate | None = None
+    """Where it holds, there is nothing to do."""
     only_if: Predicate | None = None
+    """The precondition. If it is false or unknown just before acting, the step fails on that node."""
     refusal: str = ""
+    """The remedy for a failed precondition."""
     until: Gate | None = None
+    """The gate after the requests."""
     needs: tuple[str, ...] = ()
+    """The names of the steps that must run first."""
     alone: bool = False
+    """Never run at the same time as another such step or a rolling step."""
 
 
 class OnChange(StrEnum):
-    """What a running unit needs when a file of its configuration changes."""
+    """What a running unit needs after one of its files changes."""
 
     RESTART = "restart"
     RELOAD = "reload"
@@ -59,31 +62,31 @@ class OnChange(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Service:
-    """A systemd unit kept enabled and running with the configuration that was written for it.
+    """A systemd unit that is kept enabled and running with its current files.
 
-    The engine makes three steps of it: start where it is not active (all nodes together, or one by one with
-    ``start_rolling``), restart or reload one node at a time where it runs with an older configuration, and a
-    stamp on the node of what it was started with. ``files`` are paths among the layer's files.
-    ``ready`` is the gate after each; ``others_ok`` must hold before a running member is touched, and
-    ``may_start`` before a member is started or restarted; ``refusal`` says what to do where one of them does
-    not, beside bringing members back.
-    Where a member can say with which configuration it runs, ``in_force`` is whether it is the one that was
-    written: awaited after a change, and one that runs with another is changed whatever its stamp says.
-    ``needs`` names steps that must have gone before it is started, ``before_change`` those that must have
-    gone before a running member is touched. Its steps are named
-    ``LAYER: start UNIT`` and ``LAYER: restart UNIT``; where that only reloads, ``LAYER: start UNIT anew``
-    stands before it, for when systemd's files about the unit change.
+    The engine derives its steps, including ``LAYER: start UNIT`` and the rolling ``LAYER: restart UNIT``. If
+    the latter only reloads, ``LAYER: restart UNIT for its unit files`` precedes it.
     """
 
     unit: str
     nodes: tuple[str, ...]
     files: tuple[str, ...]
+    """Its configuration, as paths among the layer's files."""
     ready: Gate
+    """The gate after a start, restart or reload."""
     others_ok: Predicate | None = None
+    """Must hold before a running member is changed."""
     may_start: Predicate | None = None
+    """Must hold before a member is started or restarted."""
     refusal: str = ""
+    """The remedy if one of those two fails, other than bringing members back."""
     on_change: OnChange = OnChange.RESTART
     in_force: Predicate | None = None
+    """The member reports the current configuration as effective. It is awaited after a change. Where it is
+    false, the member is changed regardless of its stamp."""
     start_rolling: bool = False
+    """Start stopped members one at a time, not all at once."""
     needs: tuple[str, ...] = ()
+    """The steps that must run before it is started."""
     before_change: tuple[str, ...] = ()
+    """The steps that must run before a running member is changed."""

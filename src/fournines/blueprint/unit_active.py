@@ -1,4 +1,4 @@
-"""Whether a unit is active: all that can be asked of one that answers nobody, such as a guard."""
+"""A probe of whether a unit is active, for daemons that have no interface to query."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ from fournines.blueprint.snapshot import Probe, Unreadable
 
 
 def active(probe: str, unit: str, nodes: Iterable[str]) -> Probe:
-    """Asked of ``nodes``; its value is a bool."""
+    """The probe. Its value is a bool."""
     return Probe(probe, dict.fromkeys(nodes, UnitFacts((unit,))), parse_active)
 
 
 def parse_active(reply: JsonValue) -> bool:
-    """From the answer about the only unit that was asked for."""
+    """Parse a ``UnitFacts`` reply about one unit."""
     facts = next(iter(reply.values()), None) if isinstance(reply, dict) else None
     if not isinstance(facts, dict):
         raise Unreadable("nothing about the unit")

@@ -1,8 +1,7 @@
-"""Volumes: file systems that hold a service's data and are used on one node at a time, as the layers speak of
-them.
+"""Volumes: file systems with a service's data that are mounted on one node at a time.
 
-The layers storage and san make them and say how Pacemaker brings them to a node; a service's layer puts its
-resources beside them. All use the names that are made here.
+The storage and san layers create them and define how Pacemaker moves them. A service's layer colocates its
+resources with them. All take their names from this module.
 """
 
 from __future__ import annotations
@@ -19,22 +18,21 @@ from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 
 DEVICES: Final = "storage.devices"
-"""The probe that maps a mirrored volume's name to its side on the node: ``disk`` and ``role`` are DRBD's own
-words."""
+"""The probe that maps each DRBD volume to its state on the node, with DRBD's ``disk`` and ``role``."""
 
 DISKS: Final = "san.disks"
-"""The probe that maps a shared volume's name to what the node sees of its disk."""
+"""The probe that maps each shared volume to the state of its disk on the node."""
 
 FILE_SYSTEM = "ocf:heartbeat:Filesystem"
-# What it advises in its metadata. Each look of it starts dozens of processes, and a
-# mount does not end by itself; whether its disk answers is for the service's monitor to find, see on_disk.
+# The timeout is what the agent's metadata advises. It is monitored rarely, because each monitor starts dozens
+# of processes and a mount does not vanish by itself. The service's monitor checks the disk: see on_disk.
 MOUNT_S, MOUNT_EVERY = 60.0, 10
 
 
 class Volume(Protocol):
-    """A file system that can be mounted on more than one node, and is on one of them.
+    """A file system that several nodes can mount, one at a time.
 
-    ``name`` is how the cluster file calls it; ``mount`` where its file system belongs.
+    ``name`` is its name in the cluster file, and ``mount`` its mount point.
     """
 
     @property
@@ -48,19 +46,19 @@ class Volume(Protocol):
 
     @property
     def device(self) -> str:
-        """What is mounted."""
+        """The block device that is mounted."""
 
     @property
     def promotes(self) -> bool:
-        """Whether a node has to be made primary before it may mount it."""
+        """Whether a node must be promoted before it may mount it."""
 
     @property
     def ready(self) -> str:
-        """The step after which its device has the volume's file system on it."""
+        """The step after which the device has the file system."""
 
     @property
     def mounted_id(self) -> str:
-        """The primitive that is active where its file system is mounted; to be a group's first member."""
+        """The primitive that mounts it, which should be the first member of a group."""
 
     @property
     def has_data(self) -> Predicate:
@@ -70,15 +68,15 @@ class Volume(Protocol):
         """The node may mount it now, before Pacemaker has it."""
 
     def carries(self, group: str) -> Resources:
-        """What binds ``group`` to it, beside the group's own order."""
+        """The constraints that bind ``group`` to it, in addition to the group's own order."""
 
 
 @dataclass(frozen=True, slots=True)
 class MirroredVolume:
-    """A volume of which two nodes have a copy each, DRBD's.
+    """A volume that DRBD replicates between two nodes.
 
-    ``name`` is DRBD's resource; ``minor`` the number of its device; ``port`` the TCP port between the nodes;
-    ``disk`` the device below, of the same path and size on both; ``mount`` where its file system belongs.
+    ``name`` is the DRBD resource, ``minor`` its device number and ``port`` its TCP port. ``disk`` is the
+    backing device, with the same path and size on both nodes. ``mount`` is the mount point.
     ``existing_data`` names the node whose disk already has the file system to keep: it is copied over the
     other node's disk, which must be blank.
     """
@@ -93,7 +91,7 @@ class MirroredVolume:
 
     @property
     def device(self) -> str:
-        """Its device. The guide's /dev/drbd/by-res/NAME is a directory with drbd-utils 9, and udev's."""
+        """The DRBD device. With drbd-utils 9, /dev/drbd/by-res/NAME is a directory, and needs udev."""
         return f"/dev/drbd{self.minor}"
 
     @property
@@ -111,7 +109,7 @@ class MirroredVolume:
 
     @property
     def primitive_id(self) -> str:
-        """What it is a clone of."""
+        """The primitive of that clone."""
         return f"p_drbd_{self.name}"
 
     @property
@@ -120,11 +118,11 @@ class MirroredVolume:
 
     @property
     def has_data(self) -> Predicate:
-        """The node's side is up to date."""
+        """The node's replica is up to date."""
         return Fact(DEVICES, f"{self.name}.disk", Test.EQ, "UpToDate")
 
     def free(self, nodes: tuple[str, ...]) -> Predicate:
-        """DRBD lets one node only be primary."""
+        """Having the data is enough, because DRBD allows only one primary."""
         return self.has_data
 
     def carries(self, group: str) -> Resources:
@@ -139,8 +137,8 @@ class MirroredVolume:
 class SharedVolume:
     """A volume on a disk that every node reaches, such as a LUN of a storage array.
 
-    ``disk`` is its device, of the same path on every node: a name that follows the disk, such as
-    /dev/disk/by-id/wwn-0x5000c500a0b1c2d3 or /dev/mapper/NAME; ``mount`` where its file system belongs.
+    ``disk`` is its device, with the same persistent name on every node, such as
+    /dev/disk/by-id/wwn-0x5000c500a0b1c2d3 or /dev/mapper/NAME. ``mount`` is the mount point.
     ``uuid`` is the UUID of an existing file system to adopt. Without it the disk must be blank at first.
     """
 
@@ -172,28 +170,32 @@ class SharedVolume:
         return Fact(DISKS, f"{self.name}.filesystem", Test.EQ, self.filesystem)
 
     def free(self, nodes: tuple[str, ...]) -> Predicate:
-        """Nothing but fencing keeps two nodes from writing: all have to say that they do not."""
+        """Only fencing prevents two writers, so every node must report that it has not mounted it."""
         return All((self.has_data, OnEvery(nodes, Fact(DISKS, f"{self.name}.mounted", wanted=False))))
 
     def carries(self, group: str) -> Resources:
-        """Nothing: the group mounts it by itself."""
+        """None are needed: the group mounts it."""
         return Resources()
 
 
 def on_disk(volume: Volume, timers: Timers, operations: Sequence[Operation]) -> tuple[Operation, ...]:
-    """``operations`` of a service that has its data on the volume, whose monitor judges the disk. It is told
-    how, and not the resource: another promise would restart that."""
-    told = {"directory": volume.mount, "write_within": f"{timers.seconds('pacemaker.write_within'):g}"}
-    return tuple(replace(each, parameters=told) if each.name == "monitor" else each for each in operations)
+    """Add a disk write check to the monitor of a service whose data are on the volume.
+
+    The parameters belong to the operation, because changing the resource's would restart it whenever the
+    recovery target changes.
+    """
+    check = {"directory": volume.mount, "write_within": f"{timers.seconds('pacemaker.write_within'):g}"}
+    return tuple(replace(each, parameters=check) if each.name == "monitor" else each for each in operations)
 
 
 def given_to(user: str, directory: str) -> tuple[tuple[str, ...], ...]:
-    """Commands for root that give a mounted volume to ``user``, whose number may be another on each node: a
-    package takes the next free one. A new file system is root's.
+    """Commands for root that make ``user`` the owner of a mounted volume.
 
-    Only what lies at the top is looked at, for a walk over all files would cost each failover seconds. A walk
-    that was cut short shows there: ``chown`` comes to a directory after what is in it. Root's number is the
-    same everywhere, and the file by which a monitor judges the disk is root's."""
+    A new file system belongs to root, and the user's UID may differ between nodes. Only top-level entries are
+    tested, because a full walk would add seconds to each failover. An interrupted run is still detected,
+    since ``chown`` changes a directory after its contents. Root's files are skipped: its UID is the same
+    everywhere, and it owns the monitor's test file.
+    """
     owner = f"{user}:{user}"
     return (("/usr/bin/find", directory, "-mindepth", "1", "-maxdepth", "1", "-not", "-user", user, "-not",
              "-user", "root", "-exec", "/bin/chown", "--recursive", owner, "{}", "+"),
@@ -201,7 +203,7 @@ def given_to(user: str, directory: str) -> tuple[tuple[str, ...], ...]:
 
 
 def file_system(volume: Volume, timers: Timers) -> Primitive:
-    """The volume's file system as Pacemaker mounts it."""
+    """The primitive that mounts the volume."""
     longest_s = timers.seconds("pacemaker.operation_timeout")
     return Primitive(
         volume.mounted_id, FILE_SYSTEM,
@@ -214,8 +216,10 @@ def file_system(volume: Volume, timers: Timers) -> Primitive:
 
 def sound(found: Sequence[MirroredVolume] | Sequence[SharedVolume], kind: str,
           apart: tuple[str, ...] = ("name", "disk", "mount")) -> None:
-    """Refuse what no path or name can be, and two with the same of what keeps them ``apart``. ``kind`` is how
-    the cluster file calls them. Raises Wrong."""
+    """Raise Wrong for an invalid name or path, or if two volumes share a field in ``apart``.
+
+    ``kind`` is the word for a volume in the cluster file.
+    """
     if not found:
         raise Wrong(f"has no {kind}s", "write at least one, or leave the layer out")
     for volume in found:
@@ -234,14 +238,14 @@ def sound(found: Sequence[MirroredVolume] | Sequence[SharedVolume], kind: str,
 
 
 def volume_named(cluster: Cluster, name: str) -> Volume | None:
-    """The volume of that name, if some layer of the cluster file makes it."""
+    """The volume with that name in any layer, or None."""
     made = (each for settings in cluster.layers.values() for field in ("resources", "volumes")
             for each in getattr(settings, field, ()) if isinstance(each, MirroredVolume | SharedVolume))
     return next((each for each in made if each.name == name), None)
 
 
 def how_to_write(name: str, mount: str) -> str:
-    """What to do about a volume that no layer makes."""
+    """The remedy for a volume that no layer declares."""
     both = f"disk: /dev/..., mount: {mount}"
     return (f"write it under layers.storage.resources, {{name: {name}, minor: 0, port: 7700, {both}}}, or "
             f"under layers.san.volumes, {{name: {name}, {both}}}")

@@ -1,22 +1,19 @@
-"""Commands that plan changes and make them: plan, apply, rotate."""
+"""The commands that plan and make changes: plan, apply and rotate."""
 
 from __future__ import annotations
 
-import asyncio
 import json
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
-from fournines.api.connection import Via, connected
+from fournines.api import inspecting
+from fournines.api.connection import Via
 from fournines.api.context import open_cluster
-from fournines.cli.options import FILE_HELP, Json, MaybeFile, SshConfig, ViaOption
+from fournines.cli.options import FILE_HELP, Json, JsonEvents, MaybeFile, SshConfig, Verbose, ViaOption
 
-if TYPE_CHECKING:
-    from fournines.engine.plan import Plan
-
-rotating = typer.Typer(no_args_is_help=True, help="Replace secrets that wear out.")
+rotating = typer.Typer(no_args_is_help=True, help="Rotate keys.")
 
 
 def add_to(app: typer.Typer) -> None:
@@ -29,27 +26,19 @@ def add_to(app: typer.Typer) -> None:
 def plan(
     file: MaybeFile = None,
     out: Annotated[Path | None, typer.Option("--out", metavar="FILE", dir_okay=False,
-                                             help="Save the plan, to be applied as it is.")] = None,
+                                             help="Save the plan to a .json file for `apply`.")] = None,
     as_json: Json = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None,
 ) -> int:
-    """Show what would be done, where, in which order and why. Changes nothing.
+    """Show what `apply` would do, on which nodes, in which order and why. Changes no node.
 
-    Exit code 0: nothing to do; 2: changes; 1: an error, or a machine whose state is unknown.
+    Exit code 0: nothing to do; 2: there are changes; 1: an error or an unreachable node. An unreachable
+    compute-only node is skipped, and gives 1 only if there are no other changes.
 
     Examples: `fournines plan` · `fournines plan cluster.yaml --via ssh --out plan.json`
     """
     opened = open_cluster(file)
     opened.tell_warnings()
-    store = opened.store()
-
-    async def made() -> Plan:
-        async with connected(opened, via, ssh_config) as nodes:   # the ways there open while it compiles
-            blueprint = await asyncio.to_thread(opened.blueprint, store)
-            from fournines.api.planning import plan_with_diffs
-
-            return await plan_with_diffs(blueprint, nodes, store.mask)
-
-    plan = asyncio.run(made())
+    plan = inspecting.plan(opened, via=via, ssh_config=ssh_config)
     from fournines.engine import plan_file
 
     if out is not None:
@@ -57,7 +46,7 @@ def plan(
     if as_json:
         print(json.dumps({**plan_file.as_data(plan),
                           "warnings": [finding.as_data() for finding in opened.warnings]}, indent=1))
-    elif plan.exit_code == 0:   # the usual answer, which needs no colours and so not the time to load them
+    elif plan.exit_code == 0:   # the usual case, in which loading Rich would only cost time
         print(f"nothing to do: {plan.cluster} is as its file says")
     else:
         from fournines.report.cluster.plan_view import show_plan
@@ -65,24 +54,26 @@ def plan(
 
         show_plan(screen(), plan)
         if out is not None:
-            print(f"saved; carry out exactly this with: fournines apply {out}")
+            print(f"saved; to apply exactly this plan: fournines apply {out}")
     return plan.exit_code
 
 
 def apply(
     file: Annotated[Path | None, typer.Argument(
         metavar="[FILE | PLAN.json]", help=f"{FILE_HELP} Or a saved plan.")] = None,
-    as_json: Json = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None,
+    as_json: JsonEvents = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None,
+    verbose: Verbose = False,
 ) -> int:
-    """Bring the machines to what the cluster file says, one safe step after the other.
+    """Bring the nodes to the state in the cluster file, then check every invariant.
 
-    Doing it twice changes nothing; interrupted, the same command goes on. A saved plan is carried out only if
-    nothing that it relied on has changed since. At the end every invariant is judged, as by `verify`; what
-    comes late is waited for, up to two minutes, unless there was nothing to do.
+    A second run changes nothing, and an interrupted run continues when repeated. A saved plan is refused if
+    anything that it relied on has changed. After changes, the invariants get up to two minutes to hold.
+    A compute-only node that is unreachable or fails is skipped, and the other nodes are finished.
 
-    Exit code 0: done, and every invariant that must hold does; 1: an error, or one that does not.
+    Exit code 0: applied and healthy; 1: an error, a skipped node or a failing invariant; 130: interrupted.
 
-    Examples: `fournines apply` · `fournines apply cluster.yaml --via ssh` · `fournines apply plan.json`
+    Examples: `fournines apply` · `fournines apply cluster.yaml --via ssh --verbose` ·
+    `fournines apply plan.json`
     """
     from fournines.cli.work import bring_about
     from fournines.engine import plan_file
@@ -90,14 +81,15 @@ def apply(
     saved = plan_file.load(file) if file is not None and file.suffix == ".json" else None
     opened = open_cluster(saved.cluster_file if saved else file)
     opened.tell_warnings()
-    return bring_about(opened, via, ssh_config, as_json=as_json, saved=saved.plan if saved else None)
+    return bring_about(opened, via, ssh_config, as_json=as_json, saved=saved.plan if saved else None,
+                       verbose=verbose)
 
 
 @rotating.command()
 def fernet(file: MaybeFile = None) -> int:
-    """Make the staged Fernet key primary and stage a new one; `apply` then brings them to the nodes.
+    """Promote Keystone's staged Fernet key and stage a new one. `apply` then installs them on the nodes.
 
-    Refused while the last rotation has not been applied everywhere.
+    Refused until the previous rotation has been applied to every node.
 
     Example: `fournines rotate fernet && fournines apply`
     """

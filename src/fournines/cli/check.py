@@ -1,4 +1,4 @@
-"""Commands that look at the cluster file alone and work anywhere: check, schema, render."""
+"""The commands that need only the cluster file: check, schema and render."""
 
 from __future__ import annotations
 
@@ -10,8 +10,11 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from fournines.api.context import Opened, open_cluster
+from fournines.blueprint.node_names import name_list
 from fournines.cli.options import File, Json
+from fournines.cluster.topology import CONTROLLER
 from fournines.errors import ClusterFileError, FourninesError
+from fournines.findings import Finding, Severity
 
 if TYPE_CHECKING:
     from fournines.engine.compile import Blueprint
@@ -34,10 +37,11 @@ def show_version(wanted: bool) -> None:
 
 
 def check(file: File, as_json: Json = False) -> int:
-    """Say everything that is wrong with a cluster file, each with its line and what to write instead.
+    """Validate a cluster file. Prints each problem with its line and a remedy, or the nodes per role.
 
-    What is allowed and yet costs the promise, such as all nodes on one rack, is a warning.
-    Exit code 0 where nothing is wrong, with or without warnings; else 1.
+    Valid but risky settings, such as all nodes in one rack, are warnings. Exit code 0 if the file is valid,
+    with or without warnings, else 1. `--json` prints a list of findings. If any node has a role other than
+    controller, the last finding has the severity `info` and the counts in `roles`.
 
     Example: `fournines check examples/three-controllers.yaml`
     """
@@ -50,7 +54,11 @@ def check(file: File, as_json: Json = False) -> int:
         print(json.dumps([finding.as_data() for finding in problem.findings], indent=1))
         return problem.exit_code
     if as_json:
-        print(json.dumps([finding.as_data() for finding in opened.warnings], indent=1))
+        entries = [finding.as_data() for finding in opened.warnings]
+        if any(node.roles != (CONTROLLER,) for node in opened.cluster.nodes if not node.arbitrator):
+            summary = Finding(Severity.INFO, _nodes_by_role(opened), where="nodes")
+            entries.append({**summary.as_data(), "roles": opened.role_counts})
+        print(json.dumps(entries, indent=1))
     else:
         _show_good(opened)
     return 0
@@ -77,9 +85,9 @@ def render(
     node: Annotated[str, typer.Option("--node", metavar="NAME", help="Only this node.")] = "",
     as_json: Json = False,
 ) -> int:
-    """Show what the cluster file becomes: every file on every node, or with `--explain` every timer.
+    """Print the files that each node would get, or with `--explain` the derived timers.
 
-    Secrets are not made and not shown: a word in their place says which belongs there.
+    No secret is created or shown: each is replaced by a placeholder.
 
     Examples: `fournines render cluster.yaml --out rendered/` ·
     `fournines render cluster.yaml --node ctl1` · `fournines render cluster.yaml --explain`
@@ -110,8 +118,14 @@ def _show_good(opened: Opened) -> None:
 
         show_findings(screen(), opened.warnings)
         good = f"good, with {count(len(opened.warnings), 'warning')}"
-    print(f"{opened.file}: {good}: cluster {cluster.name}, {len(cluster.nodes)} nodes, "
-          f"{', '.join(cluster.layers)}; recovers within {cluster.recovery.recover_within_s:g} s")
+    print(f"{opened.file}: {good}: cluster {cluster.name}, {_nodes_by_role(opened)}\n"
+          f"layers: {', '.join(cluster.layers)}; recovers within {cluster.recovery.recover_within_s:g} s")
+
+
+def _nodes_by_role(opened: Opened) -> str:
+    total = len(opened.cluster.nodes)
+    roles = ", ".join(f"{number} {role}" for role, number in opened.role_counts.items() if number)
+    return f"{total} node{'s' * (total != 1)} ({roles})"
 
 
 def _explain(opened: Opened, as_json: bool) -> None:
@@ -132,7 +146,7 @@ def _explain(opened: Opened, as_json: bool) -> None:
 def _chosen(nodes: Iterable[str], name: str) -> tuple[str, ...]:
     names = tuple(nodes)
     if name and name not in names:
-        raise FourninesError(f"the cluster has no node {name}", hint=f"it has: {', '.join(names)}")
+        raise FourninesError(f"the cluster has no node {name}", hint=f"it has: {name_list(names)}")
     return (name,) if name else names
 
 
@@ -146,6 +160,6 @@ def _write(blueprint: Blueprint, nodes: Iterable[str], out: Path) -> None:
                 path.write_bytes(item.content)
             except OSError as problem:
                 raise FourninesError(f"{path}: {problem.strerror}",
-                                     hint="choose a directory that can be written") from problem
+                                     hint="choose a writable directory") from problem
             count += 1
     print(f"{count} files in {out}")

@@ -18,7 +18,7 @@ import typer
 
 from fournines.api.connection import Via
 from fournines.api.context import Opened, labs_of, open_cluster
-from fournines.cli.options import ClusterOption, Json, MaybeFile
+from fournines.cli.options import ClusterOption, Json, JsonEvents, MaybeFile, Verbose
 from fournines.errors import FourninesError, LabUnavailable
 
 if TYPE_CHECKING:
@@ -112,7 +112,7 @@ def up(file: MaybeFile = None,
        machines_only: Annotated[bool, typer.Option("--machines-only", help="Boot without applying.")] = False,
        own_kernel: Annotated[bool, typer.Option("--own-kernel", help=(
            "Run every node under User-Mode Linux, even if no layer needs it."))] = False,
-       as_json: Json = False, bare: Bare = False) -> int:
+       as_json: JsonEvents = False, bare: Bare = False, verbose: Verbose = False) -> int:
     """Boot the cluster file's nodes on this host, and apply the file to them.
 
     Running machines and a cached image are reused. A failed first boot is rolled back. Nodes are containers,
@@ -132,7 +132,7 @@ def up(file: MaybeFile = None,
         return 0
     from fournines.cli.work import bring_about
 
-    return bring_about(opened, Via.LAB, None, as_json=as_json)
+    return bring_about(opened, Via.LAB, None, as_json=as_json, verbose=verbose)
 
 
 def _show_progress(event: Event) -> None:

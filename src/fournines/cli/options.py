@@ -1,4 +1,4 @@
-"""The arguments and options that several commands take, said once."""
+"""Arguments and options that several commands share."""
 
 from __future__ import annotations
 
@@ -11,22 +11,26 @@ from fournines.api.connection import Via
 from fournines.cluster.notation import Wrong, parse_duration
 from fournines.errors import FourninesError
 
-FILE_HELP = "Cluster file; without it that of the only lab that is up, else ./cluster.yaml."
+FILE_HELP = "Cluster file. Default: that of the only running lab, else ./cluster.yaml."
 
 File: TypeAlias = Annotated[Path, typer.Argument(metavar="FILE", help="Cluster file.")]
 MaybeFile: TypeAlias = Annotated[Path | None, typer.Argument(metavar="[FILE]", help=FILE_HELP)]
 ClusterOption: TypeAlias = Annotated[Path | None, typer.Option("--cluster", metavar="FILE", help=FILE_HELP)]
-Json: TypeAlias = Annotated[bool, typer.Option("--json", help="For programs.")]
+Json: TypeAlias = Annotated[bool, typer.Option(
+    "--json", help="Print the result as JSON on standard output. Messages go to standard error.")]
+JsonEvents: TypeAlias = Annotated[bool, typer.Option(
+    "--json", help="Print each event as one line of JSON. The last, ApplyEnded, has the outcome.")]
+Verbose: TypeAlias = Annotated[bool, typer.Option(
+    "--verbose", "-v", help="Print every step on every node, instead of one line per layer.")]
 ViaOption: TypeAlias = Annotated[Via, typer.Option(
-    "--via", help="Which machines: those of the lab, or real ones over SSH. auto: the lab if it is up.")]
+    "--via", help="Use the lab, or real hosts over SSH. auto: the lab if it is running.")]
 SshConfig: TypeAlias = Annotated[Path | None, typer.Option(
     "--ssh-config", metavar="FILE", exists=True, dir_okay=False,
-    help="An OpenSSH configuration to use instead of your own.")]
+    help="Use this OpenSSH configuration instead of your own, like ssh -F.")]
 
 
 def duration(option: str, typed: str, longest: str) -> float:
-    """Seconds, of a time as it was typed. Raises FourninesError where it is none, or not from 1 s to
-    ``longest``."""
+    """Parse an option's duration into seconds. It must be between 1 s and ``longest``."""
     try:
         seconds = parse_duration(typed)
     except Wrong as wrong:

@@ -1,1 +1,1 @@
-"""Making it so: compile, graph, plan, apply, observe, verify, journal."""
+"""Compile, observe, plan, apply and verify."""

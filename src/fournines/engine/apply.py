@@ -1,20 +1,25 @@
-"""Apply: carry out a Plan. A step begins as soon as everything it needs is done; nodes are taken as it says.
+"""Run a plan. Each step starts as soon as the steps that it needs have ended.
 
-Nothing is believed that was seen before: on reaching a node, the step's conditions are observed again. Where
-the work has been done meanwhile it is skipped, where the guard does not hold it is refused. So a killed apply
-needs no recovery of its own: the next one is made and carried out like the first.
+A step's conditions are observed again when it reaches a node. Work that is already done is skipped, and a
+precondition that does not hold refuses the step. An interrupted apply therefore needs no recovery: the next
+one is planned and run like the first.
 
-That every step is done says nothing of what came apart meanwhile: it ends with a look at every invariant.
+A failure stops every step that needs the failed one, with one exception: a compute-only node that is
+unreachable or fails is skipped for the rest of the run, and the other nodes go on.
+
+Something may break while the steps run, so an apply ends by checking every invariant.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from enum import StrEnum
 
+from fournines.blueprint.node_names import name_list
 from fournines.blueprint.steps import On
 from fournines.engine import graph
+from fournines.engine.batches import MAX_BATCH, Rollout
 from fournines.engine.compile import Blueprint
 from fournines.engine.diff import Mask
 from fournines.engine.events import (
@@ -25,7 +30,9 @@ from fournines.engine.events import (
     ApplyEnded,
     CheckBegan,
     CheckWaiting,
+    NodeSkipped,
     StepBegan,
+    StepEnded,
     StepSkipped,
     masked,
 )
@@ -36,16 +43,18 @@ from fournines.engine.wait_healthy import check
 from fournines.errors import FourninesError, Interrupted, Refused
 from fournines.nodes.node import Node
 
-# What no gate waits for, as an agent's next report, comes within a minute; on a slow computer in twice that.
+# Some conditions have no gate, such as an agent's next report. They take up to a minute, or two on a slow
+# host.
 COMES_LATE_S = 120.0
-_AGAIN = "mend it and apply again; what was done stays done"
+_AGAIN = "fix the cause and apply again; completed steps are kept"
 
 
 class ActionOutcome(StrEnum):
-    """How an action, a step or a whole apply ended."""
+    """How an action or an apply ended. The values appear in JSON and in journals."""
 
     DONE = "done"
     NOT_WHOLE = "not whole"
+    PARTIAL = "partial"
     ALREADY = "already so"
     FAILED = "failed"
     SKIPPED = "skipped"
@@ -55,23 +64,23 @@ class ActionOutcome(StrEnum):
 async def apply(plan: Plan, blueprint: Blueprint, nodes: Mapping[str, Node], tell: Tell, mask: Mask, *,
                 stop: asyncio.Event | None = None, resumes: str = "",
                 comes_late_s: float = COMES_LATE_S) -> ApplyEnded:
-    """Carry out the plan and tell what happens, secrets masked. Raises ``Refused`` for one that is blocked.
+    """Run the plan, and pass each event to ``tell`` with secrets masked. Raises ``Refused`` if it is blocked.
 
-    Once ``stop`` is set, what has been sent to a node is waited for and nothing new is begun. Cancelling does
-    not wait: the agents end what they run, and leave to systemd what must not stay half done (``RunInUnit``).
-    Either way the outcome is ``interrupted``. ``resumes`` says where an earlier apply stopped.
+    Once ``stop`` is set, requests in flight finish and no new one starts. Cancelling does not wait: the
+    agents kill their commands, except those that systemd runs (``RunInUnit``). Either way the outcome is
+    ``interrupted``. ``resumes`` describes where an earlier apply stopped.
 
-    Where every action is done and some invariant that must hold does not, ``comes_late_s`` seconds later, the
-    outcome is ``not whole``. Where there was nothing to do nothing is waited for.
+    After the last action, the invariants get up to ``comes_late_s`` seconds to hold. After an empty plan they
+    are checked once.
     """
     if plan.blocking:
-        raise Refused("; ".join(finding.summary for finding in plan.blocking), hint=plan.blocking[0].remedy)
+        raise Refused("\n".join(finding.summary for finding in plan.blocking), hint=plan.blocking[0].remedy)
     run = _Run(plan, blueprint, nodes, lambda event: tell(masked(event, mask)), stop or asyncio.Event())
-    return await run.carry_out(resumes, comes_late_s if plan.actions else 0.0)
+    return await run.execute(resumes, comes_late_s if plan.actions else 0.0)
 
 
 class _Run:
-    """One apply under way."""
+    """One running apply."""
 
     def __init__(self, plan: Plan, blueprint: Blueprint, nodes: Mapping[str, Node], tell: Tell,
                  stop: asyncio.Event) -> None:
@@ -80,116 +89,168 @@ class _Run:
         self._steps = {step.name: step for step in blueprint.steps}
         self._needs = blueprint.needs
         self._outcomes: dict[tuple[str, str], ActionOutcome] = {}
+        self._failed_steps: set[str] = set()
+        self._skipped_nodes: set[str] = set()
         self._ended = {step.name: asyncio.Event() for step in plan.steps}
-        self._one_alone = asyncio.Lock()
+        self._exclusive = asyncio.Lock()
+        self._compute_slots = asyncio.Semaphore(MAX_BATCH)
         self._clock = asyncio.get_running_loop().time
+        self._began = self._clock()
 
-    async def carry_out(self, resumes: str, comes_late_s: float) -> ApplyEnded:
-        began = self._clock()
+    async def execute(self, resumes: str, comes_late_s: float) -> ApplyEnded:
         self._tell(ApplyBegan(self._plan.cluster, len(self._plan.actions), resumes))
         outcome = ActionOutcome.INTERRUPTED
-        wrong: tuple[str, ...] = ()
+        unmet: tuple[str, ...] = ()
         try:
+            for node, reason in self._plan.skipped:
+                self._skip_node(node, reason)
             async with asyncio.TaskGroup() as tasks:
                 for planned in self._plan.steps:
                     tasks.create_task(self._step(planned), name=planned.name)
-            seen = set(self._outcomes.values())
-            worst = [each for each in (ActionOutcome.INTERRUPTED, ActionOutcome.FAILED) if each in seen]
-            if not worst:
-                wrong = await self._missing(comes_late_s)
-            outcome = worst[0] if worst else ActionOutcome.NOT_WHOLE if wrong else ActionOutcome.DONE
-        except Interrupted:   # while it was looked at what is missing
+            if ActionOutcome.INTERRUPTED in self._outcomes.values():
+                outcome = ActionOutcome.INTERRUPTED
+            elif self._failed_steps:
+                outcome = ActionOutcome.FAILED
+            elif unmet := await self._unmet_invariants(comes_late_s):
+                outcome = ActionOutcome.NOT_WHOLE
+            else:
+                outcome = ActionOutcome.PARTIAL if self._skipped_nodes else ActionOutcome.DONE
+        except Interrupted:   # during the final check
             pass
         finally:
-            ended = self._summary(outcome, self._clock() - began, wrong)
+            ended = self._summary(outcome, unmet)
             self._tell(ended)
         return ended
 
-    async def _missing(self, within_s: float) -> tuple[str, ...]:
-        """What is wrong with the cluster though every step is done."""
+    async def _unmet_invariants(self, within_s: float) -> tuple[str, ...]:
         def progress(last_seen: str, elapsed_s: float) -> None:
             self._tell(CheckWaiting(last_seen, elapsed_s, within_s))
 
         self._tell(CheckBegan(len(self._blueprint.invariants)))
-        return missing(await check(self._blueprint, self._nodes, within_s, progress, self._stop))
+        return missing(await check(self._blueprint, self._nodes, within_s, progress, self._stop,
+                                   without=self._skipped_nodes))
 
-    def _summary(self, outcome: ActionOutcome, seconds: float, wrong: tuple[str, ...]) -> ApplyEnded:
+    def _summary(self, outcome: ActionOutcome, unmet: tuple[str, ...]) -> ApplyEnded:
         count = list(self._outcomes.values()).count
         done, already = count(ActionOutcome.DONE), count(ActionOutcome.ALREADY)
         failed = count(ActionOutcome.FAILED)
-        return ApplyEnded(outcome.value, seconds, done, already, failed,
-                          skipped=len(self._plan.actions) - done - already - failed, missing=wrong)
+        return ApplyEnded(outcome.value, self._clock() - self._began, done, already, failed,
+                          skipped=len(self._plan.actions) - done - already - failed, missing=unmet)
 
     async def _step(self, planned: PlannedStep) -> None:
         try:
-            await self._in_turn(planned)
+            await self._run_when_ready(planned)
+            self._tell(StepEnded(planned.name, self._clock() - self._began))
         finally:
             self._ended[planned.name].set()
 
-    async def _in_turn(self, planned: PlannedStep) -> None:
-        before = [name for name in self._ended if name in graph.ancestors(self._needs, planned.name)]
+    async def _run_when_ready(self, planned: PlannedStep) -> None:
+        ancestors = graph.ancestors(self._needs, planned.name)
+        before = [name for name in self._ended if name in ancestors]
         for name in before:
             await self._ended[name].wait()
         if self._stop.is_set():
-            self._settle(planned, ActionOutcome.INTERRUPTED)
-        elif broken := [name for name in before if self._fell_short(name)]:
-            self._settle(planned, ActionOutcome.SKIPPED)
-            more = f" and {len(broken) - 1} more that failed" if len(broken) > 1 else ""
-            self._tell(StepSkipped(planned.name, f"it needs: {broken[0]}{more}"))
+            self._record(planned.actions, ActionOutcome.INTERRUPTED)
+        elif failed := [name for name in before if name in self._failed_steps]:
+            self._record(planned.actions, ActionOutcome.SKIPPED)
+            more = f" and {len(failed) - 1} more that failed" if len(failed) > 1 else ""
+            self._tell(StepSkipped(planned.name, f"it needs: {failed[0]}{more}"))
         else:
             self._tell(StepBegan(planned.name, planned.why))
-            go = self._rolling if planned.on is On.ROLLING else self._together
+            run = self._rolling if planned.on is On.ROLLING else self._parallel
             if planned.on is On.ROLLING or self._steps[planned.name].alone:
-                # One member of anything: restarts of two services on two nodes would be two of three.
-                async with self._one_alone:
-                    await go(planned)
+                # Restarting two services on two nodes at once would disturb two nodes out of three.
+                async with self._exclusive:
+                    await run(planned)
             else:
-                await go(planned)
+                await run(planned)
 
-    def _settle(self, planned: PlannedStep, outcome: ActionOutcome) -> None:
-        for action in planned.actions:
+    def _record(self, actions: Iterable[Action], outcome: ActionOutcome) -> None:
+        for action in actions:
             self._outcomes[action.step, action.node] = outcome
 
-    def _fell_short(self, step: str) -> bool:
-        """Some of its actions failed. Steps skipped for that are not named: they are not to blame."""
-        return any(name == step and outcome is ActionOutcome.FAILED
-                   for (name, _), outcome in self._outcomes.items())
+    def _skip_node(self, node: str, because: str) -> None:
+        if node not in self._skipped_nodes:
+            self._skipped_nodes.add(node)
+            self._tell(NodeSkipped(node, because))
 
-    async def _together(self, planned: PlannedStep) -> None:
+    async def _parallel(self, planned: PlannedStep) -> None:
         async with asyncio.TaskGroup() as tasks:
             for action in planned.actions:
                 tasks.create_task(self._action(action))
 
     async def _rolling(self, planned: PlannedStep) -> None:
+        """One node at a time, then the compute-only nodes in batches. The plan lists those last."""
         for position, action in enumerate(planned.actions):
-            if position and not self._stop.is_set():
-                await self._acting.settle(self._steps[action.step], action.node)
-            outcome = await self._action(action)
+            if action.node in self._blueprint.computes:
+                await self._in_batches(planned, planned.actions[position:])
+                return
+            outcome = await self._rolling_action(action, first=not position)
             if outcome not in (ActionOutcome.DONE, ActionOutcome.ALREADY):
-                because = f"left as it is: {action.node} {outcome.value}"
-                for left in planned.actions[position + 1:]:
-                    self._outcomes[left.step, left.node] = ActionOutcome.SKIPPED
-                    self._tell(ActionSkipped(left.step, left.node, because))
+                rest = planned.actions[position + 1:]
+                self._record(rest, ActionOutcome.SKIPPED)
+                for left in rest:
+                    self._tell(ActionSkipped(left.step, left.node, f"unchanged: {action.node} {outcome}"))
                 return
 
+    async def _rolling_action(self, action: Action, *, first: bool) -> ActionOutcome:
+        if not first and not self._stop.is_set() and action.node not in self._skipped_nodes:
+            await self._acting.settle(self._steps[action.step], action.node)
+        return await self._action(action)
+
+    async def _in_batches(self, planned: PlannedStep, actions: Sequence[Action]) -> None:
+        rollout = Rollout(planned.batch or 1)
+        left = [action for action in actions if action.node not in self._skipped_nodes]
+        while left and not self._stop.is_set():
+            batch, left = left[:rollout.size], left[rollout.size:]
+            async with asyncio.TaskGroup() as tasks:
+                broke = {action.node: tasks.create_task(self._breaks(action, action is planned.actions[0]))
+                         for action in batch}
+            rollout.record(len(batch), [node for node, task in broke.items() if task.result()])
+            if left and rollout.must_stop:
+                self._failed_steps.add(planned.name)
+                self._tell(StepSkipped(planned.name, f"it broke {name_list(rollout.broken)}, so it was not "
+                                                     f"run on {name_list(action.node for action in left)}"))
+                return
+        self._record(left, ActionOutcome.INTERRUPTED)
+
+    async def _breaks(self, action: Action, first: bool) -> bool:
+        """Run the action. Return whether it failed and left a service unhealthy that was healthy before."""
+        step = self._steps[action.step]
+        was_healthy = await self._acting.gate_holds(step, action.node)
+        failed = await self._rolling_action(action, first=first) is ActionOutcome.FAILED
+        return was_healthy and failed and not await self._acting.gate_holds(step, action.node)
+
     async def _action(self, action: Action) -> ActionOutcome:
-        outcome = await self._attempt(action)
-        self._outcomes[action.step, action.node] = outcome
+        if action.node in self._blueprint.computes:
+            async with self._compute_slots:
+                outcome = await self._attempt(action)
+        else:
+            outcome = await self._attempt(action)
+        self._record([action], outcome)
+        if outcome is ActionOutcome.FAILED:
+            # A step for one node only has then run nowhere, whichever node that was.
+            if action.node in self._blueprint.computes and self._steps[action.step].on is not On.FIRST:
+                self._skip_node(action.node, f"failed in {action.step}")
+            else:
+                self._failed_steps.add(action.step)
         return outcome
 
     async def _attempt(self, action: Action) -> ActionOutcome:
-        began = self._clock()
+        began, step = self._clock(), self._steps[action.step]
         if self._stop.is_set():
             return ActionOutcome.INTERRUPTED
+        if action.node in self._skipped_nodes and step.on is not On.FIRST:
+            return ActionOutcome.SKIPPED
         try:
-            already = await self._acting.act(self._steps[action.step], action.node)
+            already = await self._acting.act(step, action.node)
         except Interrupted:
             return ActionOutcome.INTERRUPTED
         except FourninesError as problem:
             self._tell(ActionFailed(action.step, action.node, problem.message, problem.hint or _AGAIN))
             return ActionOutcome.FAILED
         if already:
-            self._tell(ActionSkipped(action.step, action.node, f"already so: {already}"))
+            self._tell(ActionSkipped(action.step, action.node, f"already done: {already}"))
             return ActionOutcome.ALREADY
         self._tell(ActionDone(action.step, action.node, self._clock() - began))
         return ActionOutcome.DONE

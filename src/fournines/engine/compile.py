@@ -1,7 +1,7 @@
-"""Compile: cluster, timers, secrets and layers become one Blueprint. Pure; the only place where layers meet.
+"""Combine the layers' contributions into one Blueprint. No I/O.
 
-What is refused here (two layers writing one path, a step that needs one that does not exist, a circle) is a
-mistake in a layer, never in a cluster file: ValueError, with everything needed to find it.
+Two layers that write one path, a step that needs an unknown step, and a dependency cycle are bugs in a layer,
+not in the cluster file. They raise ValueError.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from fournines.blueprint.resources import Resources
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Service, Step
 from fournines.cluster.timers import Timers
-from fournines.cluster.topology import Cluster
+from fournines.cluster.topology import COMPUTE, Cluster
 from fournines.distros import Distro
 from fournines.engine import os_release
 from fournines.engine.steps import desired_state
@@ -33,12 +33,7 @@ Stamps = Mapping[str, Mapping[str, NodeFile]]
 
 @dataclass(frozen=True, slots=True)
 class Blueprint:
-    """Everything the cluster's machines should be, by node name, and how to bring them there.
-
-    ``steps`` are in an order that respects their ``needs``, which are complete: those that the layers wrote
-    and the order of the layers. ``stamps`` maps the steps that change a
-    running service to the file left on each node after their gate.
-    """
+    """The desired state of every node, and the steps that reach it. Mappings are keyed by node name."""
 
     cluster: str
     nodes: tuple[str, ...]
@@ -46,16 +41,20 @@ class Blueprint:
     directories: Mapping[str, tuple[NodeDirectory, ...]]
     files: Mapping[str, tuple[NodeFile, ...]]
     steps: tuple[Step, ...]
+    """In dependency order. Their ``needs`` include the order of the layers."""
     probes: tuple[Probe, ...]
     invariants: tuple[Invariant, ...] = ()
     seats: tuple[Seat, ...] = ()
     members: tuple[Members, ...] = ()
     proofs: tuple[Proof, ...] = ()
     stamps: Stamps = field(default_factory=dict)
+    """For each step that changes a running service: the file that it writes on a node after its gate."""
     distro: Distro | None = None
+    computes: frozenset[str] = frozenset()
+    """The compute-only nodes. They are changed in batches, and skipped if they are down or fail."""
 
     def step(self, name: str) -> Step:
-        """The step of that name; KeyError when there is none."""
+        """The step with that name. Raises KeyError."""
         for step in self.steps:
             if step.name == name:
                 return step
@@ -63,13 +62,15 @@ class Blueprint:
 
     @property
     def needs(self) -> dict[str, tuple[str, ...]]:
-        """Step name -> the names of the steps that must have gone before."""
+        """Each step's name, with the names of the steps that must run before it."""
         return {step.name: step.needs for step in self.steps}
 
 
 def exchange(cluster: Cluster, timers: Timers, layers: Sequence[Layer]) -> Exchange:
-    """Phase one: what the layers of this cluster need from one another, together. Raises ClusterFileError
-    with all that they have against the cluster file."""
+    """Phase one: collect what the layers need from one another.
+
+    Raises ClusterFileError with the findings of all layers.
+    """
     answers: list[Exchange] = []
     findings: list[Finding] = []
     for layer in chosen(cluster, layers):
@@ -83,7 +84,7 @@ def exchange(cluster: Cluster, timers: Timers, layers: Sequence[Layer]) -> Excha
         listeners=tuple(item for answer in answers for item in answer.listeners),
         sql_accounts=tuple(item for answer in answers for item in answer.sql_accounts),
         broker_accounts=tuple(item for answer in answers for item in answer.broker_accounts),
-        # Two layers may ask for one secret, such as an account's password by its owner and by its user.
+        # Two layers may need one secret, such as the provider and the user of an account.
         secrets=tuple(dict.fromkeys(item for answer in answers for item in answer.secrets)),
         resources=sum((answer.resources for answer in answers), Resources()),
         before_resources=tuple(name for answer in answers for name in answer.before_resources),
@@ -100,7 +101,7 @@ def exchange(cluster: Cluster, timers: Timers, layers: Sequence[Layer]) -> Excha
 
 def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
             layers: Sequence[Layer]) -> Blueprint:
-    """Phase two: every layer's contribution, merged and put in order."""
+    """Phase two: merge the layers' contributions and order their steps."""
     site = Site(cluster, timers, secrets, exchange(cluster, timers, layers))
     parts = {layer.name: layer.contribute(site) for layer in chosen(cluster, layers)}
     nodes = tuple(node.name for node in cluster.nodes)
@@ -115,6 +116,7 @@ def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
     blueprint = Blueprint(
         cluster.name, nodes, _without_layers(packages), _without_layers(directories), _without_layers(files),
         steps=ordered_steps(layers, parts, services), probes=(), stamps=stamps, distro=site.distro,
+        computes=compute_only(cluster),
         invariants=tuple(item for part in parts.values() for item in part.invariants),
         seats=tuple(item for part in parts.values() for item in part.seats),
         members=tuple(item for part in parts.values() for item in part.members),
@@ -124,22 +126,27 @@ def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
     return replace(blueprint, probes=probes)
 
 
+def compute_only(cluster: Cluster) -> frozenset[str]:
+    """The nodes whose only role is compute. No quorum, stored data or other node depends on them."""
+    return frozenset(node.name for node in cluster.with_role(COMPUTE) if set(node.roles) == {COMPUTE})
+
+
 def _gates(service: Service, parts: Mapping[str, Contribution]) -> list[Predicate]:
-    """What other layers ask of the service's unit."""
+    """The conditions that other layers add to the service's gate."""
     return [part.gates[service.unit] for part in parts.values() if service.unit in part.gates]
 
 
 def chosen(cluster: Cluster, layers: Sequence[Layer]) -> tuple[Layer, ...]:
-    """The layers that the cluster file asks for, in the order of ``layers``."""
+    """The layers in the cluster file, in the order of ``layers``."""
     return tuple(layer for layer in layers if layer.name in cluster.layers)
 
 
 def _by_node(nodes: Sequence[str], by_layer: Mapping[str, Mapping[str, Sequence[Item]]],
              ) -> dict[str, list[tuple[str, Item]]]:
-    """Node -> (layer, item) of all layers."""
+    """Each node's (layer, item) pairs."""
     for layer, by_node in by_layer.items():
-        if strangers := sorted(set(by_node) - set(nodes)):
-            raise ValueError(f"layer {layer} gives to nodes that the cluster does not have: {strangers}")
+        if unknown := sorted(set(by_node) - set(nodes)):
+            raise ValueError(f"layer {layer} contributes to nodes that are not in the cluster: {unknown}")
     return {node: [(layer, item) for layer, by_node in by_layer.items() for item in by_node.get(node, ())]
             for node in nodes}
 
@@ -150,8 +157,7 @@ def _without_layers(by_node: Mapping[str, Sequence[tuple[str, Item]]]) -> dict[s
 
 def _refuse_shared_paths(files: Mapping[str, Sequence[tuple[str, NodeFile]]],
                          directories: Mapping[str, Sequence[tuple[str, NodeDirectory]]]) -> None:
-    """One path, one content. Several may ask for a directory, or for a file that they share, in the same
-    words."""
+    """Several layers may declare one path only if they declare it identically."""
     for node in files:
         writer: dict[str, tuple[str, NodeFile | NodeDirectory]] = {}
         items: list[tuple[str, NodeFile | NodeDirectory]] = [*directories[node], *files[node]]
@@ -162,12 +168,15 @@ def _refuse_shared_paths(files: Mapping[str, Sequence[tuple[str, NodeFile]]],
 
 
 def _own_probes(blueprint: Blueprint, parts: Mapping[str, Contribution]) -> tuple[Probe, ...]:
-    """What the engine looks at on every node: the paths it manages, packages, and the units of services."""
+    """The engine's probes of every node: managed paths, packages, service units and the distribution."""
     paths: dict[str, list[str]] = {}
     for node in blueprint.nodes:
         stamps = [by_node[node].path for by_node in blueprint.stamps.values() if node in by_node]
         paths[node] = [*(item.path for item in blueprint.directories[node]),
                        *(item.path for item in blueprint.files[node]), *dict.fromkeys(stamps)]
-    units = {node: [service.unit for part in parts.values() for service in part.services
-                    if node in service.nodes] for node in blueprint.nodes}
+    units: dict[str, list[str]] = {node: [] for node in blueprint.nodes}
+    for part in parts.values():
+        for service in part.services:
+            for node in service.nodes:
+                units[node].append(service.unit)
     return (*desired_state.probes(paths, blueprint.packages, units), os_release.probe(blueprint.nodes))

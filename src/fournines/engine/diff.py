@@ -1,4 +1,4 @@
-"""How a file would change, as text that may be shown: a unified diff without any secret. Pure."""
+"""Unified diffs with secrets hidden. No I/O."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ HIDDEN = "(hidden)"
 
 
 def masked_diff(path: str, old: bytes, new: bytes, mask: Mask) -> str:
-    """Unified diff from ``old`` to ``new``; empty where either is not text.
+    """The unified diff from ``old`` to ``new``, or an empty string if either is not text.
 
-    ``mask`` knows the secrets of now, not those of before: a line that begins as one with a secret does has
-    its rest hidden in the old text, and where a secret has a line of its own nothing of either is shown.
+    ``mask`` knows only the current secrets. So if a new line has a secret, the rest of every line with the
+    same prefix is hidden, in the old text too. If a secret has no prefix, neither text is shown.
     """
     import difflib  # only a plan with changed files needs it
 
@@ -21,17 +21,17 @@ def masked_diff(path: str, old: bytes, new: bytes, mask: Mask) -> str:
         before, after = old.decode(), new.decode()
     except UnicodeDecodeError:
         return ""
-    openings = _openings(after, mask)
+    prefixes = _prefixes(after, mask)
     shown_after = [mask(line) for line in after.splitlines()]
-    if "" in openings:
+    if "" in prefixes:
         return f"--- {path}\n+++ {path}\n{HIDDEN}: its lines are secrets"
-    shown_before = [_hide_rest(mask(line), openings) for line in before.splitlines()]
-    shown_after = [_hide_rest(line, openings) for line in shown_after]
+    shown_before = [_hide_rest(mask(line), prefixes) for line in before.splitlines()]
+    shown_after = [_hide_rest(line, prefixes) for line in shown_after]
     return "\n".join(difflib.unified_diff(shown_before, shown_after, path, path, lineterm="", n=2))
 
 
-def _openings(text: str, mask: Mask) -> frozenset[str]:
-    """What comes before the secret in each line that has one."""
+def _prefixes(text: str, mask: Mask) -> frozenset[str]:
+    """The prefix before the secret in each line that has one."""
     found = set()
     for line in text.splitlines():
         shown = mask(line)
@@ -42,8 +42,8 @@ def _openings(text: str, mask: Mask) -> frozenset[str]:
     return frozenset(found)
 
 
-def _hide_rest(line: str, openings: frozenset[str]) -> str:
-    for opening in openings:
-        if line.strip().startswith(opening):
-            return line[:line.index(opening) + len(opening)] + HIDDEN
+def _hide_rest(line: str, prefixes: frozenset[str]) -> str:
+    for prefix in prefixes:
+        if line.strip().startswith(prefix):
+            return line[:line.index(prefix) + len(prefix)] + HIDDEN
     return line

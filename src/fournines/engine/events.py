@@ -1,4 +1,4 @@
-"""What happens during an apply, as values: the journal writes them down, the view shows them."""
+"""The events of an apply. They are written to the journal and shown as progress."""
 
 from __future__ import annotations
 
@@ -9,16 +9,18 @@ from typing import TypeAlias
 
 @dataclass(frozen=True, slots=True)
 class ApplyBegan:
-    """``resumes`` says where an earlier apply stopped; empty where none did."""
+    """The first event."""
 
     cluster: str
     actions: int
+    """The number of planned actions."""
     resumes: str = ""
+    """Where the previous apply stopped, or empty if it completed."""
 
 
 @dataclass(frozen=True, slots=True)
 class StepBegan:
-    """Everything that the step needs has gone."""
+    """All steps that this one needs have ended."""
 
     step: str
     why: str
@@ -35,19 +37,21 @@ class ActionBegan:
 
 @dataclass(frozen=True, slots=True)
 class ActionWaiting:
-    """The requests are done, the gate is not open yet."""
+    """The step is waiting for a condition on the node, and what it finds has changed."""
 
     step: str
     node: str
     waiting_for: str
+    """The expected condition."""
     last_seen: str
+    """What was found instead."""
     elapsed_s: float
     timeout_s: float
 
 
 @dataclass(frozen=True, slots=True)
 class ActionDone:
-    """The node is as the step wants it."""
+    """The step succeeded on the node."""
 
     step: str
     node: str
@@ -56,7 +60,7 @@ class ActionDone:
 
 @dataclass(frozen=True, slots=True)
 class ActionSkipped:
-    """Nothing was done on the node: already so when it was reached, or something before it failed."""
+    """The step did not run on the node: it was already done, or it failed on an earlier node."""
 
     step: str
     node: str
@@ -65,32 +69,50 @@ class ActionSkipped:
 
 @dataclass(frozen=True, slots=True)
 class ActionFailed:
-    """The node is not as the step wants it; ``hint`` says what to do."""
+    """The step failed on the node."""
 
     step: str
     node: str
     problem: str
     hint: str
+    """What to do about it."""
 
 
 @dataclass(frozen=True, slots=True)
 class StepSkipped:
-    """Not begun, because a step that it needs did not succeed."""
+    """The step was not run because one that it needs failed, or it was stopped after breaking nodes."""
 
     step: str
     because: str
 
 
 @dataclass(frozen=True, slots=True)
+class StepEnded:
+    """The step has nothing more to run, whether or not it succeeded."""
+
+    step: str
+    elapsed_s: float
+    """Seconds since the apply began."""
+
+
+@dataclass(frozen=True, slots=True)
+class NodeSkipped:
+    """A compute-only node is unreachable or has failed. The apply goes on without it."""
+
+    node: str
+    because: str
+
+
+@dataclass(frozen=True, slots=True)
 class CheckBegan:
-    """Every step is done; that many invariants are judged."""
+    """All steps have ended, and the final check of the invariants starts."""
 
     invariants: int
 
 
 @dataclass(frozen=True, slots=True)
 class CheckWaiting:
-    """Some invariant does not hold yet."""
+    """An invariant does not hold yet."""
 
     last_seen: str
     elapsed_s: float
@@ -98,29 +120,36 @@ class CheckWaiting:
 
 
 CARRIED_OUT = ("done", "not whole")
-"""The outcomes of an apply whose every action is done: the next has nothing to go on with."""
+"""The outcomes after which every action is done, so that the next apply has nothing to resume."""
 
 
 @dataclass(frozen=True, slots=True)
 class ApplyEnded:
-    """``outcome`` is ``done``, ``not whole``, ``failed`` or ``interrupted``; the counts are of actions. For
-    each invariant that must hold and does not ``missing`` says what is wrong; empty unless ``not whole``."""
+    """The last event, and the result of the apply."""
 
     outcome: str
+    """``done``, ``partial`` (compute-only nodes were skipped), ``not whole`` (the steps ran, but an invariant
+    fails), ``failed`` or ``interrupted``."""
     seconds: float
     done: int
+    """The number of actions that succeeded."""
     already: int
+    """The number that turned out to be unnecessary."""
     failed: int
+    """The number that failed."""
     skipped: int
+    """The number that were not started."""
     missing: tuple[str, ...] = ()
+    """The required invariants that fail or are unknown, each with its reason."""
 
 
 Event: TypeAlias = (ApplyBegan | StepBegan | ActionBegan | ActionWaiting | ActionDone | ActionSkipped
-                    | ActionFailed | StepSkipped | CheckBegan | CheckWaiting | ApplyEnded)
+                    | ActionFailed | StepSkipped | StepEnded | NodeSkipped | CheckBegan | CheckWaiting
+                    | ApplyEnded)
 
 
 def masked(event: Event, mask: Callable[[str], str]) -> Event:
-    """The event with ``mask`` laid over every text in it."""
+    """The event with ``mask`` applied to all of its text."""
     values = {item.name: getattr(event, item.name) for item in fields(event)}
     texts: dict[str, object] = {name: mask(value) for name, value in values.items() if isinstance(value, str)}
     texts |= {name: tuple(map(mask, value)) for name, value in values.items() if isinstance(value, tuple)}

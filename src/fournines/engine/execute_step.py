@@ -1,4 +1,4 @@
-"""One step on one node: look again, judge, ask the node, wait for the gate, leave the stamp."""
+"""Run one step on one node: observe, decide, send the requests, wait for the gate, write the stamp."""
 
 from __future__ import annotations
 
@@ -29,13 +29,13 @@ from fournines.errors import GateTimeout, Interrupted, Refused, RequestFailed
 from fournines.nodes.node import Node
 
 Tell = Callable[[Event], None]
-PATIENCE_S = 60.0   # a busy node answers late, and work of hours may go on beside the question
+PATIENCE_S = 60.0   # the probe timeout: a node that is copying data answers slowly
 DAEMON_RELOAD = Unit("daemon-reload")
 _BATCH_BYTES = 4 << 20
 
 
 class Acting:
-    """What is needed to act: the blueprint, the nodes, who is told, and whether to stop."""
+    """Runs the actions of one apply."""
 
     def __init__(self, blueprint: Blueprint, nodes: Mapping[str, Node], tell: Tell,
                  stop: asyncio.Event) -> None:
@@ -43,13 +43,13 @@ class Acting:
         self._reloads = {name: Reloads(node) for name, node in nodes.items()}
 
     async def act(self, step: Step, planned_for: str) -> str:
-        """Carry the step out on one node; empty, or why there was nothing left to do.
+        """Run the step on one node. Return an empty string, or the reason why it was unnecessary.
 
-        FIRST chooses its node again, since earlier steps may have shown which is the right one. Raises
-        ``Refused`` (the guard does not hold, a node is unknown), ``Interrupted``, ``GateTimeout`` and
-        ``NodeError``.
+        A FIRST step chooses its node again, because earlier steps may have changed the right choice. Raises
+        ``Refused`` if the precondition fails or a node's state is unknown; also ``Interrupted``,
+        ``GateTimeout`` and ``NodeError``.
         """
-        # Of files, packages and units there is always something to say; unknown is taken for not so.
+        # These probes should always answer. Retry them, because no answer would count as not up to date.
         snapshot = await observe_twice(
             self._nodes, self._blueprint.probes, self._conditions(step, planned_for),
             (FILES, PACKAGES, UNITS), timeout_s=PATIENCE_S)
@@ -60,16 +60,16 @@ class Acting:
         self._refuse(step, decision, snapshot)
         node = decision.node
         self._tell(ActionBegan(step.name, node, decision.because))
-        await self._ask(node, still_needed(step.do[node], snapshot, node))
+        await self._run(node, still_needed(step.do[node], snapshot, node))
         if step.until is not None:
             await self._wait(step, node, step.until)
         stamp = self._blueprint.stamps.get(step.name, {}).get(node)
         if stamp is not None:
-            await self._ask(node, writes([stamp]))
+            await self._run(node, writes([stamp]))
         return ""
 
     def _conditions(self, step: Step, node: str) -> frozenset[Asked]:
-        """What has to be seen to decide about the step, and to leave out what is already there."""
+        """The probes needed to decide the step and to leave out requests that are already satisfied."""
         pairs: set[Asked] = set()
         for each in candidates(step) if step.on is On.FIRST else (node,):
             pairs |= consulted((step.unless, step.only_if), each, self._blueprint.nodes)
@@ -82,77 +82,87 @@ class Acting:
     def _refuse(self, step: Step, decision: Decision, snapshot: Snapshot) -> None:
         if decision.verdict is DecisionKind.UNKNOWN:
             raise Refused(f"refused: {decision.because}",
-                          hint="bring the node back, then apply again: nothing is changed beside an unknown")
+                          hint="bring the node back, then apply again; a step does not run on unknown state")
         if step.only_if is None:
             return
         guard = step.only_if.judge(snapshot, decision.node)
         if guard.truth is not True:
-            raise Refused(f"refused: it must hold that {step.only_if}, and this {not_true(guard)}: "
-                          f"{guard.because}", hint=step.refusal)
+            raise Refused(f"refused: the precondition {not_true(guard)}\n"
+                          f"expected: {step.only_if}\nfound: {guard.because}", hint=step.refusal)
 
     async def settle(self, step: Step, node: str) -> None:
-        """Between two nodes of a rolling step, wait until the guard of the next holds: the member that was
-        just touched serves again, and may not be whole yet. What does not come in time is left to the guard
-        to refuse."""
+        """Before the next node of a rolling step, wait for its precondition.
+
+        The previous member serves again but may still be catching up. After a timeout, ``act`` refuses.
+        """
         if step.only_if is not None and step.until is not None:
             with suppress(GateTimeout, Interrupted):
                 await self._wait(step, node, Gate(step.only_if, step.until.timeout_s))
 
+    async def gate_holds(self, step: Step, node: str) -> bool:
+        """Whether the step has a gate and it holds on the node now."""
+        if step.until is None:
+            return False
+        snapshot = await self._observe(consulted((step.until.holds,), node, self._blueprint.nodes))
+        return step.until.holds.judge(snapshot, node).truth is True
+
     async def _observe(self, pairs: frozenset[Asked]) -> Snapshot:
         return await observe(self._nodes, self._blueprint.probes, pairs, timeout_s=PATIENCE_S)
 
-    async def _ask(self, name: str, requests: Sequence[Request]) -> None:
-        """The requests in order, each only when those before it have succeeded."""
+    async def _run(self, name: str, requests: Sequence[Request]) -> None:
+        """Send the requests in order, and stop at the first failure."""
         for batch in _batches(requests):
             if self._stop.is_set():
-                raise Interrupted("told to stop", hint="the same apply goes on from here")
+                raise Interrupted("interrupted", hint="run the same command to continue")
             if batch == [DAEMON_RELOAD]:
                 await self._reloads[name].after_now()
                 continue
-            await _carry_out(self._nodes[name], batch)
+            await _send(self._nodes[name], batch)
 
     async def _wait(self, step: Step, node: str, gate: Gate) -> None:
         pairs = consulted((gate.holds,), node, self._blueprint.nodes)
 
-        async def look() -> Judgement:
+        async def poll() -> Judgement:
             return gate.holds.judge(await self._observe(pairs), node)
 
         def progress(last_seen: str, elapsed_s: float) -> None:
             self._tell(ActionWaiting(step.name, node, waiting_for, last_seen, elapsed_s, gate.timeout_s))
 
         waiting_for = f"{node}: {gate.holds}"
-        await wait_until(look, waiting_for, gate.timeout_s, progress=progress, stop=self._stop)
+        await wait_until(poll, waiting_for, gate.timeout_s, progress=progress, stop=self._stop)
 
 
 class Reloads:
-    """daemon-reload on one node, for all who need it: it takes a second, and many steps write unit files at
-    the same time. One that begins after all of them have written serves them all."""
+    """Shares ``systemctl daemon-reload`` on one node between concurrent steps.
+
+    A reload takes a second, and one that starts after several steps have written their files serves them all.
+    """
 
     def __init__(self, node: Node) -> None:
         self._node = node
-        self._one_at_a_time = asyncio.Lock()
-        self._asked = self._served = 0
+        self._lock = asyncio.Lock()
+        self._requested = self._served = 0
 
     async def after_now(self) -> None:
-        """Returns once a reload has been done that began after this call."""
-        self._asked += 1
-        mine = self._asked
-        async with self._one_at_a_time:
+        """Return once a reload that started after this call has finished."""
+        self._requested += 1
+        mine = self._requested
+        async with self._lock:
             if self._served >= mine:
                 return
-            serves = self._asked
-            await _carry_out(self._node, [DAEMON_RELOAD])
+            serves = self._requested
+            await _send(self._node, [DAEMON_RELOAD])
             self._served = serves
 
 
-async def _carry_out(node: Node, batch: Sequence[Request]) -> None:
+async def _send(node: Node, batch: Sequence[Request]) -> None:
     for request, reply in zip(batch, await node.ask(batch), strict=True):
         if isinstance(reply, Failed):
             raise RequestFailed(node.name, f"{request.describe()}: {reply.reason}")
 
 
 def _batches(requests: Sequence[Request]) -> Iterator[list[Request]]:
-    """Files and directories travel together, up to a size: half of them hurts nothing. Others go alone."""
+    """Group files and directories up to a size, as a partly written group is harmless. Others go alone."""
     batch: list[Request] = []
     size = 0
     for request in requests:

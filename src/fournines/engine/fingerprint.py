@@ -1,10 +1,11 @@
-"""A digest of all in a Blueprint that makes a difference to a node: a saved plan knows its own by it."""
+"""A digest of everything in a Blueprint that affects a node. It ties a saved plan to its blueprint."""
 
 from __future__ import annotations
 
 import hashlib
 import json
 
+from fournines.blueprint.files import digest
 from fournines.blueprint.requests import WriteFile
 from fournines.blueprint.steps import Step
 from fournines.engine.compile import Blueprint
@@ -26,7 +27,7 @@ def fingerprint(blueprint: Blueprint) -> str:
 
 def _step(step: Step) -> list[object]:
     gate = [str(step.until.holds), step.until.timeout_s] if step.until else []
-    does = {node: [[request.describe(), hashlib.sha256(request.content).hexdigest()]
+    does = {node: [[request.describe(), digest(request.content)]
                    if isinstance(request, WriteFile) else request.to_wire() for request in requests]
             for node, requests in step.do.items()}
     return [step.name, step.on, does, str(step.unless), str(step.only_if), gate, step.needs]

@@ -1,4 +1,4 @@
-"""Order out of needs: levels, ancestors and ends of a graph of names. Pure; knows nothing of the domain."""
+"""Ordering in a dependency graph of names. No I/O."""
 
 from __future__ import annotations
 
@@ -6,23 +6,25 @@ from collections.abc import Collection, Iterable, Mapping
 
 
 class Cycle(ValueError):
-    """Some names need each other in a circle; ``path`` walks it once."""
+    """A dependency cycle. ``path`` goes around it once."""
 
     def __init__(self, path: tuple[str, ...]) -> None:
-        super().__init__(f"a circle of needs: {' -> '.join(path)}")
+        super().__init__(f"a dependency cycle: {' -> '.join(path)}")
         self.path = path
 
 
 def levels(needs: Mapping[str, Collection[str]]) -> tuple[tuple[str, ...], ...]:
-    """Names in waves: each is one wave after the latest of those it needs. Names of a wave keep the order of
-    ``needs``, so equal graphs give equal answers. Raises ``Cycle``, or KeyError for a need that is no key."""
+    """Group the names into waves, each name one wave after the last that it needs.
+
+    Within a wave, names keep the order of ``needs``. Raises ``Cycle``, or KeyError for an unknown name.
+    """
     level: dict[str, int] = {}
     waiting = dict(needs)
     depth = 0
     while waiting:
         ready = [name for name, wanted in waiting.items() if all(need in level for need in wanted)]
         if not ready:
-            raise Cycle(_circle(waiting))
+            raise Cycle(_cycle(waiting))
         level.update(dict.fromkeys(ready, depth))
         for name in ready:
             del waiting[name]
@@ -31,7 +33,7 @@ def levels(needs: Mapping[str, Collection[str]]) -> tuple[tuple[str, ...], ...]:
 
 
 def ancestors(needs: Mapping[str, Collection[str]], name: str) -> frozenset[str]:
-    """Everything that must have gone before ``name``, directly or not."""
+    """Everything that ``name`` needs, directly or indirectly."""
     found: set[str] = set()
     queue = list(needs[name])
     while queue:
@@ -43,20 +45,20 @@ def ancestors(needs: Mapping[str, Collection[str]], name: str) -> frozenset[str]
 
 
 def ends(needs: Mapping[str, Collection[str]], among: Iterable[str]) -> tuple[str, ...]:
-    """Those of ``among`` that no other of them needs: when these have gone, all have."""
+    """The names in ``among`` that no other of them needs. Waiting for these waits for all."""
     names = tuple(among)
     needed = {need for name in names for need in needs[name]}
     return tuple(name for name in names if name not in needed)
 
 
 def starts(needs: Mapping[str, Collection[str]], among: Iterable[str]) -> tuple[str, ...]:
-    """Those of ``among`` that need no other of them: what must wait for them to wait for all."""
+    """The names in ``among`` that need no other of them. Delaying these delays all."""
     names = tuple(among)
     return tuple(name for name in names if not set(needs[name]) & set(names))
 
 
-def _circle(needs: Mapping[str, Collection[str]]) -> tuple[str, ...]:
-    """One circle among names of which each needs another of them."""
+def _cycle(needs: Mapping[str, Collection[str]]) -> tuple[str, ...]:
+    """Find one cycle among names that each need another of them."""
     name = next((name for name, wanted in needs.items() if any(need in needs for need in wanted)), None)
     if name is None:
         missing = sorted({need for wanted in needs.values() for need in wanted} - set(needs))

@@ -1,4 +1,4 @@
-"""The journal of applies: one file each, a JSON line per event, on the disk before the next thing happens."""
+"""The journal: one file per apply, with a line of JSON per event. Each line is flushed to disk at once."""
 
 from __future__ import annotations
 
@@ -21,19 +21,20 @@ from fournines.engine.events import (
 )
 from fournines.errors import FourninesError
 
+_SHOWN = 5
 _FLAGS = os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_APPEND | os.O_CLOEXEC
 _ENDS_AN_ACTION = frozenset(kind.__name__ for kind in (ActionDone, ActionFailed, ActionSkipped))
 
 
 class Journal:
-    """A journal in the state directory of a cluster, for its owner alone; made with the first event."""
+    """A private journal file in the cluster's state directory, created at the first event."""
 
     def __init__(self, state: Path) -> None:
         self.path = state / "journal" / f"{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}.jsonl"
         self._descriptor = -1
 
     def write(self, event: Event) -> None:
-        """Returns once the event is on the disk. Raises ``FourninesError`` where it cannot be."""
+        """Append the event and flush it to disk. Raises ``FourninesError``."""
         at = datetime.now(UTC).isoformat(timespec="milliseconds")
         line = json.dumps({"at": at, "event": type(event).__name__, **asdict(event)})
         try:
@@ -44,7 +45,7 @@ class Journal:
             os.fsync(self._descriptor)
         except OSError as problem:
             raise FourninesError(f"{self.path}: {problem.strerror}",
-                                 hint="nothing is done without a journal: make room for it") from problem
+                                 hint="apply needs its journal: free space, or make it writable") from problem
 
     def __enter__(self) -> Journal:
         return self
@@ -56,24 +57,27 @@ class Journal:
 
 @dataclass(frozen=True, slots=True)
 class LastRun:
-    """What the newest journal tells: how that apply ended, and the actions that were under way when it did.
-    ``outcome`` is that of ``ApplyEnded``, or ``killed`` where there was no end."""
+    """The most recent apply, according to its journal."""
 
     began: str
+    """The time of its first event."""
     outcome: str
+    """That of ``ApplyEnded``, or ``killed`` if there is no such event."""
     under_way: tuple[str, ...]
+    """The actions that began and did not succeed, as ``STEP on NODE``."""
 
     @property
     def resumes(self) -> str:
-        """In a sentence where the next apply goes on; empty where the last one left nothing to do."""
+        """A sentence about where it stopped, or an empty string if it completed."""
         if self.outcome in CARRIED_OUT:
             return ""
-        where = f" during: {', '.join(self.under_way)}" if self.under_way else ""
+        more = f" and {len(self.under_way) - _SHOWN} more" if len(self.under_way) > _SHOWN else ""
+        where = f" during: {', '.join(self.under_way[:_SHOWN])}{more}" if self.under_way else ""
         return f"the apply of {self.began} was not completed ({self.outcome}){where}"
 
 
 def last_run(state: Path) -> LastRun | None:
-    """The newest apply of the cluster; None where there was none."""
+    """The most recent apply of the cluster, or None."""
     folder = state / "journal"
     paths = sorted(folder.glob("*.jsonl")) if folder.is_dir() else []
     for path in reversed(paths):
@@ -86,7 +90,7 @@ def _entries(path: Path) -> Iterator[Mapping[str, object]]:
     for line in path.read_text(encoding="utf-8", errors="replace").splitlines():
         try:
             entry = json.loads(line)
-        except ValueError:   # the line that was being written when the power went
+        except ValueError:   # a partial line from a power cut
             continue
         if isinstance(entry, dict):
             yield entry

@@ -1,4 +1,4 @@
-"""One apply at a time: a lock on the state directory of the cluster, which says who holds it."""
+"""A lock on the cluster's state directory, so that only one run changes the cluster at a time."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ from fournines.errors import FourninesError, Refused
 
 @contextmanager
 def only_one(state: Path, what: str) -> Iterator[None]:
-    """Hold the lock for the time of the block; ``what`` is shown to those who come meanwhile.
+    """Hold the lock during the block. Other runs see ``what`` in their error message.
 
-    The kernel lets go of it however this process ends. Raises ``Refused`` where another process holds it.
+    The kernel releases it however this process ends. Raises ``Refused`` if another process holds it.
     """
     try:
         make_private_directory(state)
@@ -34,29 +34,29 @@ def only_one(state: Path, what: str) -> Iterator[None]:
         except BlockingIOError:
             raise Refused(f"another run is under way: {_holder(descriptor)}",
                           hint="wait for it to end, or stop it with Ctrl-C where it runs") from None
-        _sign(descriptor, what)
+        _record_holder(descriptor, what)
         yield
     finally:
         os.close(descriptor)
 
 
-def _sign(descriptor: int, what: str) -> None:
-    who = {"what": what, "user": _user(), "pid": os.getpid(), "host": socket.gethostname(),
-           "since": datetime.now(UTC).isoformat(timespec="seconds")}
+def _record_holder(descriptor: int, what: str) -> None:
+    holder = {"what": what, "user": _user(), "pid": os.getpid(), "host": socket.gethostname(),
+              "since": datetime.now(UTC).isoformat(timespec="seconds")}
     os.ftruncate(descriptor, 0)
-    os.pwrite(descriptor, json.dumps(who).encode(), 0)
+    os.pwrite(descriptor, json.dumps(holder).encode(), 0)
 
 
 def _user() -> str:
     try:
         return getpass.getuser()
-    except (KeyError, OSError):   # a number without a name, as in a container
+    except (KeyError, OSError):   # a UID without a name, as in a container
         return str(os.getuid())
 
 
 def _holder(descriptor: int) -> str:
     try:
-        who = json.loads(os.pread(descriptor, 4096, 0))
-        return f"{who['what']} by {who['user']} on {who['host']}, process {who['pid']}, since {who['since']}"
-    except (ValueError, KeyError, TypeError):   # it has the lock and has not signed yet
-        return "just begun"
+        held = json.loads(os.pread(descriptor, 4096, 0))
+        return "{what} by {user} on {host}, process {pid}, since {since}".format_map(held)
+    except (ValueError, KeyError, TypeError):   # the holder has not recorded itself yet
+        return "it has just started"

@@ -1,10 +1,10 @@
-"""Observe: put the probes to the nodes, one batched request each, and type the answers into a Snapshot."""
+"""Run probes on the nodes, with one round trip per node, and parse the replies into a Snapshot."""
 
 from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from fournines.blueprint.predicate import Predicate
@@ -17,25 +17,25 @@ from fournines.nodes.node import Node
 OBSERVE_TIMEOUT_S = 20.0
 LONGEST_REST_S = 0.25
 Asked = tuple[str, str]
-"""(node, probe): one probe put to one node."""
+"""A (node, probe) pair."""
 
 
 async def observe(nodes: Mapping[str, Node], probes: Sequence[Probe], only: Collection[Asked] | None = None,
                   *, timeout_s: float = OBSERVE_TIMEOUT_S, gently: bool = False) -> Snapshot:
-    """Ask every node its probes at once; with ``only``, no more than those and no other node.
+    """Run the probes on all nodes concurrently. ``only`` restricts them to those pairs and their nodes.
 
-    A node that cannot be reached, or does not answer within ``timeout_s`` beyond what the requests themselves
-    may take, becomes ``Gone``; a failed request or an unreadable reply ``Absent``. ``gently``: each node is
-    asked one thing after another with rests between, for who measures what its clients wait for.
+    A node is ``Gone`` if it is unreachable, or does not answer within ``timeout_s`` plus the requests' own
+    timeouts. A failed request or unreadable reply is ``Absent``. With ``gently``, each node's probes run in
+    turn with pauses, so that they do not disturb a drill's measurements.
     """
-    async def look(name: str, node: Node) -> Mapping[str, object] | Gone:
+    async def probe_node(name: str, node: Node) -> Mapping[str, object] | Gone:
         mine = [probe for probe in probes if name in probe.requests
                 and (only is None or (name, probe.name) in only)]
-        return await _look(name, node, mine, timeout_s, gently)
+        return await _probe_node(name, node, mine, timeout_s, gently)
 
-    concerned = None if only is None else {node for node, _ in only}
-    asked = {name: node for name, node in nodes.items() if concerned is None or name in concerned}
-    answers = await asyncio.gather(*(look(name, node) for name, node in asked.items()))
+    concerned = nodes if only is None else sorted({name for name, _ in only if name in nodes})
+    asked = {name: nodes[name] for name in concerned}
+    answers = await asyncio.gather(*(probe_node(name, node) for name, node in asked.items()))
     found = dict(zip(asked, answers, strict=True))
     return Snapshot({name: answer for name, answer in found.items() if not isinstance(answer, Gone)},
                     {name: answer for name, answer in found.items() if isinstance(answer, Gone)})
@@ -44,8 +44,9 @@ async def observe(nodes: Mapping[str, Node], probes: Sequence[Probe], only: Coll
 async def observe_twice(nodes: Mapping[str, Node], probes: Sequence[Probe],
                         only: Collection[Asked] | None = None, again: Collection[str] | None = None, *,
                         timeout_s: float = OBSERVE_TIMEOUT_S) -> Snapshot:
-    """The same for who acts on the answers, or ends with a verdict on them: what gave none is asked a second
-    time, for a node that was out of breath for a moment lacks nothing. With ``again``, of these probes only.
+    """Like ``observe``, but retry unanswered probes once, or only those named in ``again``.
+
+    Use it before acting or giving a verdict, so that a briefly overloaded node does not count as broken.
     """
     first = await observe(nodes, probes, only, timeout_s=timeout_s)
     silent = {(node, probe) for node, answers in first.values.items() for probe, answer in answers.items()
@@ -53,11 +54,11 @@ async def observe_twice(nodes: Mapping[str, Node], probes: Sequence[Probe],
     return first.merged(await observe(nodes, probes, silent, timeout_s=timeout_s)) if silent else first
 
 
-async def _look(name: str, node: Node, probes: Sequence[Probe], timeout_s: float,
+async def _probe_node(name: str, node: Node, probes: Sequence[Probe], timeout_s: float,
                 gently: bool) -> Mapping[str, object] | Gone:
     requests: list[Request] = []
     for probe in probes:
-        if probe.requests[name] not in requests:   # several probes may read one answer
+        if probe.requests[name] not in requests:   # several probes may share one request
             requests.append(probe.requests[name])
     try:
         replies = (await _one_by_one(node, requests, timeout_s) if gently
@@ -68,8 +69,10 @@ async def _look(name: str, node: Node, probes: Sequence[Probe], timeout_s: float
 
 
 async def _one_by_one(node: Node, requests: Sequence[Request], timeout_s: float) -> list[Reply]:
-    """With a rest after each that is as long as it took: half of the processor that it used is for others.
-    What waits uses none, so the next does not wait for it."""
+    """Pause after each request for as long as it took, which leaves half of the CPU to others.
+
+    A slow request is presumably waiting and not computing, so the next one starts beside it.
+    """
     asked: list[asyncio.Task[list[Reply]]] = []
     try:
         for request in requests:
@@ -87,16 +90,34 @@ async def _one_by_one(node: Node, requests: Sequence[Request], timeout_s: float)
 
 def _typed(probe: Probe, reply: Reply) -> object:
     if isinstance(reply, Failed):
-        return Absent("; ".join(reply.reason.split("\n")))   # it becomes a part of a sentence
+        return Absent("; ".join(reply.reason.split("\n")))   # it is quoted within one line
     try:
         return probe.parse(reply)
-    except ValueError as problem:   # Unreadable, or what int() and json say of the same thing
+    except ValueError as problem:   # Unreadable, or an error of int() or json
         return Absent(f"unreadable: {problem}")
+
+
+class _NoValues(Mapping[str, Mapping[str, object]]):
+    """Maps each node to no values. Unlike a dict, it takes constant time to create."""
+
+    def __init__(self, nodes: Collection[str]) -> None:
+        self._nodes = nodes
+
+    def __getitem__(self, node: str) -> Mapping[str, object]:
+        if node not in self._nodes:
+            raise KeyError(node)
+        return {}
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._nodes)
+
+    def __len__(self) -> int:
+        return len(self._nodes)
 
 
 @dataclass(frozen=True, slots=True)
 class _Recorder(Snapshot):
-    """A snapshot that knows nothing and remembers what it was asked."""
+    """An empty snapshot that records which values are read."""
 
     asked: set[Asked] = field(default_factory=set)
 
@@ -106,8 +127,8 @@ class _Recorder(Snapshot):
 
 
 def consulted(predicates: Iterable[Predicate | None], node: str, nodes: Iterable[str]) -> frozenset[Asked]:
-    """What has to be observed to judge the predicates for ``node``; ``nodes`` are all there are."""
-    recorder = _Recorder({each: {} for each in nodes}, {})
+    """The probes needed to evaluate the predicates for ``node``. ``nodes`` are all nodes of the cluster."""
+    recorder = _Recorder(_NoValues(nodes if isinstance(nodes, Collection) else tuple(nodes)), {})
     for predicate in predicates:
         if predicate is not None:
             predicate.judge(recorder, node)
@@ -115,7 +136,6 @@ def consulted(predicates: Iterable[Predicate | None], node: str, nodes: Iterable
 
 
 def consulted_by(steps: Iterable[Step], nodes: Collection[str]) -> frozenset[Asked]:
-    """What has to be observed to plan the steps: what judges whether each is needed and may be done. Less
-    than what ``verify`` looks at, which tries the services out."""
+    """The probes needed to plan the steps. These are fewer than ``verify`` runs to exercise the services."""
     return frozenset(pair for step in steps for node in step.do
                      for pair in consulted((step.unless, step.only_if), node, nodes))

@@ -6,6 +6,7 @@ import base64
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from fournines.blueprint.node_names import name_list
 from fournines.blueprint.requests import JsonValue, ReadFile
 from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.cluster.notation import one_line
@@ -48,7 +49,7 @@ def mismatches(distro: Distro, nodes: Iterable[str], snapshot: Snapshot) -> tupl
             others.setdefault(seen, []).append(node)
     return tuple(
         Finding(Severity.ERROR, f"release {distro.release} needs {distro.title}, but {PATH} says "
-                                f"{seen.name} on {', '.join(names)}", remedy=_remedy(distro, seen))
+                                f"{seen.name} on {name_list(names)}", remedy=_remedy(distro, seen))
         for seen, names in others.items())
 
 

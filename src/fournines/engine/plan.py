@@ -1,4 +1,4 @@
-"""Plan: what would be done, where and why, as a value that can be shown, saved and compared."""
+"""Plan: the actions of an apply, as a value that can be shown, saved and compared."""
 
 from __future__ import annotations
 
@@ -10,58 +10,70 @@ from fournines.findings import Finding
 
 @dataclass(frozen=True, slots=True)
 class FileChange:
-    """A file or directory that will be written. ``drift`` says what is wrong with it now. ``diff`` is a
-    unified diff with secrets masked; empty for a new or secret file, and where the content is as wanted.
-    ``rewrites`` where a file is there already."""
+    """A file or directory that will be written."""
 
     path: str
     drift: str
+    """How it differs from the desired state."""
     diff: str = ""
+    """A unified diff with secrets masked. Empty for a new or secret file, or if the content stays."""
     secret: bool = False
+    """The whole file is secret."""
     rewrites: bool = False
+    """The file exists already."""
 
 
 @dataclass(frozen=True, slots=True)
 class Action:
-    """One step on one node. ``does`` is a line for each request; ``guard`` what must hold at the moment of
-    acting, and how it stands now; ``gate`` what is waited for afterwards; both empty where there is none."""
+    """One step on one node."""
 
     step: str
     node: str
     reason: str
+    """Why the node needs it."""
     does: tuple[str, ...]
+    """One line per request."""
     changes: tuple[FileChange, ...] = ()
     guard: str = ""
+    """The precondition and its current state, if there is one."""
     gate: str = ""
+    """The condition to wait for afterwards, if there is one."""
 
 
 @dataclass(frozen=True, slots=True)
 class PlannedStep:
-    """A step with at least one node to act on; ``actions`` are in the order in which the nodes are taken."""
+    """A step that has at least one action."""
 
     name: str
     on: On
     why: str
     actions: tuple[Action, ...]
+    """In the order in which they start."""
+    batch: int = 0
+    """For a rolling step: the most compute-only nodes that it changes at once. 0 if it changes none."""
 
 
 @dataclass(frozen=True, slots=True)
 class Wave:
-    """Steps of which none needs another."""
+    """Steps that do not depend on one another."""
 
     steps: tuple[PlannedStep, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """``blueprint`` is the digest of the blueprint, and ``relied_on`` the facts, from which it was made:
-    (node, fact, what was there). ``blocking`` says why it may not be applied; empty where it may."""
+    """What an apply would do."""
 
     cluster: str
     blueprint: str
+    """The fingerprint of the blueprint that it was made from."""
     waves: tuple[Wave, ...]
     blocking: tuple[Finding, ...] = ()
+    """The reasons why it may not be applied, if any."""
     relied_on: tuple[tuple[str, str, str], ...] = ()
+    """The observations that it was made from, as (node, fact, value)."""
+    skipped: tuple[tuple[str, str], ...] = ()
+    """The unreachable compute-only nodes, as (node, reason). It has no actions for them."""
 
     @property
     def steps(self) -> tuple[PlannedStep, ...]:
@@ -75,5 +87,5 @@ class Plan:
 
     @property
     def exit_code(self) -> int:
-        """0 nothing to do, 2 changes, 1 may not be applied."""
-        return 1 if self.blocking else 2 if self.waves else 0
+        """1 if blocked, else 2 with changes, else 1 with skipped nodes, else 0."""
+        return 1 if self.blocking else 2 if self.waves else 1 if self.skipped else 0

@@ -1,4 +1,4 @@
-"""A Plan as JSON and back. It holds no file contents: apply compiles the blueprint again, and compares."""
+"""Save and load plans as JSON. They have no file contents: apply compiles again and compares fingerprints."""
 
 from __future__ import annotations
 
@@ -28,17 +28,17 @@ def as_data(plan: Plan) -> dict[str, object]:
 
 
 def save(plan: Plan, cluster_file: Path, path: Path) -> None:
-    """Write the plan for a later ``apply PATH``, readable by its owner alone."""
+    """Write the plan for a later ``apply PATH``, with mode 0600."""
     data = {"cluster_file": str(cluster_file), **as_data(plan)}
     try:
         write_durably(path, json.dumps(data, indent=1).encode() + b"\n")
     except OSError as problem:
         raise FourninesError(f"{path}: {problem.strerror}",
-                             hint="choose a file that can be written") from problem
+                             hint="choose a writable path") from problem
 
 
 def load(path: Path) -> SavedPlan:
-    """What was saved; ``FourninesError`` where the file is no plan."""
+    """Read a saved plan. Raises ``FourninesError`` if the file is not one."""
     from pydantic import TypeAdapter, ValidationError  # only a saved plan needs it
 
     try:
@@ -56,16 +56,17 @@ def load(path: Path) -> SavedPlan:
 
 
 def refuse_stale(saved: Plan, fresh: Plan) -> None:
-    """``fresh`` is the plan made just now. Raises ``PlanStale`` naming what has changed since the other."""
+    """Raise ``PlanStale``, naming the differences, if ``fresh`` relies on other facts than ``saved``."""
     if saved.cluster != fresh.cluster:
         raise Refused(f"the plan is for the cluster {saved.cluster}, the file describes {fresh.cluster}",
                       hint="give the cluster file that the plan was made from")
-    again = "look at a new plan: fournines plan"
+    again = "make a new plan: fournines plan"
     if saved.blueprint != fresh.blueprint:
         raise PlanStale("the cluster file, a secret or this program has changed since the plan was made",
                         hint=again)
-    now = {(node, fact): seen for node, fact, seen in fresh.relied_on}
-    then = {(node, fact): seen for node, fact, seen in saved.relied_on}
+    skipped = dict(fresh.skipped)   # nothing will be done on them
+    now = {(node, fact): seen for node, fact, seen in fresh.relied_on if node not in skipped}
+    then = {(node, fact): seen for node, fact, seen in saved.relied_on if node not in skipped}
     changed = [f"{key[0]}: {key[1]} was {then.get(key, 'unknown')}, is {now.get(key, 'unknown')}"
                for key in {**then, **now} if then.get(key) != now.get(key)]
     if changed:

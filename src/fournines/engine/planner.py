@@ -1,17 +1,20 @@
-"""From a Blueprint and a Snapshot to a Plan. Pure: the same input gives the same plan, to the byte."""
+"""Make a Plan from a Blueprint and a Snapshot. No I/O, and the same input gives the same plan."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.node_names import name_list
 from fournines.blueprint.requests import MakeDirectory, RemoveFile, Request, WriteFile
 from fournines.blueprint.snapshot import Snapshot
-from fournines.blueprint.steps import Step
+from fournines.blueprint.steps import On, Step
 from fournines.engine import graph, os_release
+from fournines.engine.batches import batch_limit
 from fournines.engine.compile import Blueprint
 from fournines.engine.diff import Mask, masked_diff
 from fournines.engine.fingerprint import fingerprint
+from fournines.engine.observe import consulted
 from fournines.engine.plan import Action, FileChange, Plan, PlannedStep, Wave
 from fournines.engine.steps.decide import Decision, DecisionKind, decide, drift, guard_now, still_needed
 from fournines.engine.steps.desired_state import file_state
@@ -19,15 +22,15 @@ from fournines.engine.steps.service_steps import STAMPS
 from fournines.findings import Finding, Severity
 
 Contents = Mapping[tuple[str, str], bytes]
-"""(node, path) -> what is there now."""
-_NAMED = 3   # steps that an unreachable node leaves undecided; the rest is only counted
+"""The current content of files, by (node, path)."""
+_NAMED = 3   # how many steps an error about an unreachable node lists
 
 
 def make_plan(blueprint: Blueprint, snapshot: Snapshot, mask: Mask, old: Contents | None = None) -> Plan:
-    """What has to be done so that everything is as the blueprint says.
+    """Plan the actions that bring the nodes to the blueprint.
 
-    ``mask`` hides secrets in all that will be shown. ``old`` holds what is in the files that will be changed,
-    as far as it was read; ``contents_to_read`` of a plan made without says which those are.
+    ``mask`` hides secrets in all text. ``old`` has the current content of files, for diffs. To learn which
+    files to read, plan without it and call ``contents_to_read``.
     """
     decided = {step.name: decide(step, snapshot) for step in blueprint.steps}
     waves = []
@@ -39,9 +42,11 @@ def make_plan(blueprint: Blueprint, snapshot: Snapshot, mask: Mask, old: Content
     facts = dict.fromkeys(fact for decisions in decided.values() for each in decisions
                           for fact in each.consulted)
     wrong_os = os_release.mismatches(blueprint.distro, blueprint.nodes, snapshot) if blueprint.distro else ()
-    blocking = (*wrong_os, *_of_others(blueprint, snapshot), *_out_of_reach(snapshot, decided))
+    blocking = (*wrong_os, *_foreign_nodes(blueprint, snapshot), *_unreachable(blueprint, snapshot, decided))
+    skipped = tuple((node, mask(str(snapshot.gone[node]))) for node in blueprint.nodes
+                    if node in snapshot.gone and node in blueprint.computes)
     return Plan(blueprint.cluster, fingerprint(blueprint), tuple(waves), blocking,
-                tuple((node, fact, mask(seen)) for node, fact, seen in facts))
+                tuple((node, fact, mask(seen)) for node, fact, seen in facts), skipped)
 
 
 def contents_to_read(plan: Plan) -> tuple[tuple[str, str], ...]:
@@ -53,6 +58,7 @@ def contents_to_read(plan: Plan) -> tuple[tuple[str, str], ...]:
 def _planned(blueprint: Blueprint, step: Step, decisions: Sequence[Decision], snapshot: Snapshot, mask: Mask,
              old: Contents) -> PlannedStep:
     actions = []
+    gate = f"{step.until.holds} (within {step.until.timeout_s:g} s)" if step.until else ""
     for decision in decisions:
         if decision.verdict is not DecisionKind.ACT:
             continue
@@ -63,12 +69,23 @@ def _planned(blueprint: Blueprint, step: Step, decisions: Sequence[Decision], sn
             tuple(mask(request.describe()) for request in requests if not _is_bookkeeping(request)),
             changes=_changes(blueprint, requests, snapshot, node, mask, old),
             guard=mask(guard_now(step.only_if, snapshot, node)) if step.only_if else "",
-            gate=f"{step.until.holds} (within {step.until.timeout_s:g} s)" if step.until else ""))
-    return PlannedStep(step.name, step.on, step.why, tuple(actions))
+            gate=gate))
+    if step.on is not On.ROLLING or not any(action.node in blueprint.computes for action in actions):
+        return PlannedStep(step.name, step.on, step.why, tuple(actions))
+    actions.sort(key=lambda action: action.node in blueprint.computes)
+    return PlannedStep(step.name, step.on, step.why, tuple(actions), _batch(blueprint, step))
+
+
+def _batch(blueprint: Blueprint, step: Step) -> int:
+    """The largest batch of compute-only nodes. It is 1 if the precondition of one depends on another."""
+    computes = [node for node in step.do if node in blueprint.computes]
+    coupled = any(other != node and other in blueprint.computes for node in computes
+                  for other, _ in consulted((step.only_if,), node, blueprint.nodes))
+    return 1 if coupled else batch_limit(len(computes))
 
 
 def _is_bookkeeping(request: Request) -> bool:
-    """The engine's own stamps are no change that anybody asked for."""
+    """Whether the request is about one of the engine's own stamps, which plans do not show."""
     return isinstance(request, WriteFile | RemoveFile) and request.path.startswith(STAMPS)
 
 
@@ -90,32 +107,42 @@ def _changes(blueprint: Blueprint, requests: Sequence[Request], snapshot: Snapsh
     return tuple(changes)
 
 
-def _of_others(blueprint: Blueprint, snapshot: Snapshot) -> tuple[Finding, ...]:
-    """One finding for all nodes that say of themselves that they are another cluster's."""
+def _foreign_nodes(blueprint: Blueprint, snapshot: Snapshot) -> tuple[Finding, ...]:
+    """One finding for all nodes whose owner file names another secret store."""
     claims = [(node, item) for node, items in blueprint.files.items() for item in items if item.claims]
     seen = [(node, item, file_state(snapshot, node, item.path)) for node, item in claims]
-    strangers = {node: item.path for node, item, state in seen
+    foreign = {node: item.path for node, item, state in seen
                  if state is not None and state.sha256 != item.sha256}
-    if not strangers:
+    if not foreign:
         return ()
     return (Finding(
-        Severity.ERROR, f"set up with secrets that are not here: {', '.join(strangers)}",
-        remedy="they are in the folder .fournines beside the cluster file that was applied, under the name "
-               "that the cluster had there: apply that file, or copy the folder to this one; to begin anew "
-               f"with a node, remove {next(iter(strangers.values()))} on it",
-        detail="with new ones the services would refuse one another"),)
+        Severity.ERROR, f"deployed with another secret store: {name_list(foreign)}",
+        remedy="that store is in .fournines/CLUSTER beside the cluster file that was applied. Apply that "
+               "file, or copy the folder here. To deploy a node from scratch, remove "
+               f"{next(iter(foreign.values()))} on it",
+        detail="with new secrets, the services could not authenticate to one another"),)
 
 
-def _out_of_reach(snapshot: Snapshot, decided: Mapping[str, Sequence[Decision]]) -> tuple[Finding, ...]:
-    """One finding for each node that cannot be reached, where a decision would have needed one."""
-    undecided = [step for step, decisions in decided.items()
-                 if any(each.verdict is DecisionKind.UNKNOWN for each in decisions)]
+def _unreachable(blueprint: Blueprint, snapshot: Snapshot,
+                 decided: Mapping[str, Sequence[Decision]]) -> tuple[Finding, ...]:
+    """One finding for each unreachable node that a decision needs.
+
+    A compute-only node's own actions need no decision, because the node is skipped.
+    """
+    undecided: dict[str, None] = {}
+    needed: set[str] = set()
+    for step in blueprint.steps:
+        for each in decided[step.name]:
+            skipped = each.node in blueprint.computes and each.node in snapshot.gone
+            if each.verdict is DecisionKind.UNKNOWN and (step.on is On.FIRST or not skipped):
+                undecided[step.name] = None
+                needed.update((each.node, *(node for node, _, _ in each.consulted)))
     if not undecided:
         return ()
-    named = ", ".join(undecided[:_NAMED]) + (f" and {len(undecided) - _NAMED} other steps"
-                                             if len(undecided) > _NAMED else "")
-    return tuple(Finding(Severity.ERROR, f"{node} is {gone}", where=node,
-                         remedy="bring it back, or take it out of the cluster file; nothing is changed while "
+    more = f" and {len(undecided) - _NAMED} other steps" if len(undecided) > _NAMED else ""
+    return tuple(Finding(Severity.ERROR, f"{node} is {snapshot.gone[node]}", where=node,
+                         remedy="bring it back, or remove it from the cluster file; nothing is changed while "
                                 "the state of a member is unknown",
-                         detail=f"cannot be decided: {named}")
-                 for node, gone in snapshot.gone.items())
+                         detail=f"cannot be planned: {', '.join(list(undecided)[:_NAMED])}{more}")
+                 for node in blueprint.nodes
+                 if node in snapshot.gone and (node in needed or node not in blueprint.computes))

@@ -1,4 +1,4 @@
-"""Status: who holds which seat, who is well, and what may still fail, as a value. Pure."""
+"""Evaluate singleton roles, member health and failure tolerance. No I/O."""
 
 from __future__ import annotations
 
@@ -15,64 +15,75 @@ from fournines.engine.compile import Blueprint
 
 @dataclass(frozen=True, slots=True)
 class SeatStatus:
-    """``holders`` is one node where all is well; ``unknown`` are candidates that did not say."""
+    """A singleton role, such as a VIP or the database writer."""
 
     name: str
     holders: tuple[str, ...]
+    """The nodes that have it. Normally there is exactly one."""
     unknown: tuple[str, ...]
+    """The candidates that did not answer."""
 
 
 @dataclass(frozen=True, slots=True)
 class MembersStatus:
-    """``unwell`` maps a member that is not well, or not known to be, to the reason. ``margin`` is how many of
-    the well ones may still fail; below zero it does not serve as it should."""
+    """The health of one layer's members."""
 
     layer: str
     well: tuple[str, ...]
+    """The healthy members."""
     unwell: Mapping[str, str]
+    """The members that are unhealthy or unknown, with the reason."""
     needs: int
+    """The fewest healthy members with which the layer works."""
 
     @property
     def margin(self) -> int:
-        """Well members beyond those needed."""
+        """How many more members may fail. Negative if the layer has too few."""
         return len(self.well) - self.needs
 
 
 @dataclass(frozen=True, slots=True)
 class ProofStatus:
-    """When something that must work once it is needed was last seen to, in UTC (RFC 3339), and by which node;
-    both empty where never."""
+    """The last successful test of a standby mechanism, such as fencing."""
 
     name: str
     at: str
+    """The time in UTC (RFC 3339), or empty if there was none."""
     by: str
+    """The node that reported it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Loss:
-    """What would stop if one thing failed now: ``what`` is ``node ctl1`` or a failure domain, ``rack r1``;
-    ``stops`` the layers that would not have enough members left. Empty where everything goes on."""
+    """The effect of one more failure."""
 
     what: str
+    """A node or a failure domain, such as ``node ctl1`` or ``rack r1``."""
     nodes: tuple[str, ...]
+    """The nodes that would be lost."""
     stops: tuple[str, ...]
+    """The layers that would have too few members left."""
 
 
 @dataclass(frozen=True, slots=True)
 class Status:
-    """The cluster on one screen. ``gone`` maps nodes that cannot be reached to the reason."""
+    """The state of the cluster."""
 
     cluster: str
     nodes: tuple[str, ...]
     gone: Mapping[str, str]
+    """The unreachable nodes, with the reason."""
     seats: tuple[SeatStatus, ...]
+    """The singleton roles."""
     members: tuple[MembersStatus, ...]
     losses: tuple[Loss, ...]
+    """The effect of losing each node and each failure domain."""
     proofs: tuple[ProofStatus, ...] = ()
+    """The last successful tests of standby mechanisms."""
 
     @property
     def serves(self) -> bool:
-        """Every layer has as many members as it needs, and every seat is held by exactly one."""
+        """Whether every layer has enough healthy members and every singleton role has exactly one holder."""
         return (all(item.margin >= 0 for item in self.members)
                 and all(len(seat.holders) == 1 for seat in self.seats))
 
@@ -83,7 +94,7 @@ class Status:
 
 
 def status(cluster: Cluster, blueprint: Blueprint, snapshot: Snapshot) -> Status:
-    """What the snapshot says of every seat and every layer's members."""
+    """Evaluate the blueprint's singleton roles and members against the snapshot."""
     members = tuple(_members(item, snapshot) for item in blueprint.members)
     gone = {node: why.reason for node, why in snapshot.gone.items()}
     seats = tuple(_seat(seat, snapshot) for seat in blueprint.seats)
@@ -96,7 +107,7 @@ def _proof(proof: Proof, snapshot: Snapshot) -> ProofStatus:
             if isinstance(value := fact.seen(snapshot, node), int | float)]
     if not seen:
         return ProofStatus(proof.name, "", "")
-    at_s, by = max(seen, key=lambda one: one[0])   # the first who knows of it
+    at_s, by = max(seen, key=lambda one: one[0])   # on a tie, the first node
     return ProofStatus(proof.name, datetime.fromtimestamp(at_s, UTC).isoformat(timespec="seconds"), by)
 
 
@@ -113,13 +124,15 @@ def _members(item: Members, snapshot: Snapshot) -> MembersStatus:
 
 
 def _losses(cluster: Cluster, members: Iterable[MembersStatus]) -> Iterable[Loss]:
-    """Every node alone, then every failure domain that takes more than one node with it."""
+    """Each single node, then each failure domain with more than one node."""
     domains: dict[str, list[str]] = {}
     for node in cluster.nodes:
         for domain, name in node.domains.items():
             domains.setdefault(f"{domain} {name}", []).append(node.name)
     things = {f"node {node.name}": [node.name] for node in cluster.nodes}
     things |= {what: nodes for what, nodes in domains.items() if len(nodes) > 1}
+    healthy = [(item, frozenset(item.well)) for item in members]
     for what, nodes in things.items():
-        stops = [item.layer for item in members if len(set(item.well) - set(nodes)) < item.needs]
+        stops = [item.layer for item, well in healthy
+                 if len(well) - len(well.intersection(nodes)) < item.needs]
         yield Loss(what, tuple(nodes), tuple(dict.fromkeys(stops)))

@@ -1,4 +1,4 @@
-"""Verify: judge every invariant of the blueprint against a snapshot. Pure."""
+"""Evaluate the blueprint's invariants against a snapshot. No I/O."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from fournines.blueprint.contribution import Invariant
+from fournines.blueprint.node_names import name_list
 from fournines.blueprint.predicate import Judgement
 from fournines.blueprint.snapshot import Snapshot
 from fournines.engine.compile import Blueprint
@@ -13,34 +14,34 @@ from fournines.engine.observe import consulted
 from fournines.findings import Finding, Severity
 
 UNKNOWN = "cannot be known"
-"""How the summary of a finding begins whose invariant may well hold."""
+"""The start of the summary of an unknown invariant. Recorded drills contain it, so it must not change."""
 
 
 def not_true(judgement: Judgement) -> str:
-    """What is said of a judgement that is not true."""
+    """The words for a judgement that is false or unknown."""
     return "does not hold" if judgement.truth is False else UNKNOWN
 
 
 @dataclass(frozen=True, slots=True)
 class Checked:
-    """An invariant and its judgement. Where that is unknown, ``gone`` are the nodes that it is about and that
-    cannot be reached."""
+    """An invariant and its result."""
 
     invariant: Invariant
     judgement: Judgement
     gone: tuple[str, ...] = ()
+    """If the result is unknown: the unreachable nodes that the invariant depends on."""
 
     @property
     def remedy(self) -> str:
-        """What to do. The invariant's own remedy mends what is broken, and may restart what is well: it is no
-        advice while nothing is known to be broken and a node is missing."""
+        """What to do. The invariant's own remedy may restart healthy services, so it is not offered while the
+        only known problem is an unreachable node."""
         if self.gone:
-            return f"bring back {', '.join(self.gone)}, then verify again"
+            return f"bring back {name_list(self.gone)}, then verify again"
         return self.invariant.remedy
 
     @property
     def finding(self) -> Finding | None:
-        """What is wrong, or not known; None where the invariant holds."""
+        """The failure or the unknown result, or None if the invariant holds."""
         if self.judgement.truth:
             return None
         return Finding(self.invariant.severity, f"{not_true(self.judgement)}: {self.invariant.name}",
@@ -48,12 +49,12 @@ class Checked:
 
 
 def verify_one(invariant: Invariant, snapshot: Snapshot) -> Checked:
-    """Invariants speak of the cluster, not of a node."""
+    """Evaluate one invariant. It is about the cluster, so it gets no node."""
     judgement = invariant.holds.judge(snapshot, "")
     if judgement.truth is not None:
         return Checked(invariant, judgement)
     about = {node for node, _ in consulted([invariant.holds], "", (*snapshot.values, *snapshot.gone))}
-    return Checked(invariant, judgement, tuple(sorted(about & set(snapshot.gone))))
+    return Checked(invariant, judgement, tuple(node for node in snapshot.gone if node in about))
 
 
 def verify(blueprint: Blueprint, snapshot: Snapshot) -> tuple[Checked, ...]:
@@ -62,14 +63,13 @@ def verify(blueprint: Blueprint, snapshot: Snapshot) -> tuple[Checked, ...]:
 
 
 def missing(checked: Sequence[Checked]) -> tuple[str, ...]:
-    """In a sentence each, the invariants that must hold and do not, or are not known to."""
+    """A sentence for each required invariant that fails or is unknown."""
     return tuple(f"{item.finding.summary}: {item.finding.detail}" for item in checked
                  if item.finding is not None and item.finding.severity is Severity.ERROR)
 
 
 def first_missing(checked: Sequence[Checked]) -> Judgement:
-    """True where every invariant that must hold does; else about the first that does not, or is not known to,
-    and how many more there are."""
+    """True if all required invariants hold. Otherwise false, naming the first and counting the rest."""
     wrong = missing(checked)
     if not wrong:
         return Judgement(True, "every invariant holds")
@@ -78,5 +78,5 @@ def first_missing(checked: Sequence[Checked]) -> Judgement:
 
 
 def exit_code(checked: Sequence[Checked]) -> int:
-    """1 where an invariant that must hold does not, or is not known to; else 0."""
+    """1 if a required invariant fails or is unknown, else 0."""
     return int(first_missing(checked).truth is not True)

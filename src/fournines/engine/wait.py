@@ -1,4 +1,4 @@
-"""The only way to wait for something: look, say what was seen, look again, give up in time."""
+"""Poll a condition until it holds or a timeout expires."""
 
 from __future__ import annotations
 
@@ -10,23 +10,26 @@ from fournines.errors import GateTimeout, Interrupted
 
 FIRST_PAUSE_S = 0.1
 LONGEST_PAUSE_S = 1.0
-# A look is work for the nodes too, and what is waited for may need all that they have: between two looks that
-# take long is four times as long, unless what came meanwhile would be seen later by more than a tenth.
+# Polling loads the nodes, which may need all their CPU. So pause for REST times as long as a poll takes, but
+# for at most the fraction LATER of the time waited so far.
 REST, LATER = 4.0, 0.1
 Progress = Callable[[str, float], None]
 
 
 async def wait_until(look: Callable[[], Awaitable[Judgement]], waiting_for: str, timeout_s: float, *,
                      progress: Progress | None = None, stop: asyncio.Event | None = None) -> Judgement:
-    """Look until the judgement is true. ``progress`` hears of every change in what is seen, with the seconds
-    gone by. Raises ``GateTimeout`` with what was last seen, and ``Interrupted`` once ``stop`` is set."""
+    """Call ``look`` until its judgement is true.
+
+    ``progress`` gets each new reason, with the seconds elapsed. Raises ``GateTimeout`` with the last reason,
+    or ``Interrupted`` once ``stop`` is set.
+    """
     clock = asyncio.get_running_loop().time
     began = clock()
     pause_s, last_seen = FIRST_PAUSE_S, ""
     while True:
-        looked = clock()
-        judgement = await _look_until(look, began + timeout_s)
-        rest_s = min(REST * (clock() - looked), LATER * (clock() - began))
+        polled = clock()
+        judgement = await _poll_once(look, began + timeout_s)
+        rest_s = min(REST * (clock() - polled), LATER * (clock() - began))
         if judgement is not None and judgement.truth:
             return judgement
         if judgement is not None and judgement.because != last_seen:
@@ -40,8 +43,8 @@ async def wait_until(look: Callable[[], Awaitable[Judgement]], waiting_for: str,
         pause_s = min(pause_s * 1.5, LONGEST_PAUSE_S)
 
 
-async def _look_until(look: Callable[[], Awaitable[Judgement]], deadline: float) -> Judgement | None:
-    """One look; None where it did not come back before the deadline."""
+async def _poll_once(look: Callable[[], Awaitable[Judgement]], deadline: float) -> Judgement | None:
+    """Poll once. Return None if the deadline passes first."""
     try:
         async with asyncio.timeout_at(deadline):
             return await look()
@@ -58,4 +61,4 @@ async def _pause(pause_s: float, stop: asyncio.Event | None) -> None:
             await stop.wait()
     except TimeoutError:
         return
-    raise Interrupted("told to stop while waiting", hint="the same apply goes on from here")
+    raise Interrupted("interrupted while waiting", hint="run the same command to continue")

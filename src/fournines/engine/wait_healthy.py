@@ -1,12 +1,13 @@
-"""Is the cluster whole: look at every invariant, and wait a little for those that come late."""
+"""Check every invariant, optionally waiting until they hold."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Mapping, Set
 from contextlib import suppress
 
 from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.snapshot import Gone, Snapshot
 from fournines.engine.compile import Blueprint
 from fournines.engine.observe import observe, observe_twice
 from fournines.engine.verify import Checked, first_missing, verify
@@ -16,20 +17,30 @@ from fournines.nodes.node import Node
 
 
 async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float,
-                progress: Progress | None = None, stop: asyncio.Event | None = None) -> tuple[Checked, ...]:
-    """Every invariant as it was seen last: as soon as all that must hold do, or after ``within_s`` seconds;
-    with none of these, one look, in which what gives no answer is asked twice. ``progress`` hears of every
-    change of what is missing first. Raises ``Interrupted`` once ``stop`` is set."""
-    checked: tuple[Checked, ...] | None = None
+                progress: Progress | None = None, stop: asyncio.Event | None = None, *,
+                without: Set[str] = frozenset()) -> tuple[Checked, ...]:
+    """Poll until all required invariants hold or ``within_s`` seconds have passed. Return the last result.
 
-    async def look() -> Judgement:
+    With ``within_s`` 0, poll once and retry unanswered probes. ``progress`` is called whenever the first
+    unmet invariant changes. The nodes in ``without`` are not probed, and invariants that are unknown for lack
+    of them are left out. Raises ``Interrupted`` once ``stop`` is set.
+    """
+    checked: tuple[Checked, ...] | None = None
+    probed = {name: node for name, node in nodes.items() if name not in without}
+    skipped = dict.fromkeys(without, Gone("skipped"))
+
+    def evaluate(snapshot: Snapshot) -> tuple[Checked, ...]:
+        results = verify(blueprint, Snapshot(snapshot.values, {**snapshot.gone, **skipped}))
+        return tuple(item for item in results if not item.gone or not set(item.gone) <= without)
+
+    async def poll() -> Judgement:
         nonlocal checked
-        checked = verify(blueprint, await observe(nodes, blueprint.probes))
+        checked = evaluate(await observe(probed, blueprint.probes))
         return first_missing(checked)
 
     if within_s:
         with suppress(GateTimeout):
-            await wait_until(look, "every invariant holds", within_s, progress=progress, stop=stop)
-    if checked is None:   # nor did the first look end in that time
-        return verify(blueprint, await observe_twice(nodes, blueprint.probes))
+            await wait_until(poll, "every invariant holds", within_s, progress=progress, stop=stop)
+    if checked is None:   # also if the first poll did not finish in time
+        return evaluate(await observe_twice(probed, blueprint.probes))
     return checked

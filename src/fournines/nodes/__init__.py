@@ -1,1 +1,1 @@
-"""How a machine is reached: one byte pipe to ``python3`` per node, one batched request per question."""
+"""Access to nodes: one byte pipe to ``python3`` on each, carrying batches of requests."""

@@ -1,6 +1,6 @@
-"""Runs on a node ahead of the package that was sent with it: finds its modules there, and starts it.
+"""Runs first on a node: makes the package that was sent with it importable, and starts it.
 
-``program.py`` puts a call of ``start`` behind this text. Standard library only, Python 3.9 or newer.
+``program.py`` appends a call of ``start`` to this file. Standard library only, Python 3.9 or newer.
 """
 
 from __future__ import annotations
@@ -16,8 +16,10 @@ if TYPE_CHECKING:
 
 
 class Sent:
-    """Finds what was sent, and nothing else: a MetaPathFinder and Loader, see importlib.abc. ``sources`` is
-    the source of each module by its name; packages around them are empty."""
+    """A meta path finder and loader (see importlib.abc) for the modules in ``sources``.
+
+    ``sources`` maps module names to source text. Parent packages are empty.
+    """
 
     def __init__(self, sources: Mapping[str, str]) -> None:
         self.sources = sources
@@ -29,7 +31,7 @@ class Sent:
         return ModuleSpec(name, self, is_package=package)   # type: ignore[arg-type]   # by its methods
 
     def create_module(self, spec: ModuleSpec) -> None:
-        """An ordinary one."""
+        """Use the default module."""
 
     def exec_module(self, module: ModuleType) -> None:
         source = self.sources.get(module.__name__, "")
@@ -37,6 +39,6 @@ class Sent:
 
 
 def start(sources: Mapping[str, str], module: str) -> None:
-    """Calls the ``main`` of ``module``."""
+    """Call ``main`` of ``module``."""
     sys.meta_path.insert(0, Sent(sources))
     import_module(module).main()

@@ -1,4 +1,4 @@
-"""Channel and Door: a byte pipe to a process on a node, and whatever can open one."""
+"""Channel, a byte pipe to a process on a node, and Door, a transport that opens channels."""
 
 from __future__ import annotations
 
@@ -6,11 +6,11 @@ import asyncio
 from collections.abc import Sequence
 from typing import Protocol
 
-SAID_LIMIT = 4096   # bytes of stderr kept to explain an end
+SAID_LIMIT = 4096   # bytes of stderr kept to explain why a process ended
 
 
 class Reader(Protocol):
-    """What asyncio's and asyncssh's streams have in common, reading."""
+    """The reading methods common to asyncio's and asyncssh's streams."""
 
     async def read(self, n: int = -1) -> bytes: ...
 
@@ -18,7 +18,7 @@ class Reader(Protocol):
 
 
 class Writer(Protocol):
-    """What asyncio's and asyncssh's streams have in common, writing."""
+    """The writing methods common to asyncio's and asyncssh's streams."""
 
     def write(self, data: bytes) -> None: ...
 
@@ -26,7 +26,7 @@ class Writer(Protocol):
 
 
 class Channel(Protocol):
-    """A process on a node: its stdout, its stdin, and its end."""
+    """A process on a node, with its stdout and stdin."""
 
     @property
     def reader(self) -> Reader: ...
@@ -35,16 +35,16 @@ class Channel(Protocol):
     def writer(self) -> Writer: ...
 
     async def ending(self) -> str:
-        """How the process ended, for a message; waits a moment for the end and for its last words."""
+        """Describe how the process ended. Waits briefly for its exit status and its stderr."""
         ...
 
     async def close(self) -> None:
-        """Close its stdin, give it a moment to end by itself, then make it."""
+        """Close its stdin, wait briefly for it to exit, then kill it."""
         ...
 
 
 class Door(Protocol):
-    """Opens channels to one node. Raises ``Unreachable`` and nothing else."""
+    """A transport that opens channels to one node. It raises only ``Unreachable``."""
 
     @property
     def name(self) -> str: ...
@@ -61,4 +61,4 @@ async def keep_last_words(reader: Reader, said: bytearray) -> None:
             said += piece
             del said[:-SAID_LIMIT]
     except (OSError, asyncio.IncompleteReadError):
-        return   # the pipe broke: what was said before is all there is
+        return   # the pipe broke; keep what was read

@@ -1,7 +1,7 @@
-"""FakeNode: a supported in-memory node, for tests of whatever talks to nodes.
+"""FakeNode: an in-memory node for tests and benchmarks.
 
-It keeps files, directories, units and packages and answers from them as the agent would. Everything else
-(commands, HTTP, sockets) is answered from what the test has scripted, and is ``Failed`` when nothing was.
+It keeps files, directories, units and packages, and answers from them as the agent would. Commands, HTTP and
+socket requests get scripted replies, or ``Failed`` if there is none.
 """
 
 from __future__ import annotations
@@ -64,39 +64,41 @@ class FakeUnit:
 _NO_UNIT: dict[str, JsonValue] = {"load": "not-found", "active": "inactive", "sub": "dead", "enabled": "",
                                   "main_pid": 0, "since_monotonic_us": 0}
 Matcher = Callable[[Request], bool]
-Answer = Callable[[Request], Reply]
+Responder = Callable[[Request], Reply]
 
 
 @dataclass(slots=True)
 class FakeNode:
-    """``files``, ``units`` and ``packages`` are the node's state and may be read and set by the test.
-
-    ``brings`` maps a package to the units that its installation creates. A non-empty ``unreachable`` makes
-    every ``ask`` raise ``Unreachable`` with that reason; after ``dies_after`` requests the node becomes so by
-    itself (in the middle of a batch, whose earlier requests have taken effect). ``asked`` and ``batches``
-    record.
-    """
+    """A fake node. Tests may read and set its files, units and packages."""
 
     name: str
     files: dict[str, FakeFile] = field(default_factory=dict)
     units: dict[str, FakeUnit] = field(default_factory=dict)
     packages: dict[str, str] = field(default_factory=dict)
     brings: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """The units that each package's installation creates."""
     unreachable: str = ""
+    """If set, every request raises ``Unreachable`` with this reason."""
     dies_after: int | None = None
+    """Become unreachable after this many requests, even in the middle of a batch."""
     asked: list[Request] = field(default_factory=list)
+    """Every request received."""
     batches: list[tuple[Request, ...]] = field(default_factory=list)
+    """Every batch received."""
     closed: bool = False
-    _scripts: list[tuple[Matcher, Answer]] = field(default_factory=list)
+    _scripts: list[tuple[Matcher, Responder]] = field(default_factory=list)
     _clock_us: int = 1_000_000
 
-    def script(self, what: Request | type[Request] | Matcher, reply: Reply | Answer) -> None:
-        """Answer every request that equals ``what`` (or is of that type, or for which it returns true) with
-        ``reply``, or with what ``reply`` returns. The newest script that matches wins, over the state too."""
+    def script(self, what: Request | type[Request] | Matcher, reply: Reply | Responder) -> None:
+        """Answer matching requests with ``reply``, or with its result if it is callable.
+
+        ``what`` is an equal request, a request type or a predicate. The newest matching script wins, also
+        over the node's state.
+        """
         self._scripts.insert(0, (_matcher(what), reply if callable(reply) else lambda _request: reply))
 
     def approach(self) -> None:
-        """See ``node.Node``; it is here already."""
+        """There is nothing to connect."""
 
     async def ask(self, requests: Sequence[Request], *, together: bool = False,
                   timeout_s: float = 60.0) -> list[Reply]:
@@ -110,7 +112,7 @@ class FakeNode:
         self.closed = True
 
     def changing(self) -> list[Request]:
-        """Of what was asked, what was not merely a question."""
+        """The requests received, without the read-only ones."""
         questions = (FileFacts, ReadFile, UnitFacts, PackageFacts, TcpConnect)
         return [request for request in self.asked if not isinstance(request, questions)]
 

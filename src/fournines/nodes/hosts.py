@@ -18,7 +18,7 @@ import asyncssh
 from fournines.cluster.topology import Cluster, Node, Reach
 from fournines.errors import Refused, Unreachable
 from fournines.nodes.channel import Channel, Reader, Writer, keep_last_words
-from fournines.nodes.openssh import SshFiles, knows_host
+from fournines.nodes.openssh import HostLines, SshFiles
 
 DEFAULT_PORT = 22
 CONNECT_TIMEOUT_S = 10.0
@@ -30,11 +30,14 @@ ENDING_GRACE_S = 1.0
 _PLAIN_NAME = re.compile(r"[A-Za-z0-9_.:%\[\]][A-Za-z0-9_.:%\[\]-]*")
 
 
-def reach_of(node: Node, files: SshFiles) -> Reach:
-    """How to log in to a node of the cluster file. Without ``reach: host:`` its name is used if the OpenSSH
-    configuration has an entry for it, else its management address. Raises ``Refused`` for names that a proxy
-    command could take for an option."""
-    host = node.reach.host or (node.name if knows_host(files.configs, node.name) else str(node.management))
+def reach_of(node: Node, files: SshFiles, configured: HostLines | None = None) -> Reach:
+    """How to log in to a node. Raises ``Refused`` for a name that a proxy command could take for an option.
+
+    Without ``reach: host:``, the host is the node's name if the OpenSSH configuration has an entry for it,
+    else its management address.
+    """
+    configured = configured or HostLines(files.configs)
+    host = node.reach.host or (node.name if node.name in configured else str(node.management))
     for what, value in (("host", host), ("user", node.reach.user or "root")):
         if not _PLAIN_NAME.fullmatch(value):
             raise Refused(f"{node.name}: {value!r} is not the name of a {what}",
@@ -43,14 +46,15 @@ def reach_of(node: Node, files: SshFiles) -> Reach:
 
 
 def doors(cluster: Cluster, files: SshFiles | None = None) -> dict[str, SshDoor]:
-    """A door per node of the cluster, arbitrators included. Nothing is connected yet."""
+    """A transport for each node, including arbitrators. Nothing is connected yet."""
     files = files or SshFiles.of_operator()
-    return {node.name: SshDoor(node.name, reach_of(node, files), files) for node in cluster.nodes}
+    configured = HostLines(files.configs)
+    return {node.name: SshDoor(node.name, reach_of(node, files, configured), files) for node in cluster.nodes}
 
 
 @contextlib.contextmanager
 def _as_broken_pipe() -> Iterator[None]:
-    """A lost connection is to a channel what a broken pipe is."""
+    """Report a lost SSH connection as a broken pipe."""
     try:
         yield
     except asyncssh.Error as problem:
@@ -93,17 +97,17 @@ class SshChannel:
         self._process = process
         self.reader: Reader = _Reading(process.stdout)
         self.writer: Writer = _Writing(process.stdin)
-        self._said = bytearray()
-        self._listening = asyncio.create_task(keep_last_words(_Reading(process.stderr), self._said))
+        self._stderr = bytearray()
+        self._reading = asyncio.create_task(keep_last_words(_Reading(process.stderr), self._stderr))
 
     async def ending(self) -> str:
         """See ``channel.Channel``."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(ENDING_GRACE_S):
                 await self._process.wait_closed()
-                await asyncio.shield(self._listening)
+                await asyncio.shield(self._reading)
         code = self._process.exit_status
-        said = self._said.decode("utf-8", "replace").strip()
+        said = self._stderr.decode("utf-8", "replace").strip()
         return ": ".join(part for part in ("" if code is None else f"exit status {code}", said) if part)
 
     async def close(self) -> None:
@@ -116,19 +120,19 @@ class SshChannel:
         except TimeoutError:
             self._process.close()
         finally:
-            self._listening.cancel()
-            await asyncio.gather(self._listening, return_exceptions=True)
+            self._reading.cancel()
+            await asyncio.gather(self._reading, return_exceptions=True)
 
 
 @dataclass(slots=True)
 class SshDoor:
-    """Opens channels on one SSH connection, made at the first need and again after a loss. With ``as_root``
-    anybody but root goes through ``sudo -n``."""
+    """Opens channels on one SSH connection, which is made on demand and again after it is lost."""
 
     name: str
     reach: Reach
     files: SshFiles
     as_root: bool = True
+    """Run commands through ``sudo -n``, unless the login user is root."""
     _connection: asyncssh.SSHClientConnection | None = None
     _connecting: asyncio.Lock = field(default_factory=asyncio.Lock)
 
@@ -154,7 +158,7 @@ class SshDoor:
         try:
             async with asyncio.timeout(CLOSE_GRACE_S):
                 await connection.wait_closed()
-        except TimeoutError:   # a peer that is gone takes no farewell
+        except TimeoutError:   # a dead peer does not acknowledge
             connection.abort()
             await connection.wait_closed()
 
@@ -169,61 +173,63 @@ class SshDoor:
     async def _connect(self) -> asyncssh.SSHClientConnection:
         settings: dict[str, Any] = {"username": self.reach.user or (), "config": list(self.files.configs)}
         port = self.reach.port or ()
-        witness = _Witness()
+        recorder = _HostKeyRecorder()
         try:
             options = asyncssh.SSHClientConnectionOptions(host=self.reach.host, port=port, **settings)
         except (ValueError, asyncssh.Error, OSError) as problem:
             raise Unreachable(self.name, f"the OpenSSH configuration cannot be used: {problem}",
-                              hint=f"correct it; 'ssh -G {self._spoken()}' shows what it says") from None
-        witness.known = self.files.known_hosts(self.name, options)
+                              hint=f"correct it; 'ssh -G {self._ssh_args()}' shows the result") from None
+        recorder.known = self.files.known_hosts(self.name, options)
         try:
             return await asyncssh.connect(
-                self.reach.host, port, known_hosts=witness.known, client_factory=lambda: witness,
+                self.reach.host, port, known_hosts=recorder.known, client_factory=lambda: recorder,
                 connect_timeout=CONNECT_TIMEOUT_S, login_timeout=LOGIN_TIMEOUT_S, agent_forwarding=False,
                 keepalive_interval=KEEPALIVE_S, keepalive_count_max=KEEPALIVE_COUNT, **settings)
         except asyncssh.HostKeyNotVerifiable as problem:
-            raise self._distrust(witness, problem) from None
+            raise self._untrusted_key(recorder, problem) from None
         except asyncssh.PermissionDenied as problem:
-            who = f"{options.username}@{options.host}"
-            raise Unreachable(self.name, f"SSH: {who} may not log in: {problem.reason}", hint=(
+            login = f"{options.username}@{options.host}"
+            raise Unreachable(self.name, f"SSH: {login} may not log in: {problem.reason}", hint=(
                 "load the key into ssh-agent, or name it as IdentityFile in ~/.ssh/config; "
                 "for another user write reach: user:")) from None
         except (asyncssh.Error, OSError) as problem:
-            raise self._no_way(options, problem) from None
+            raise self._connection_failed(options, problem) from None
 
-    def _no_way(self, options: asyncssh.SSHClientConnectionOptions, problem: Exception) -> Unreachable:
+    def _connection_failed(self, options: asyncssh.SSHClientConnectionOptions,
+                           problem: Exception) -> Unreachable:
         if isinstance(problem, asyncssh.KeyExchangeFailed):
-            reason = f"{problem.reason}; where its host keys were replaced: ssh-keygen -R {options.host}"
+            reason = f"{problem.reason}; if its host keys were replaced: ssh-keygen -R {options.host}"
         elif isinstance(problem, TimeoutError):
             reason = f"no answer within {CONNECT_TIMEOUT_S:g} s"
         else:
             reason = getattr(problem, "reason", "") or getattr(problem, "strerror", "") or str(problem)
         return Unreachable(self.name, f"SSH to {options.host}:{options.port}: {reason}",
-                           hint=f"see what 'ssh {self._spoken()}' says")
+                           hint=f"try 'ssh {self._ssh_args()}' for details")
 
-    def _distrust(self, witness: _Witness, problem: asyncssh.HostKeyNotVerifiable) -> Unreachable:
-        if witness.shown is None:   # a host on the way, or a certificate
+    def _untrusted_key(self, recorder: _HostKeyRecorder,
+                       problem: asyncssh.HostKeyNotVerifiable) -> Unreachable:
+        if recorder.shown is None:   # a jump host, or a certificate
             return Unreachable(self.name, f"SSH: {problem.reason}",
-                               hint=f"log in once with 'ssh {self._spoken()}' and compare what it shows")
-        entry, shown = witness.entry, f"it shows {witness.shown.get_fingerprint()}"
-        if witness.expected:
-            was = ", ".join(key.get_fingerprint() for key in witness.expected)
+                               hint=f"log in once with 'ssh {self._ssh_args()}' and compare what it shows")
+        entry, shown = recorder.entry, f"it shows {recorder.shown.get_fingerprint()}"
+        if recorder.expected:
+            was = ", ".join(key.get_fingerprint() for key in recorder.expected)
             changed = f"SSH: the host key of {entry} has changed: {shown}, known is {was}"
             return Unreachable(self.name, changed, hint=(
-                "somebody may be in between. If the machine was reinstalled, forget the old key with "
-                f"'ssh-keygen -R {shlex.quote(entry)}' and log in once with 'ssh {self._spoken()}'"))
+                "this may be a man-in-the-middle attack. If the host was reinstalled, remove the key with "
+                f"'ssh-keygen -R {shlex.quote(entry)}' and log in once with 'ssh {self._ssh_args()}'"))
         return Unreachable(self.name, f"SSH: the host key of {entry} is not known: {shown}", hint=(
-            f"compare that with the machine itself, then accept it with 'ssh {self._spoken()}'"))
+            f"compare that with the machine itself, then accept it with 'ssh {self._ssh_args()}'"))
 
-    def _spoken(self) -> str:
-        """The arguments of the ``ssh`` command line that does the same."""
+    def _ssh_args(self) -> str:
+        """The arguments of the equivalent ``ssh`` command."""
         port = f"-p {self.reach.port} " if self.reach.port else ""
         user = f"{self.reach.user}@" if self.reach.user else ""
         return f"{port}{user}{self.reach.host}"
 
 
-class _Witness(asyncssh.SSHClient):
-    """Sees the host key that was shown and not trusted, to be able to say which it was. Never trusts one."""
+class _HostKeyRecorder(asyncssh.SSHClient):
+    """Records an untrusted host key for the error message. It never accepts one."""
 
     def __init__(self) -> None:
         self.known = asyncssh.SSHKnownHosts()

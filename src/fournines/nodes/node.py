@@ -1,4 +1,4 @@
-"""Node: the one seam between Fournines and a machine. ``fake.py`` is the supported fake."""
+"""Node: the interface to a machine. ``fake.py`` implements it for tests."""
 
 from __future__ import annotations
 
@@ -15,20 +15,19 @@ class Node(Protocol):
     def name(self) -> str: ...
 
     def approach(self) -> None:
-        """Begin to connect, while there is something else to do; the next ``ask`` says what came of it. Never
-        needed, never waits."""
+        """Start connecting in the background. This is optional, and the next ``ask`` reports a failure."""
         ...
 
     async def ask(self, requests: Sequence[Request], *, together: bool = False,
                   timeout_s: float = 60.0) -> list[Reply]:
-        """One round trip: the replies in the order of the requests, ``Failed`` for each that did not succeed.
+        """Send the requests in one round trip. Return their replies in order, with ``Failed`` for failures.
 
-        In order and stopping at nothing; with ``together`` they run side by side (for probes). ``timeout_s``
-        bounds the whole conversation beyond the requests' own timeouts. Raises ``Unreachable`` (after which
-        the next call connects again) and nothing else.
+        They run in order, and a failure does not stop the rest. With ``together`` they run concurrently.
+        ``timeout_s`` is added to the requests' own timeouts. Raises only ``Unreachable``, after which the
+        next call reconnects.
         """
         ...
 
     async def close(self) -> None:
-        """End the conversation; the agent on the node exits."""
+        """Close the connection. The agent on the node exits."""
         ...

@@ -1,4 +1,4 @@
-"""The operator's OpenSSH files: what they configure, whether they name a host, which host keys are known."""
+"""The user's OpenSSH files: configuration, ``Host`` entries and known host keys."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ import shlex
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
+from functools import lru_cache
 from pathlib import Path
 
 import asyncssh
@@ -18,12 +19,14 @@ _OPTION = re.compile(r"\s*(\w+)[\s=]+(.*)")
 
 @dataclass(frozen=True, slots=True)
 class SshFiles:
-    """``configs`` in order of precedence; ``user_known`` is what UserKnownHostsFile replaces,
-    ``global_known`` is always read too. Files that are not there are left out when read."""
+    """The paths of the OpenSSH files. Missing files are skipped."""
 
     configs: tuple[Path, ...]
+    """In order of precedence."""
     user_known: tuple[Path, ...]
+    """The known hosts, unless UserKnownHostsFile replaces them."""
     global_known: tuple[Path, ...] = ()
+    """Known hosts that are always read as well."""
 
     @classmethod
     def of_operator(cls) -> SshFiles:
@@ -35,8 +38,10 @@ class SshFiles:
 
     def known_hosts(self, node: str,
                     options: asyncssh.SSHClientConnectionOptions) -> asyncssh.SSHKnownHosts:
-        """The host keys that ``options`` may trust. Raises ``Unreachable`` where the configuration says not
-        to check (``UserKnownHostsFile none``), for the host or for one that the way to it leads over."""
+        """The trusted host keys.
+
+        Raises ``Unreachable`` if ``UserKnownHostsFile none`` applies to the host or to one of its jump hosts.
+        """
         jumps = options.tunnel.split(",") if isinstance(options.tunnel, str) else []
         for jump in jumps:
             of_jump = asyncssh.SSHClientConnectionOptions(
@@ -46,7 +51,7 @@ class SshFiles:
         named = [Path(str(name)).expanduser() for name in options.known_hosts or ()]  # type: ignore[union-attr]
         files = _readable((*(named or self.user_known), *self.global_known))
         try:
-            return asyncssh.read_known_hosts([str(file) for file in files])
+            return _parse_known_hosts(tuple(file.read_text() for file in files))
         except (ValueError, OSError) as problem:
             raise Unreachable(node, f"the known hosts cannot be read: {problem}",
                               hint=f"correct {', '.join(map(str, files))}") from None
@@ -55,22 +60,45 @@ class SshFiles:
     def _refuse_unchecked(node: str, host: str, known_hosts: object) -> None:
         if known_hosts is None:
             raise Unreachable(node, f"the OpenSSH configuration turns host key checking off for {host}",
-                              hint="remove 'UserKnownHostsFile none': an unchecked host could be anybody")
+                              hint="remove 'UserKnownHostsFile none': host keys must be verified")
 
 
 def _readable(files: Iterable[Path]) -> tuple[Path, ...]:
     return tuple(file for file in files if file.is_file())
 
 
+@lru_cache(maxsize=8)
+def _parse_known_hosts(contents: tuple[str, ...]) -> asyncssh.SSHKnownHosts:
+    """Cached, because every connection would otherwise parse the keys of all nodes."""
+    return asyncssh.import_known_hosts("\n".join(contents))
+
+
+class HostLines:
+    """The hosts that ``Host`` lines name, literally or by a pattern other than ``*``."""
+
+    def __init__(self, configs: Iterable[Path]) -> None:
+        self._literal: set[str] = set()
+        self._patterns: list[list[str]] = []
+        for words in _host_lines(configs):
+            if any(sign in word for word in words for sign in "*?[!"):
+                self._patterns.append(words)
+            else:
+                self._literal.update(words)
+
+    def __contains__(self, name: str) -> bool:
+        return name in self._literal or any(_matches(name, patterns) for patterns in self._patterns)
+
+
+def _matches(name: str, patterns: list[str]) -> bool:
+    included = [pattern for pattern in patterns if not pattern.startswith("!") and pattern != "*"]
+    excluded = [pattern[1:] for pattern in patterns if pattern.startswith("!")]
+    return (any(fnmatchcase(name, pattern) for pattern in included)
+            and not any(fnmatchcase(name, pattern) for pattern in excluded))
+
+
 def knows_host(configs: Iterable[Path], name: str) -> bool:
-    """Whether a ``Host`` line names this host: literally or by a pattern other than ``*``."""
-    for patterns in _host_lines(configs):
-        wanted = [pattern for pattern in patterns if not pattern.startswith("!") and pattern != "*"]
-        refused = [pattern[1:] for pattern in patterns if pattern.startswith("!")]
-        if (any(fnmatchcase(name, pattern) for pattern in wanted)
-                and not any(fnmatchcase(name, pattern) for pattern in refused)):
-            return True
-    return False
+    """Whether a ``Host`` line names this host."""
+    return name in HostLines(configs)
 
 
 def _host_lines(configs: Iterable[Path], depth: int = 0) -> Iterator[list[str]]:

@@ -1,7 +1,7 @@
-"""PipeNode: a node behind a byte pipe to ``python3``, through which the agent is sent and then spoken to.
+"""PipeNode: sends the agent to ``python3`` on a node through a byte pipe, then exchanges frames with it.
 
-Frames are described in ``agent``. Several ``ask`` may be under way at once; replies are told apart by
-their number, so one that was cancelled leaves nothing behind that a later one could read.
+The ``agent`` package describes the frames. Several ``ask`` calls may be in flight. Replies are matched by
+number, so a later call never reads the reply to a cancelled one.
 """
 
 from __future__ import annotations
@@ -23,12 +23,12 @@ from fournines.nodes.program import program
 _BOOTSTRAP = ("import sys;s=sys.stdin.buffer;"
               "exec(compile(s.read(int(s.readline())),'<sent by fournines>','exec'))")
 PYTHON = (*NODE_PYTHON, "-c", _BOOTSTRAP)
-BANNER_LIMIT = 64 << 10   # what a login shell may print before the agent is there
+BANNER_LIMIT = 64 << 10   # the most that a login shell may print before the agent starts
 START_TIMEOUT_S = 20.0
 
 
 def pack(frame: JsonValue) -> bytes:
-    """One frame as bytes; ValueError when it is too large for the other side."""
+    """Encode one frame. Raises ValueError if it is too large for the agent."""
     data = json.dumps(frame, separators=(",", ":")).encode()
     if len(data) > MAX_FRAME:
         raise ValueError(f"a frame of {len(data)} bytes is too large")
@@ -60,7 +60,7 @@ async def send_program(door: Door, source: bytes, ready: bytes, *,
     try:
         async with asyncio.timeout(timeout_s):
             channel = await door.open(PYTHON)
-            with contextlib.suppress(OSError):   # it ended at once: what it printed says why
+            with contextlib.suppress(OSError):   # it exited at once, and its output has the reason
                 channel.writer.write(b"%d\n" % len(source) + source)
                 await channel.writer.drain()
             banner = await _skip_until(channel.reader, ready)
@@ -69,25 +69,25 @@ async def send_program(door: Door, source: bytes, ready: bytes, *,
             problem = _no_program(door.name, banner, await channel.ending())
     except TimeoutError:
         problem = Unreachable(door.name, f"python3 did not start there within {timeout_s:g} s",
-                              hint="see whether logging in there by hand hangs too")
+                              hint="check whether a manual login hangs too")
     except BaseException:
-        await _shut(channel)
+        await _close(channel)
         raise
-    await _shut(channel)
+    await _close(channel)
     raise problem
 
 
-async def _shut(channel: Channel | None) -> None:
+async def _close(channel: Channel | None) -> None:
     if channel is not None:
         await channel.close()
 
 
 async def _skip_until(reader: Reader, ready: bytes) -> bytes | None:
-    """None once ``ready`` came by; else what came instead."""
+    """Read through ``ready`` and return None. If it does not come, return what was read."""
     seen = bytearray()
-    with contextlib.suppress(OSError):   # a broken pipe is an end too
+    with contextlib.suppress(OSError):   # treat a broken pipe as the end of the stream
         while len(seen) < BANNER_LIMIT:
-            byte = await reader.read(1)   # no more: what follows ``ready`` belongs to whoever reads next
+            byte = await reader.read(1)   # one byte at a time, to leave what follows ``ready`` unread
             if not byte:
                 break
             seen += byte
@@ -109,8 +109,8 @@ def _no_program(node: str, banner: bytes, ending: str) -> Unreachable:
                        hint="the login shell on the node must run commands without asking anything")
 
 
-class _Conversation:
-    """One agent that is there: numbers for asks, and a task that hands out the replies."""
+class _Session:
+    """One running agent. Numbers the batches, and runs a task that dispatches their replies."""
 
     def __init__(self, name: str, channel: Channel) -> None:
         self._name = name
@@ -144,16 +144,16 @@ class _Conversation:
             replies.cancel()
 
     def _write(self, frame: JsonValue) -> None:
-        """Whole frames only: ``write`` takes all of it before anything else can be written."""
+        """Write a complete frame. ``write`` buffers all of it, so frames cannot interleave."""
         if self.alive:
             self._channel.writer.write(pack(frame))
 
     async def _listen(self) -> None:
         try:
-            self._lost = await self._hand_out()
+            self._lost = await self._dispatch()
             self._lost = await self._with_ending(self._lost)
-        finally:   # whatever becomes of this task, nobody is left waiting for it
-            self._lost = self._lost or "another request got no reply, which ended the conversation"
+        finally:   # however this task ends, fail every pending call
+            self._lost = self._lost or "another request got no reply, which closed the connection"
             for waiting in self._waiting.values():
                 if not waiting.done():
                     waiting.set_exception(self._problem(self._lost))
@@ -162,8 +162,8 @@ class _Conversation:
         ending = await self._channel.ending()
         return f"{reason}: {ending}" if ending else reason
 
-    async def _hand_out(self) -> str:
-        """Give each reply to whoever waits for it, until there are no more; says why."""
+    async def _dispatch(self) -> str:
+        """Pass each reply to its caller until the stream ends. Return the reason why it ended."""
         try:
             while True:
                 number, replies = _replies(await unpack(self._channel.reader))
@@ -180,7 +180,7 @@ class _Conversation:
             return str(broken) or type(broken).__name__
 
     def _problem(self, reason: str) -> Unreachable:
-        return Unreachable(self._name, reason, hint="what was asked may or may not have happened; ask again")
+        return Unreachable(self._name, reason, hint="the request may or may not have run; try again")
 
     async def close(self) -> None:
         self._listening.cancel()
@@ -204,14 +204,13 @@ def _reply(item: JsonValue) -> Reply:
 
 
 class PipeNode:
-    """A node behind a door; see ``node.Node``. Connects at ``approach`` or the first ``ask``, and again after
-    any loss."""
+    """Implements ``node.Node`` over a transport. Connects on demand, and again after a connection is lost."""
 
     def __init__(self, door: Door) -> None:
         self._door = door
         self._connecting = asyncio.Lock()
-        self._approach: asyncio.Task[_Conversation] | None = None
-        self._conversation: _Conversation | None = None
+        self._approach: asyncio.Task[_Session] | None = None
+        self._session: _Session | None = None
 
     @property
     def name(self) -> str:
@@ -229,35 +228,35 @@ class PipeNode:
                 conversation = await self._connected()
                 return await conversation.ask(requests, together)
         except TimeoutError:
-            await self.close()   # the way there may be what hangs
+            await self.close()   # the connection itself may be hanging
             raise Unreachable(self.name, f"no reply within {allowed_s:g} s", hint=(
-                "the node or its network hangs; what was asked may or may not have happened")) from None
+                "the node or its network hangs; the request may or may not have run")) from None
 
     def approach(self) -> None:
         """See ``node.Node``."""
-        self._approach = asyncio.create_task(self._connect(), name=f"way to {self.name}")
+        self._approach = asyncio.create_task(self._connect(), name=f"connect to {self.name}")
 
-    async def _connected(self) -> _Conversation:
+    async def _connected(self) -> _Session:
         async with self._connecting:
-            if self._conversation is not None and not self._conversation.alive:
+            if self._session is not None and not self._session.alive:
                 await self._drop()
-            if self._conversation is None:
+            if self._session is None:
                 approach, self._approach = self._approach, None
-                self._conversation = await (approach or self._connect())
-            return self._conversation
+                self._session = await (approach or self._connect())
+            return self._session
 
-    async def _connect(self) -> _Conversation:
+    async def _connect(self) -> _Session:
         source = program("fournines.nodes.agent", "conversation")
-        return _Conversation(self.name, await send_program(self._door, source, READY))
+        return _Session(self.name, await send_program(self._door, source, READY))
 
     async def _drop(self) -> None:
-        if self._approach is not None:   # nobody waited for it
+        if self._approach is not None:   # no request has used it
             self._approach.cancel()
             (unused,) = await asyncio.gather(self._approach, return_exceptions=True)
             self._approach = None
-            if isinstance(unused, _Conversation):
+            if isinstance(unused, _Session):
                 await unused.close()
-        conversation, self._conversation = self._conversation, None
+        conversation, self._session = self._session, None
         if conversation is not None:
             await conversation.close()
 

@@ -1,4 +1,4 @@
-"""A package of ours as one program, which ``python3`` on a node can be sent."""
+"""Bundle one of our packages as a single program for ``python3`` on a node."""
 
 from __future__ import annotations
 
@@ -8,8 +8,10 @@ from importlib import resources
 
 @cache
 def program(package: str, start: str) -> bytes:
-    """All modules of ``package``, and a start of the ``main`` of its module ``start``. What it imports
-    besides has to be in the standard library of the node."""
+    """All modules of ``package``, and a call of ``main`` in its module ``start``.
+
+    Apart from its own modules, the package may import only the standard library.
+    """
     sources = {f"{package}.{file.name}".removesuffix(".py").removesuffix(".__init__"): file.read_text("utf-8")
                for file in resources.files(package).iterdir() if file.name.endswith(".py")}
     ahead = resources.files("fournines.nodes").joinpath("bootstrap.py").read_text("utf-8")

@@ -1,4 +1,4 @@
-"""CommandDoor: reaches a node by a command on this machine, such as ``nsenter`` into a lab machine."""
+"""CommandDoor: reaches a node through a local command, such as ``nsenter`` for a lab node."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fournines.nodes.channel import Reader, Writer, keep_last_words
 
 CLOSE_GRACE_S = 2.0
 ENDING_GRACE_S = 1.0
-BUFFER_LIMIT = 1 << 16   # as asyncio's own
+BUFFER_LIMIT = 1 << 16   # asyncio's default
 
 
 class CommandChannel:
@@ -27,17 +27,17 @@ class CommandChannel:
         self.reader: Reader = process.stdout
         self.writer: Writer = process.stdin
         self._stdin = process.stdin
-        self._said = bytearray()
-        self._listening = asyncio.create_task(keep_last_words(process.stderr, self._said))
+        self._stderr = bytearray()
+        self._reading = asyncio.create_task(keep_last_words(process.stderr, self._stderr))
 
     async def ending(self) -> str:
         """See ``channel.Channel``."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(ENDING_GRACE_S):
                 await self._process.wait()
-                await asyncio.shield(self._listening)
+                await asyncio.shield(self._reading)
         code = self._process.returncode
-        said = self._said.decode("utf-8", "replace").strip()
+        said = self._stderr.decode("utf-8", "replace").strip()
         return ": ".join(part for part in ("" if code is None else f"exit status {code}", said) if part)
 
     async def close(self) -> None:
@@ -49,13 +49,13 @@ class CommandChannel:
         except TimeoutError:
             with contextlib.suppress(ProcessLookupError):
                 self._process.kill()
-            # What it started may live on, frozen with its machine, and hold the other ends of the pipes:
-            # wait() also waits for those, unless they are closed here.
+            # Its children may be frozen with their node and still hold the pipes. wait() would wait for them
+            # too, unless the pipes are closed here.
             self._transport.close()
             await self._process.wait()
         finally:
-            self._listening.cancel()
-            await asyncio.gather(self._listening, return_exceptions=True)
+            self._reading.cancel()
+            await asyncio.gather(self._reading, return_exceptions=True)
             with contextlib.suppress(OSError):
                 await self._stdin.wait_closed()
 
@@ -85,4 +85,4 @@ class CommandDoor:
         return CommandChannel(Process(transport, protocol, loop), transport)
 
     async def close(self) -> None:
-        """Every channel is a process of its own: nothing is shared, nothing to end."""
+        """Each channel is its own process, so there is nothing shared to close."""

@@ -1,4 +1,4 @@
-"""The screen that everything is shown on, and the words and colours that all views share."""
+"""The terminal, and the styles and formats that all views share."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ GOOD, BAD, DOUBTFUL, QUIET, STRONG = "green", "red", "yellow", "dim", "bold"
 
 
 def screen() -> Console:
-    """Standard output. Nothing in a text is taken for markup; a pipe gets no colours."""
+    """Standard output, without Rich markup. A pipe gets no colours."""
     return Console(markup=False, highlight=False, width=None if sys.stdout.isatty() else WIDTH_IN_A_PIPE)
 
 
 def plain_screen() -> Console:
-    """Standard output for texts whose lines must stay as they are."""
+    """Standard output, without line wrapping."""
     return Console(markup=False, highlight=False, soft_wrap=True)
 
 
 def line(*parts: str | tuple[str, str]) -> Text:
-    """A line of words and (words, style)."""
+    """A line made of strings and (string, style) pairs."""
     return Text.assemble(*parts)
 
 
@@ -44,7 +44,7 @@ def count(number: int, what: str) -> str:
 
 
 def show_files(console: Console, files: Mapping[str, Sequence[NodeFile]]) -> None:
-    """Every file of every node, each under its name; a secret one only by its size."""
+    """Print each node's files under their paths. For a secret file, print only its size."""
     for node, items in files.items():
         for item in items:
             console.print(line((f"# {node}:{item.path}", STRONG),

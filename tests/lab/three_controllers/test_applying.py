@@ -35,7 +35,7 @@ def test_a_copy_of_the_file_without_the_secrets_changes_nothing(plane: ControlPl
     copy = ControlPlane(Path(shutil.copy(plane.file, tmp_path)))
     said = copy.say("apply", copy.file)
     assert said.code == 1, said.out + said.err
-    assert "set up with secrets that are not here: ctl1, ctl2, ctl3" in said.err
+    assert "deployed with another secret store: ctl1, ctl2, ctl3" in said.err
     plane.needs_nothing()
 
 
@@ -106,13 +106,13 @@ def test_an_apply_without_changes_reports_an_unhealthy_cluster(plane: ControlPla
         eventually(lambda: plane.say("verify").code == 1, "it is noticed")
         said = plane.say("apply")
         assert said.code == 1, said.out + said.err
-        assert "not whole: does not hold: every HAProxy sees every member up" in said.out
+        assert "unhealthy: does not hold: every HAProxy sees every member up" in said.out
     finally:
         on(plane.lab, "ctl2", "nft", "delete", "table", "inet", "test")
     plane.become_whole()
     again = plane.say("apply")
     assert again.code == 0, again.out + again.err
-    assert again.out == "nothing to do: everything is as the cluster file says\n"
+    assert again.out.startswith("nothing to do: everything is as the cluster file says\nto log in:")
 
 
 @pytest.mark.quick

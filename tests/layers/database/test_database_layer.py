@@ -271,7 +271,8 @@ def test_every_invariant_can_fail(site: Site) -> None:
 def test_a_member_that_serves_nobody_says_why() -> None:
     down = health.DatabaseState(serving=False, reason="mariadbd has not answered for 2.0 s")
     said = health.SERVING.judge(Snapshot({"ctl1": {health.STATE: down}}, {}), "ctl1").because
-    assert said == "ctl1: database.state.serving is False: mariadbd has not answered for 2.0 s"
+    assert said == ("ctl1: database.state.serving is false, expected true: "
+                    "mariadbd has not answered for 2.0 s")
 
 
 def test_a_waiting_member_says_what_for() -> None:

@@ -28,7 +28,7 @@ def console() -> tuple[Console, io.StringIO]:
     return Console(file=shown, width=110), shown
 
 
-def test_a_lab_shows_what_its_machines_are_made_of_and_where_its_bmc_is() -> None:
+def test_lab_status_shows_each_nodes_driver_and_the_bmc() -> None:
     screen, shown = console()
 
     show_lab(screen, LAB)

@@ -70,8 +70,8 @@ def test_a_blocked_plan_says_that_nothing_will_be_done() -> None:
     screen, out = console()
     finding = Finding(Severity.ERROR, "ctl3 is unreachable (timed out)", "bring it back", where="ctl3")
     show_plan(screen, Plan("demo", "", PLAN.waves, (finding,)))
-    assert "error: ctl3: ctl3 is unreachable (timed out)\n  bring it back\n" in out.getvalue()
-    assert out.getvalue().endswith("nothing will be done while this is so\n")
+    assert "error: ctl3: ctl3 is unreachable (timed out)\n  hint: bring it back\n" in out.getvalue()
+    assert out.getvalue().endswith("nothing will be done until this is fixed\n")
 
 
 EVENTS = (ApplyBegan("demo", 3, "the apply of yesterday was not completed (killed)"),
@@ -89,20 +89,20 @@ def test_an_apply_in_a_pipe_is_plain_lines() -> None:
         for event in EVENTS:
             view.tell(event)
     assert out.getvalue() == """\
-note: the apply of yesterday was not completed (killed); going on
+note: the apply of yesterday was not completed (killed); continuing
 demo: 3 actions
 database: restart mariadb.service: older files
   ctl1 database: restart mariadb.service waits (up to 60 s): ctl1: state is Joiner
   ctl1 database: restart mariadb.service done in 12 s
-  ctl2 database: restart mariadb.service failed: ctl2: no space left
+  ctl2 database: restart mariadb.service failed: no space left
       hint: make room
   api: start keystone.service skipped: it needs: database: restart mariadb.service
-failed in 2 min 10 s: 1 done, 1 failed, 1 not begun
-what was done stays done; the same apply goes on from here
+failed in 2 min 10 s: 1 done, 1 failed, 1 not started
+completed steps are kept; run the same command to continue
 """
 
 
-def test_a_cluster_that_is_not_whole_says_what_is_missing() -> None:
+def test_an_unhealthy_result_lists_the_unmet_invariants() -> None:
     screen, out = console()
     with ApplyView(screen) as view:
         for event in (ApplyBegan("demo", 1), ActionBegan("store: write", "ctl1", "older"),
@@ -113,15 +113,15 @@ def test_a_cluster_that_is_not_whole_says_what_is_missing() -> None:
     assert out.getvalue() == """\
 demo: 1 action
   ctl1 store: write done in 1.00 s
-check waits (up to 2 min 0 s): ctl2 is joining
-not whole: ctl2 is joining
-not whole: no leader
-hint: 'fournines verify' says what to do about it
-not whole in 2 min 10 s: 1 done
+final check waits (up to 2 min 0 s): ctl2 is joining
+unhealthy: ctl2 is joining
+unhealthy: no leader
+hint: 'fournines verify' shows the remedies
+applied, but unhealthy, in 2 min 10 s: 1 done
 """
 
 
-def test_on_a_terminal_what_is_under_way_is_shown_until_it_has_settled() -> None:
+def test_a_terminal_shows_running_actions_until_they_end() -> None:
     screen, out = console(terminal=True)
     with ApplyView(screen) as view:
         for event in EVENTS[:4]:

@@ -33,7 +33,8 @@ HEALTHY = Status(
 
 def test_a_healthy_cluster_fits_on_a_screen() -> None:
     assert shown(show_status, HEALTHY) == [
-        "demo serves", "", "seat held by", "vip internal ctl1", "", "layer well not well may still lose",
+        "demo is available", "", "role held by", "vip internal ctl1", "",
+        "layer healthy unhealthy may still lose",
         "database ctl1, ctl2, ctl3 1 more", "", "any one of these may fail: node ctl1"]
 
 
@@ -43,10 +44,10 @@ def test_what_is_wrong_is_named_with_its_reason() -> None:
         (SeatStatus("vip internal", ("ctl1", "ctl2"), ("ctl3",)), SeatStatus("writer", (), ())),
         (MembersStatus("database", ("ctl1",), {"ctl2": "ctl2: state is Joiner", "ctl3": "gone"}, 2),),
         (Loss("node ctl1", ("ctl1",), ("database",)),)))
-    assert lines[0] == "demo does not serve as it should"
+    assert lines[0] == "demo is not fully available"
     assert "ctl3 is unreachable: no route to host" in lines
     assert "vip internal ctl1, ctl2 at once (unknown: ctl3)" in lines
-    assert "writer nobody" in lines
+    assert "writer no node" in lines
     assert "database ctl1 ctl2: state is Joiner needs 1 more" in lines
     assert "ctl3: gone" in lines
     assert lines[-1] == "losing node ctl1 would stop: database"
@@ -57,7 +58,7 @@ def row(path: str, upper_s: float, lost: int | None, truth: bool | None) -> Row:
     return Row(path, upper_s / 2, upper_s, 0.0, 0.0, 0.1, 300, 7, 1, 0, acknowledged, lost, truth)
 
 
-def test_who_lists_drills_sees_what_all_their_faults_need() -> None:
+def test_the_drill_list_shows_the_needs_of_all_faults() -> None:
     lines = shown(show_drills, [DRILLS["power-off-then-kill-haproxy"]])
     assert lines[-1] == "target other; needs power, processes"
 
@@ -87,7 +88,7 @@ def test_a_prediction_stands_beside_its_gap_and_what_does_not_fit_below() -> Non
     assert [line.split(" no gap ")[0] for line in lines[2:4]] == ["SQL 4.00 s 1.20 to 2.80 s",
                                                                  "Keystone 0.80 s up to 2.80 s"]
     assert lines[4].startswith("TCP none - no gap none")
-    assert lines[5:] == ["warning: SQL: slower than predicted", "a gap of 4 s", "look for a wait",
+    assert lines[5:] == ["warning: SQL: slower than predicted", "a gap of 4 s", "hint: look for a wait",
                          "verdict: kept", "everything about it: runs/1"]
 
 

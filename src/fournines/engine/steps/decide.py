@@ -1,6 +1,6 @@
-"""Decide: for one step and one snapshot, on which nodes there is something to do, in which order, and why.
+"""Decide on which nodes a step must run, in which order and why. No I/O.
 
-Pure. The plan decides with it for all steps at once; apply decides again when it reaches a step.
+The planner decides all steps at once, and apply decides each again when it reaches it.
 """
 
 from __future__ import annotations
@@ -17,57 +17,58 @@ from fournines.engine.steps.desired_state import PathState, file_state, missing_
 
 
 class DecisionKind(StrEnum):
-    """What a decision comes to."""
+    """The result of a decision."""
 
     NOTHING = "nothing to do"
     ACT = "act"
-    UNKNOWN = "unknown"     # a node that has to be known cannot be reached
+    UNKNOWN = "unknown"     # the decision needs a node that is unreachable
 
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """Whether to act on ``node``; ``consulted`` are the facts that decided, as in ``Judgement``."""
+    """Whether to run a step on one node."""
 
     node: str
     verdict: DecisionKind
     because: str
     consulted: tuple[tuple[str, str, str], ...] = ()
+    """The observations behind it, as in ``Judgement``."""
 
 
 def candidates(step: Step) -> tuple[str, ...]:
-    """The nodes on which the step may act, in the order of ``do``; of FIRST's, one is enough."""
+    """The nodes on which the step may run, in the order of ``do``. A FIRST step runs on one of them."""
     nodes = tuple(step.do)
     return nodes[1:] if step.on is On.REST else nodes
 
 
 def decide(step: Step, snapshot: Snapshot) -> tuple[Decision, ...]:
-    """One decision for each node that the step is about, in the order in which they are to be taken.
+    """One decision per node of the step, in the order in which to run them.
 
-    FIRST gives one: nothing to do where any candidate is already so, else the first candidate that the guard
-    lets act, else the first. ROLLING takes members that are not well before those that are, and of either
-    those first that the guard lets act.
+    A FIRST step gets a single decision: nothing to do if any candidate is done, else the first candidate
+    whose precondition holds, else the first candidate. A ROLLING step takes unhealthy members before healthy
+    ones, and within each group first those whose precondition holds.
     """
     decisions = [decide_for(step, node, snapshot) for node in candidates(step)]
     if step.on is On.FIRST and decisions:
         return (_choose_one(step, decisions, snapshot),)
     if step.on is On.ROLLING and step.until is not None:
-        well = step.until.holds
-        decisions.sort(key=lambda each: (well.judge(snapshot, each.node).truth is True,
-                                         not _lets_act(step, each, snapshot)))
+        healthy = step.until.holds
+        decisions.sort(key=lambda each: (healthy.judge(snapshot, each.node).truth is True,
+                                         not _precondition_holds(step, each, snapshot)))
     return tuple(decisions)
 
 
 def decide_for(step: Step, node: str, snapshot: Snapshot) -> Decision:
-    """The decision for one node, whatever the others."""
+    """The decision for one node, regardless of the others."""
     if step.unless is None:
         if node in snapshot.gone:
             return Decision(node, DecisionKind.UNKNOWN, f"{node}: {snapshot.gone[node]}")
-        return Decision(node, DecisionKind.ACT, f"{node}: done on every apply")
+        return Decision(node, DecisionKind.ACT, f"{node}: runs on every apply")
     judgement = step.unless.judge(snapshot, node)
     if judgement.truth is None and cannot_reach(judgement, snapshot):
         return Decision(node, DecisionKind.UNKNOWN, judgement.because, judgement.consulted)
     if judgement.truth is None:
-        return Decision(node, DecisionKind.ACT, f"{judgement.because}; decided again when reached",
+        return Decision(node, DecisionKind.ACT, f"{judgement.because}; checked again when the step runs",
                         judgement.consulted)
     return Decision(node, DecisionKind.NOTHING if judgement.truth else DecisionKind.ACT, judgement.because,
                     judgement.consulted)
@@ -84,12 +85,12 @@ def _choose_one(step: Step, decisions: Sequence[Decision], snapshot: Snapshot) -
             if decision.verdict is verdict:
                 return because_of(decision)
     for decision in decisions:
-        if step.only_if is not None and _lets_act(step, decision, snapshot):
+        if step.only_if is not None and _precondition_holds(step, decision, snapshot):
             return because_of(decision)
     return because_of(decisions[0])
 
 
-def _lets_act(step: Step, decision: Decision, snapshot: Snapshot) -> bool:
+def _precondition_holds(step: Step, decision: Decision, snapshot: Snapshot) -> bool:
     return step.only_if is None or step.only_if.judge(snapshot, decision.node).truth is True
 
 
@@ -99,7 +100,7 @@ def cannot_reach(judgement: Judgement, snapshot: Snapshot) -> tuple[str, ...]:
 
 
 def still_needed(requests: Sequence[Request], snapshot: Snapshot, node: str) -> tuple[Request, ...]:
-    """The requests without what is already as it should be: packages, directories and files."""
+    """The requests, without the packages, directories and files that are up to date."""
     kept: list[Request] = []
     for request in requests:
         match request:
@@ -115,12 +116,12 @@ def still_needed(requests: Sequence[Request], snapshot: Snapshot, node: str) -> 
 
 
 def drift(request: WriteFile | MakeDirectory, snapshot: Snapshot, node: str) -> str:
-    """How the path differs from what the request would make of it; empty where it does not."""
+    """How the path differs from the request's result, or an empty string."""
     return PathState.of_request(request).drift_from(file_state(snapshot, node, request.path))
 
 
 def guard_now(predicate: Predicate, snapshot: Snapshot, node: str) -> str:
-    """The guard and how it stands, in one line."""
+    """The precondition and its current state, in one line."""
     judgement = predicate.judge(snapshot, node)
     now = "holds" if judgement.truth else f"not yet: {judgement.because}"
     return f"{predicate} ({now})"

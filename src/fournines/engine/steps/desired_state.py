@@ -1,16 +1,12 @@
-"""The wanted state of files, packages and units: the probes that look at it, the predicates that judge it.
-
-These are the engine's own; layers bring theirs for what their systems say of themselves.
-"""
+"""The engine's probes and predicates for files, packages and units. Layers add those for their services."""
 
 from __future__ import annotations
 
-import hashlib
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
-from fournines.blueprint.files import NodeDirectory, NodeFile
+from fournines.blueprint.files import NodeDirectory, NodeFile, digest
 from fournines.blueprint.predicate import Judgement, Predicate
 from fournines.blueprint.requests import (
     FileFacts,
@@ -30,28 +26,29 @@ _STARTS_AT_BOOT = frozenset({"enabled", "enabled-runtime", "static", "alias", "g
 
 @dataclass(frozen=True, slots=True)
 class PathState:
-    """What is, or should be, at a path; ``sha256`` is empty for a directory."""
+    """The actual or desired state of a path."""
 
     path: str
     sha256: str
+    """Empty for a directory."""
     mode: int
     owner: str
     group: str
 
     @classmethod
     def wanted(cls, item: NodeFile | NodeDirectory) -> PathState:
-        """The state that a file or directory of the blueprint asks for."""
+        """The desired state of a file or directory of the blueprint."""
         sha256 = item.sha256 if isinstance(item, NodeFile) else ""
         return cls(item.path, sha256, item.mode, item.owner, item.group)
 
     @classmethod
     def of_request(cls, request: WriteFile | MakeDirectory) -> PathState:
         """The state that a request leaves behind."""
-        sha256 = hashlib.sha256(request.content).hexdigest() if isinstance(request, WriteFile) else ""
+        sha256 = digest(request.content) if isinstance(request, WriteFile) else ""
         return cls(request.path, sha256, request.mode, request.owner, request.group)
 
     def drift_from(self, seen: PathState | None) -> str:
-        """In words how ``seen`` differs from this; empty where it does not."""
+        """Describe how ``seen`` differs from this state, or return an empty string."""
         if seen is None:
             return f"{self.path} is missing"
         if bool(self.sha256) != bool(seen.sha256):
@@ -59,9 +56,9 @@ class PathState:
         if self.sha256 != seen.sha256:
             return f"{self.path} has other content"
         if self.mode != seen.mode:
-            return f"{self.path} has mode {seen.mode:04o}, not {self.mode:04o}"
+            return f"{self.path} has mode {seen.mode:04o}, expected {self.mode:04o}"
         if (self.owner, self.group) != (seen.owner, seen.group):
-            return f"{self.path} belongs to {seen.owner}:{seen.group}, not {self.owner}:{self.group}"
+            return f"{self.path} belongs to {seen.owner}:{seen.group}, expected {self.owner}:{self.group}"
         return ""
 
     def __str__(self) -> str:
@@ -69,23 +66,25 @@ class PathState:
 
 
 class Phase(StrEnum):
-    """Whether anything of a unit runs."""
+    """A summary of a unit's ActiveState."""
 
     STOPPED = "stopped"
-    BETWEEN = "between"   # coming up, going down, or waiting for its next automatic start
+    BETWEEN = "between"   # starting, stopping, or waiting for an automatic restart
     UP = "up"
 
 
 @dataclass(frozen=True, slots=True)
 class UnitState:
-    """A systemd unit as ``systemctl show`` has it: ``active`` is ActiveState."""
+    """A systemd unit, from ``systemctl show``."""
 
     active: str
+    """Its ActiveState."""
     enabled: str
+    """Its UnitFileState."""
 
     @property
     def phase(self) -> Phase:
-        """Up: it serves, as far as systemd can tell. Stopped: nothing will start it by itself."""
+        """Up if systemd considers it active. Stopped if systemd will not start it by itself."""
         if self.active in {"active", "reloading"}:
             return Phase.UP
         return Phase.STOPPED if self.active in {"inactive", "failed"} else Phase.BETWEEN
@@ -127,7 +126,7 @@ def parse_units(reply: JsonValue) -> object:
 
 def probes(paths: Mapping[str, Iterable[str]], packages: Mapping[str, Iterable[str]],
            units: Mapping[str, Iterable[str]]) -> tuple[Probe, ...]:
-    """The engine's probes; each mapping is node -> what to look at there."""
+    """The engine's probes. Each argument maps a node to the names to probe there."""
     return (
         Probe(FILES, {node: FileFacts(tuple(items)) for node, items in paths.items()}, parse_files),
         Probe(PACKAGES, {node: PackageFacts(tuple(names)) for node, names in packages.items()},
@@ -142,23 +141,24 @@ def _table(snapshot: Snapshot, node: str, probe: str) -> Mapping[str, object] | 
 
 
 def file_state(snapshot: Snapshot, node: str, path: str) -> PathState | None:
-    """What was seen at a path; None where nothing is or nothing is known."""
+    """The observed state of a path, or None if it is missing or unknown."""
     table = _table(snapshot, node, FILES)
     state = table.get(path) if isinstance(table, Mapping) else None
     return state if isinstance(state, PathState) else None
 
 
 def missing_packages(snapshot: Snapshot, node: str, names: Iterable[str]) -> tuple[str, ...]:
-    """Those not installed, or not known to be."""
+    """The packages that are not known to be installed."""
     table = _table(snapshot, node, PACKAGES)
     return tuple(name for name in names if not isinstance(table, Mapping) or table.get(name) is None)
 
 
 @dataclass(frozen=True, slots=True)
 class FilesAsWanted:
-    """Every path is as wanted on the node judged; ``wanted`` maps node to the states of its paths."""
+    """All of the node's paths are up to date."""
 
     wanted: Mapping[str, tuple[PathState, ...]]
+    """The desired states, by node."""
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
         table = _table(snapshot, node, FILES)
@@ -169,36 +169,38 @@ class FilesAsWanted:
         drifts = [drift for want, state in states if (drift := want.drift_from(state))]
         if drifts:
             return Judgement(False, f"{node}: {', '.join(drifts)}", seen)
-        return Judgement(True, f"{node}: files are as wanted", seen)
+        return Judgement(True, f"{node}: files are up to date", seen)
 
     def __str__(self) -> str:
-        return "files are as wanted"
+        return "files are up to date"
 
 
 @dataclass(frozen=True, slots=True)
 class StartedWith:
-    """The unit was last started with the files that are wanted now; ``stamps`` maps node to what says so."""
+    """The unit was last started with the current files."""
 
     unit: str
     stamps: Mapping[str, PathState]
+    """The stamp that records this, by node."""
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
         judgement = FilesAsWanted({node: (self.stamps[node],)}).judge(snapshot, node)
         if judgement.truth is None:
             return judgement
-        because = "the wanted files" if judgement.truth else "an older configuration"
+        because = "the current configuration" if judgement.truth else "an older configuration"
         return Judgement(judgement.truth, f"{node}: {self.unit} was started with {because}",
                          judgement.consulted)
 
     def __str__(self) -> str:
-        return f"{self.unit} was started with the wanted files"
+        return f"{self.unit} was started with the current configuration"
 
 
 @dataclass(frozen=True, slots=True)
 class PackagesInstalled:
-    """All packages are installed on the node judged; ``names`` maps node to package names."""
+    """All of the node's packages are installed."""
 
     names: Mapping[str, tuple[str, ...]]
+    """The packages, by node."""
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
         table = _table(snapshot, node, PACKAGES)
@@ -214,7 +216,7 @@ class PackagesInstalled:
 
 
 def _unit(snapshot: Snapshot, node: str, unit: str) -> UnitState | Judgement:
-    """What was seen of a unit, or that nothing is known of it."""
+    """The observed state of a unit, or an unknown judgement."""
     table = _table(snapshot, node, UNITS)
     state = table.get(unit) if isinstance(table, Mapping) else table
     if isinstance(state, UnitState):
@@ -262,7 +264,7 @@ class UnitIn:
 
 @dataclass(frozen=True, slots=True)
 class When:
-    """``part`` holds, or does not matter because ``condition`` does not. The reason is that of ``part``."""
+    """``condition`` implies ``part``."""
 
     condition: Predicate
     part: Predicate

@@ -1,14 +1,13 @@
-"""A Service turned into steps: configure where it does not run, start, and restart one member at a time.
+"""Turn a Service into steps: configure stopped members, start them, and restart running ones in turn.
 
-The files of a member that is up stay as they are until the moment of its own restart: a bad configuration
-then meets one member, and a crash of any other brings it back with the one that worked. One that still tries
-to come up with older files gets the new ones, and begins anew: the old may be what keeps it from it.
+A running member's files change only just before its own restart. A bad configuration then reaches one member,
+and any other that crashes comes back with the working one. A member that is still starting with outdated
+files gets the new ones and starts again, because the old files may be what blocks it.
 
-A stamp on the node says which files the unit was last started with. Where the unit is not up, the stamp
-goes down with the files (whatever starts the unit next, starts it with these); where it is, the stamp is
-taken away before they change, and is there again after the gate of the restart. A service that can read its
-configuration anew has a second stamp, of the files that are systemd's: what they say of a unit is in force
-only once that is started anew.
+A stamp on the node records the files with which the unit was last started. For a stopped unit it is written
+with the files, because the next start uses them. For a running unit it is removed before the files change,
+and written after the restart's gate. A reloadable service has a second stamp for its systemd unit files,
+which take effect only at a restart.
 """
 
 from __future__ import annotations
@@ -39,34 +38,37 @@ _UNIT_FILES = ("/etc/systemd/system/", "/usr/lib/systemd/system/", "/lib/systemd
 
 @dataclass(frozen=True, slots=True)
 class ServiceSteps:
-    """The steps of a service. ``correct`` is for one that comes up with older files, ``changes`` are for one
-    that runs with such; ``stamps`` maps the name of each of these to what it leaves on a node after its
-    gate."""
+    """The steps of one service."""
 
     configure: Step
+    """Writes the files of a stopped member."""
     correct: Step
+    """Reconfigures a member that is starting with outdated files."""
     start: Step
     changes: tuple[Step, ...]
+    """Restart or reload a member that runs with outdated files."""
     stamps: Mapping[str, Mapping[str, NodeFile]]
+    """For each step in ``changes``: the stamp that it writes after its gate, by node."""
 
     @property
     def all(self) -> tuple[Step, ...]:
-        """Those that act on the unit."""
+        """The steps that act on the unit."""
         return (self.correct, self.start, *self.changes)
 
 
 @dataclass(frozen=True, slots=True)
-class _Wanted:
-    """By node, files that a unit is to have been started with; ``name`` is that of the stamp that says so."""
+class _StartFiles:
+    """The files with which a unit should have been started, and the stamp that records them, by node."""
 
     unit: str
     name: str
+    """The name of the stamp."""
     files: Mapping[str, tuple[NodeFile, ...]]
     stamps: Mapping[str, NodeFile]
 
     @classmethod
     def of(cls, unit: str, name: str, files: Mapping[str, tuple[NodeFile, ...]]) -> Self:
-        """With the stamps that say so."""
+        """Compute the stamps for these files."""
         return cls(unit, name, files, {node: stamp(name, items) for node, items in files.items()})
 
     @property
@@ -84,14 +86,14 @@ class _Wanted:
 
 
 def stamp(unit: str, files: Sequence[NodeFile]) -> NodeFile:
-    """The file on a node that says with which files its unit was started."""
+    """The file that records with which files a unit was started."""
     states = sorted((item.path, item.sha256, item.mode, item.owner, item.group) for item in files)
     digest = hashlib.sha256(json.dumps(states).encode()).hexdigest()
     return NodeFile(f"{STAMPS}/{unit}.json", json.dumps({"digest": digest}).encode() + b"\n", mode=0o600)
 
 
 def writes(items: Sequence[NodeDirectory | NodeFile]) -> tuple[Request, ...]:
-    """Requests that bring paths to the wanted state, directories first; systemd is told of its own files."""
+    """The requests that create the directories, write the files and, for unit files, reload systemd."""
     directories = [MakeDirectory(item.path, item.mode, item.owner, item.group)
                    for item in items if isinstance(item, NodeDirectory)]
     files = [WriteFile(item.path, item.content, item.mode, item.owner, item.group)
@@ -102,73 +104,75 @@ def writes(items: Sequence[NodeDirectory | NodeFile]) -> tuple[Request, ...]:
 
 def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[NodeFile]],
                   gates: Sequence[Predicate] = ()) -> ServiceSteps:
-    """``files`` are the layer's files by node; ``gates`` are what other layers wait for before they count a
-    member as back. Raises ValueError where the service names a file that the layer does not write."""
+    """Make the steps. Raises ValueError if the service names a file that the layer does not write.
+
+    ``files`` are the layer's files by node. ``gates`` are other layers' conditions for a member to be ready.
+    """
     owned = {node: _owned(layer, service, node, files.get(node, ())) for node in service.nodes}
-    every = _Wanted.of(service.unit, service.unit, owned)
-    units = _Wanted.of(service.unit, f"{service.unit}.start", {
+    every = _StartFiles.of(service.unit, service.unit, owned)
+    units = _StartFiles.of(service.unit, f"{service.unit}.start", {
         node: tuple(item for item in items if item.path.startswith(_UNIT_FILES))
         for node, items in owned.items()})
     wanted = [every]
     if service.on_change is OnChange.RELOAD and any(units.files.values()):
         wanted.insert(0, units)
-    put_down = {node: writes((*owned[node], *(each.stamps[node] for each in wanted)))
+    install = {node: writes((*owned[node], *(each.stamps[node] for each in wanted)))
                 for node in service.nodes}
-    correct = _correct(layer, service, every, put_down)
-    back = replace(service.ready, holds=All((service.ready.holds, *gates))) if gates else service.ready
+    correct = _reconfigure_starting(layer, service, every, install)
+    ready = replace(service.ready, holds=All((service.ready.holds, *gates))) if gates else service.ready
     start = Step(
         f"{layer}: start {service.unit}", On.ROLLING if service.start_rolling else On.EACH,
         dict.fromkeys(service.nodes, _start(service)),
-        why="it has to run, now and after every boot, and to be ready",
-        # One that runs with older files is left to its restart: those files may be why it is not ready.
+        why="it must be running, enabled at boot and ready",
+        # A member with outdated files is left to the restart step: they may be why it is not ready.
         unless=All((UnitUp(service.unit), When(every.stamped, service.ready.holds))),
-        only_if=service.may_start, refusal=service.refusal, until=back, needs=(correct.name, *service.needs))
+        only_if=service.may_start, refusal=service.refusal, until=ready, needs=(correct.name, *service.needs))
     changes: list[Step] = []
     for each in wanted:
-        changes.append(_change(layer, service, each, owned, back, (changes or [start])[-1].name))
+        changes.append(_change(layer, service, each, owned, ready, (changes or [start])[-1].name))
     return ServiceSteps(
         configure=Step(
-            f"{layer}: configure {service.unit}", On.EACH, put_down,
-            why="it does not run yet, so its files can be put in place at once",
+            f"{layer}: configure {service.unit}", On.EACH, install,
+            why="it is not running, so its files can be written on all nodes at once",
             unless=When(UnitIn(service.unit, Phase.STOPPED), All(tuple(each.current for each in wanted)))),
         correct=correct, start=start, changes=tuple(changes),
         stamps={step.name: each.stamps for step, each in zip(changes, wanted, strict=True)})
 
 
-def _correct(layer: str, service: Service, wanted: _Wanted,
-             put_down: Mapping[str, Sequence[Request]]) -> Step:
-    """Only what surely comes up, and surely with other files: it may be in the middle of a copy of hours."""
+def _reconfigure_starting(layer: str, service: Service, wanted: _StartFiles,
+                          install: Mapping[str, Sequence[Request]]) -> Step:
+    """Acts only on a unit known to be starting with outdated files: it may be hours into a data copy."""
     older = All((UnitIn(service.unit, Phase.BETWEEN), Not(wanted.written)))
     return Step(
-        f"{layer}: begin anew with {service.unit}", On.EACH,
-        {node: (Unit("stop", service.unit, _patience_s(service)), *requests,
+        f"{layer}: reconfigure {service.unit} while it starts", On.EACH,
+        {node: (Unit("stop", service.unit, _systemctl_timeout_s(service)), *requests,
                 Run(("systemctl", "start", "--no-block", service.unit)))
-         for node, requests in put_down.items()},
-        why="it comes up with older files, which may be what keeps it from it", unless=Not(Surely(older)),
-        needs=service.needs)
+         for node, requests in install.items()},
+        why="it is starting with outdated files, which may be why it does not finish",
+        unless=Not(Surely(older)), needs=service.needs)
 
 
-def _change(layer: str, service: Service, wanted: _Wanted, owned: Mapping[str, Sequence[NodeFile]],
-            back: Gate, after: str) -> Step:
-    """One member at a time gets its files, and what ``wanted`` needs to be in force."""
-    anew = wanted.name != service.unit
+def _change(layer: str, service: Service, wanted: _StartFiles, owned: Mapping[str, Sequence[NodeFile]],
+            ready: Gate, after: str) -> Step:
+    """Write each member's files and restart or reload it, one member at a time."""
+    for_unit_files = wanted.name != service.unit
     guards = tuple(guard for guard in (service.others_ok, service.may_start) if guard is not None)
-    current, until = wanted.current, back
+    current, until = wanted.current, ready
     if service.in_force is not None:
-        until = replace(back, holds=All((back.holds, service.in_force)))
-        if not anew:   # what is not known is no reason to touch it
+        until = replace(ready, holds=All((ready.holds, service.in_force)))
+        if not for_unit_files:   # an unknown running configuration is no reason to restart
             current = All((current, Not(Surely(Not(service.in_force)))))
-    verb = "reload" if service.on_change is OnChange.RELOAD and not anew else "restart"
+    verb = "reload" if service.on_change is OnChange.RELOAD and not for_unit_files else "restart"
     return Step(
-        f"{layer}: start {service.unit} anew" if anew else f"{layer}: restart {service.unit}", On.ROLLING,
+        f"{layer}: restart {service.unit}" + (" for its unit files" if for_unit_files else ""), On.ROLLING,
         {node: (RemoveFile(wanted.stamps[node].path), *writes(items),
-                Unit(verb, service.unit, _patience_s(service)))
+                Unit(verb, service.unit, _systemctl_timeout_s(service)))
          for node, items in owned.items()},
-        why="it runs with an older configuration; one member at a time, while the others serve",
+        why="it runs with an outdated configuration; the other members keep serving",
         unless=When(UnitIn(service.unit, Phase.UP), current),
         only_if=All(guards) if guards else None,
         refusal=f"bring the other members back first (fournines status), then apply again; "
-                f"{service.unit} was left as it is" + (f"; {service.refusal}" if service.refusal else ""),
+                f"{service.unit} is unchanged" + (f"; {service.refusal}" if service.refusal else ""),
         until=until, needs=(after, *service.before_change))
 
 
@@ -182,13 +186,12 @@ def _owned(layer: str, service: Service, node: str, files: Sequence[NodeFile]) -
 
 
 def _start(service: Service) -> tuple[Request, ...]:
-    # A unit that failed too often refuses to start until that is forgotten; a new one has nothing to forget.
+    # A unit that hit its start limit needs reset-failed. That command fails for a unit that is not loaded.
     forget = Run(("systemctl", "reset-failed", service.unit), check=False)
     return (Unit("enable", service.unit), Unit("daemon-reload"), forget,
-            Unit("start", service.unit, _patience_s(service)))
+            Unit("start", service.unit, _systemctl_timeout_s(service)))
 
 
-def _patience_s(service: Service) -> float:
-    """For systemctl, which returns when the unit is up: a member that copies all data first may take as
-    long as its gate allows."""
+def _systemctl_timeout_s(service: Service) -> float:
+    """systemctl returns when the unit is active, and a member may first copy all data, as its gate allows."""
     return max(Unit("start").timeout_s, service.ready.timeout_s)

@@ -1,5 +1,4 @@
-"""Which steps there are and what each must wait for: the layers' own, those made of their services, and those
-that install packages and write files. Pure; a part of compiling."""
+"""Collect and order all steps: package installation, files, services and the layers' own. No I/O."""
 
 from __future__ import annotations
 
@@ -20,8 +19,11 @@ INSTALL = "packages: install"
 
 def ordered_steps(layers: Sequence[Layer], parts: Mapping[str, Contribution],
                   services: Mapping[str, Sequence[ServiceSteps]]) -> tuple[Step, ...]:
-    """All steps with complete needs, each after what it needs. ``parts`` and ``services`` are by layer name,
-    of the layers that the cluster has; ``layers`` are all there are."""
+    """All steps in dependency order, with their ``needs`` completed.
+
+    ``parts`` and ``services`` are keyed by the names of the cluster's layers. ``layers`` are all known
+    layers.
+    """
     install = _install_step(parts)
     first = (install.name,) if install else ()
     provision = {layer: _provision(layer, parts[layer], services[layer], first) for layer in parts}
@@ -35,8 +37,8 @@ def ordered_steps(layers: Sequence[Layer], parts: Mapping[str, Contribution],
     needs = {step.name: step.needs for step in steps}
     before = _layers_before(layers)
     for layer in parts:
-        # Only acting waits for other layers. Files are put down early on purpose: a full disk is then found
-        # before anything has been started or touched.
+        # Files are written without waiting for other layers, so that a full disk is found before any service
+        # is started or changed.
         last = [name for other in parts if other in before[layer]
                 for name in graph.ends(needs, [step.name for step in (*provision[other], *acting[other])])]
         for name in graph.starts(needs, [step.name for step in acting[layer]]):
@@ -46,7 +48,7 @@ def ordered_steps(layers: Sequence[Layer], parts: Mapping[str, Contribution],
 
 
 def refuse_twice(what: str, names: Iterable[str]) -> None:
-    """Raises ValueError where a name comes twice."""
+    """Raise ValueError for a duplicate name."""
     seen: set[str] = set()
     for name in names:
         if name in seen:
@@ -62,7 +64,7 @@ def _install_step(parts: Mapping[str, Contribution]) -> Step | None:
     if not any(names.values()):
         return None
     return Step(INSTALL, On.EACH, {node: (InstallPackages(packages),) for node, packages in names.items()},
-                why="everything at once, before anything is configured or started",
+                why="all packages are installed before anything is configured or started",
                 unless=PackagesInstalled(names))
 
 
@@ -93,7 +95,7 @@ def _write_step(layer: str, part: Contribution) -> Step | None:
         return None
     wanted = {node: tuple(PathState.wanted(item) for item in plain) for node, plain in items.items()}
     return Step(f"{layer}: write files", On.EACH, {node: writes(plain) for node, plain in items.items()},
-                why="its directories, and the files that no running service holds",
+                why="its directories, and the files whose change needs no restart",
                 unless=FilesAsWanted(wanted))
 
 
@@ -104,7 +106,7 @@ def _refuse_unknown_needs(steps: Mapping[str, Step]) -> None:
 
 
 def _layers_before(layers: Sequence[Layer]) -> dict[str, frozenset[str]]:
-    """Layer -> all layers it comes after, also through layers that this cluster does not have."""
+    """Each layer's predecessors, including those through layers that this cluster does not have."""
     after = {layer.name: layer.after for layer in layers}
     for layer in layers:
         if unknown := [name for name in layer.after if name not in after]:

@@ -1,4 +1,4 @@
-"""The agent: what runs on a node and answers requests. Standard library only, Python 3.9 or newer.
+"""The agent, which runs on a node and answers requests. Standard library only, Python 3.9 or newer.
 
 Never installed: ``pipe.py`` sends this package to ``python3`` on the node, and it lives as long as the pipe.
 Frames both ways are a 4-byte big-endian length and that much JSON:
@@ -6,9 +6,9 @@ Frames both ways are a 4-byte big-endian length and that much JSON:
     to the node     {"id": n, "together": bool, "requests": [{"verb": ..., ...}]}   or  {"cancel": n}
     from the node   {"id": n, "replies": [{"ok": value} | {"failed": reason}]}
 
-The verbs and the shape of each value are those of ``blueprint/requests.py``. Batches run side by side, the
-requests of one batch in order unless ``together``. When the pipe closes, everything started here is killed;
-what ``run_in_unit`` began is systemd's and goes on.
+The verbs and the shape of each value are those of ``blueprint/requests.py``. Batches run concurrently, and
+the requests of one batch in order unless ``together``. When the pipe closes, the agent kills its commands,
+except those that ``run_in_unit`` handed to systemd.
 """
 
 READY = b"\n\x00fournines-agent-ready\x00\n"   # whatever a login shell prints comes before this
@@ -22,4 +22,4 @@ if TYPE_CHECKING:
 
 
 class Refusal(Exception):
-    """The request cannot be carried out; the text is the reason."""
+    """The request failed. The message is the reason."""

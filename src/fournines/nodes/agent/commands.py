@@ -1,4 +1,4 @@
-"""Commands: run to their end or killed as a group, with the end of what they said."""
+"""Run commands with a timeout, and keep the end of their output."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ if TYPE_CHECKING:
 
     from fournines.nodes.agent import Facts
 
-OUTPUT_LIMIT = 1 << 20        # of each of stdout and stderr, the end is kept
-REASON_LIMIT = 4000           # characters of a command's words in a reason
-PIPE_GRACE_S = 1.0            # how long to read on when a command has left a daemon holding its output
+OUTPUT_LIMIT = 1 << 20        # bytes kept from the end of each of stdout and stderr
+REASON_LIMIT = 4000           # characters of a command's output in an error message
+PIPE_GRACE_S = 1.0            # how long to keep reading if a daemon has inherited the command's output
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
@@ -54,7 +54,7 @@ class Batch:
 
 
 def kill_group(process: subprocess.Popen[bytes]) -> None:
-    """SIGKILL to the whole group. Only before the leader is reaped is its number certainly still its own."""
+    """Kill the process group. This is safe only until the leader is reaped and its PID can be reused."""
     if process.returncode is None:
         with contextlib.suppress(ProcessLookupError):
             os.killpg(process.pid, signal.SIGKILL)
@@ -71,7 +71,7 @@ class Tail(threading.Thread):
         self.start()
 
     def run(self) -> None:
-        with contextlib.suppress(OSError, ValueError):
+        with contextlib.suppress(OSError, ValueError), self.stream:
             while True:
                 piece = os.read(self.stream.fileno(), 65536)
                 if not piece:
@@ -86,7 +86,7 @@ class Tail(threading.Thread):
 
 
 def feed(stream: IO[bytes], data: bytes) -> None:
-    """Write all of a command's input; that the command does not want it is its own affair."""
+    """Write a command's stdin. It is no error if the command does not read it."""
     with contextlib.suppress(OSError):
         stream.write(data)
     with contextlib.suppress(OSError):
@@ -94,7 +94,7 @@ def feed(stream: IO[bytes], data: bytes) -> None:
 
 
 def identity(user: str) -> tuple[dict[str, Any], dict[str, str]]:
-    """Popen options and environment for ``user``; empty means whoever runs the agent."""
+    """The Popen options and environment for ``user``. Empty means the agent's own user."""
     account = pwd.getpwuid(os.getuid())
     options: dict[str, Any] = {}
     if user:
@@ -113,7 +113,7 @@ def identity(user: str) -> tuple[dict[str, Any], dict[str, str]]:
 
 def execute(batch: Batch, argv: list[str], stdin: str = "", env: dict[str, str] | None = None, user: str = "",
             timeout_s: float = 30.0) -> tuple[int, str, str]:
-    """Run ``argv`` to its end: (returncode, stdout, stderr). Past ``timeout_s`` its whole group is killed."""
+    """Run ``argv`` and return (returncode, stdout, stderr). A timeout kills its process group."""
     options, environment = identity(user)
     environment.update(env or {})
     source = subprocess.PIPE if stdin else subprocess.DEVNULL
@@ -139,7 +139,7 @@ def execute(batch: Batch, argv: list[str], stdin: str = "", env: dict[str, str] 
         batch.forget(process)
     if batch.cancelled:
         raise Refusal("cancelled")
-    if tails[0].cut and process.returncode == 0:   # whoever reads it would take a part for the whole
+    if tails[0].cut and process.returncode == 0:   # the caller would mistake truncated output for all of it
         raise Refusal(f"{argv[0]} printed more than {OUTPUT_LIMIT >> 20} MiB")
     return process.returncode, tails[0].text(), tails[1].text()
 
@@ -152,8 +152,10 @@ def join_all(tails: list[Tail]) -> None:
 
 
 def words(text: str) -> str:
-    """``: `` and what a command said, or nothing. Of a long text both ends: the cause is mostly in the last
-    lines, but Python programs go on to complain while they shut down."""
+    """A command's output after ``: ``, or an empty string.
+
+    Long output keeps both ends. The cause is usually last, but Python programs print more errors at exit.
+    """
     text = text.strip()
     if len(text) > REASON_LIMIT:
         head = REASON_LIMIT // 4
@@ -166,7 +168,7 @@ def ended(code: int) -> str:
 
 
 def must(batch: Batch, argv: list[str], timeout_s: float = 30.0, env: dict[str, str] | None = None) -> str:
-    """stdout of a command that has to succeed."""
+    """Return the stdout of a command, or raise ``Refusal`` if it fails."""
     code, out, err = execute(batch, argv, env=env, timeout_s=timeout_s)
     if code != 0:
         raise Refusal(f"{argv[0]} {ended(code)}{words(err or out)}")

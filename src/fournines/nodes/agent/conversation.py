@@ -1,4 +1,4 @@
-"""The conversation: frames, batches side by side, and each request on a thread of its own."""
+"""The agent's main loop. It reads frames, runs batches concurrently, and gives each request a thread."""
 
 from __future__ import annotations
 
@@ -28,8 +28,8 @@ if TYPE_CHECKING:
 
     from fournines.nodes.agent import Facts
 
-PLAIN_TIMEOUT_S = 30.0        # of a request that names no timeout: only a hanging file system needs it
-MARGIN_S = 10.0               # what a request may take beyond its own timeout, to clean up and explain
+PLAIN_TIMEOUT_S = 30.0        # for requests without a timeout, in case a file system hangs
+MARGIN_S = 10.0               # extra time after a request's own timeout, to clean up and report
 VERBS: dict[str, Callable[..., object]] = {
     "file_facts": file_facts, "read_file": read_file, "read_tree": read_tree,
     "write_file": write_file,
@@ -40,7 +40,7 @@ VERBS: dict[str, Callable[..., object]] = {
 
 
 def explain(problem: OSError) -> str:
-    """What an error of the system means to the person who reads it."""
+    """Describe an operating system error for the operator."""
     where = f" ({problem.filename})" if problem.filename else ""
     if problem.errno in (errno.ENOSPC, errno.EDQUOT):
         return f"the disk is full{where}: {problem.strerror}; nothing was changed"
@@ -50,7 +50,7 @@ def explain(problem: OSError) -> str:
 
 
 def attempt(batch: Batch, request: Facts) -> Facts:
-    """One request's reply."""
+    """Run one request and return its reply."""
     options = dict(request)
     verb = VERBS.get(options.pop("verb", ""))
     try:
@@ -68,7 +68,7 @@ def attempt(batch: Batch, request: Facts) -> Facts:
 
 
 class Attempt(threading.Thread):
-    """A request on its own thread, because a hanging file system cannot be interrupted, only left alone."""
+    """A request on its own thread. One that blocks on a hung file system can only be abandoned."""
 
     def __init__(self, batch: Batch, request: Facts) -> None:
         super().__init__(daemon=True)
@@ -83,7 +83,7 @@ class Attempt(threading.Thread):
 
     def result(self) -> Facts:
         self.join(max(0.0, self.deadline - time.monotonic()))
-        return self.reply or {"failed": "no end after its time; a file system may hang"}
+        return self.reply or {"failed": "timed out; a file system may hang"}
 
 
 def answer(batch: Batch, frame: Facts) -> list[Facts]:
@@ -93,7 +93,7 @@ def answer(batch: Batch, frame: Facts) -> list[Facts]:
 
 
 class Conversation:
-    """The frames of one pipe; ``out`` is a descriptor that nothing else writes to."""
+    """The frames of one pipe. Nothing else may write to the descriptor ``out``."""
 
     def __init__(self, source: IO[bytes], out: int) -> None:
         self.source = source
@@ -140,7 +140,7 @@ class Conversation:
             threading.Thread(target=self.serve, args=(frame["id"], frame, batch), daemon=True).start()
 
     def leave(self, *_: object) -> NoReturn:
-        """Take the children along. Threads may be stuck in the kernel: do not wait for them."""
+        """Kill the children and exit. Threads may be stuck in the kernel, so do not join them."""
         for batch in list(self.batches.values()):
             batch.cancel()
         HOLDING_BACK.remove()

@@ -1,9 +1,10 @@
-"""Packages: which are there, and how they are installed without starting their services."""
+"""Query packages, and install them without starting their services."""
 
 from __future__ import annotations
 
 import contextlib
 import os
+import re
 import time
 
 from fournines.nodes.agent import Refusal
@@ -15,11 +16,18 @@ if TYPE_CHECKING:
 
 POLICY = "/usr/sbin/policy-rc.d"
 POLICY_TEXT = "#!/bin/sh\n# Made by fournines for the time of a package installation.\nexit 101\n"
+_DPKG_ERROR = re.compile(r"dpkg(-\w+)?( \(subprocess\))?: (error|dependency problems|unrecoverable)")
+_UNMET = "The following packages have unmet dependencies"
+_PROGRESS = ("Setting up ", "Unpacking ", "Preparing to unpack ", "Selecting previously ",
+             "Processing triggers ", "(Reading database ")
+_SCRIPT_LINES = 12
 
 
 class Policy:
-    """While it is in place no package may start its service (invoke-rc.d(8)). One that somebody else has
-    placed stays as it is; one that a killed agent has left behind is ours."""
+    """A policy-rc.d that stops packages from starting their services (see invoke-rc.d(8)).
+
+    An existing foreign one is kept. One left by a killed agent is recognised and removed.
+    """
 
     def __init__(self) -> None:
         self.ours = False
@@ -73,16 +81,44 @@ def install_packages(batch: Batch, names: list[str], timeout_s: float) -> Facts:
 
     HOLDING_BACK.place()
     try:
-        step(["dpkg", "--configure", "-a"])   # what an interrupted installation has left
+        step(["dpkg", "--configure", "-a"])   # finish an interrupted installation
         code, out, err = step(install)
-        if code != 0 and not batch.cancelled:   # most often the lists are missing or old
+        if code != 0 and not batch.cancelled:   # usually the package lists are missing or outdated
             updated, _, complaint = step(["apt-get", "update", "--quiet"])
             if updated != 0:
-                err = f"{err}\napt-get update: {complaint.strip()[-REASON_LIMIT // 2:]}"
-                raise Refusal(f"apt-get install {ended(code)}{words(err)}")
+                raise Refusal(f"apt-get install {ended(code)}{words(install_failure(out, err))}\n"
+                              f"apt-get update: {complaint.strip()[-REASON_LIMIT // 2:]}")
             code, out, err = step(install)
     finally:
         HOLDING_BACK.remove()
     if code != 0:
-        raise Refusal(f"apt-get install {ended(code)}{words(err or out)}")
+        raise Refusal(f"apt-get install {ended(code)}{words(install_failure(out, err))}")
     return {}
+
+
+def install_failure(out: str, err: str) -> str:
+    """The reason for a failed ``apt-get install``, from its two streams.
+
+    apt runs dpkg on a pseudo-terminal that it copies to stdout. So dpkg's errors and the output of maintainer
+    scripts are there, while stderr only says that dpkg returned an error code.
+    """
+    found = [_first_error(text.replace("\r\n", "\n").splitlines()) for text in (out, err)]
+    summary = [line for line in err.splitlines() if line.startswith("E: ") and line not in found[1]]
+    if not any(found):
+        return err or out
+    return "\n".join([*found[0], *found[1], *summary])
+
+
+def _first_error(lines: list[str]) -> list[str]:
+    """The first error, with the script output before it. Later ones are usually its consequences."""
+    first = next((at for at, line in enumerate(lines) if _DPKG_ERROR.match(line) or line.startswith(_UNMET)),
+                 None)
+    if first is None:
+        return []
+    start, end = first, first + 1
+    if not lines[first].startswith(_UNMET):
+        while start > max(0, first - _SCRIPT_LINES) and not lines[start].startswith(_PROGRESS):
+            start -= 1
+    while end < len(lines) and lines[end].startswith((" ", "dpkg-deb: ")):
+        end += 1
+    return [line for line in lines[start:end] if line.strip()]

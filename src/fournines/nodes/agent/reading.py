@@ -1,4 +1,4 @@
-"""Files and trees of the node, as they are."""
+"""Read files and directory trees."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def name_of(lookup: Callable[[int], Any], number: int) -> str:
 
 
 def look(path: str) -> tuple[os.stat_result, Facts] | None:
-    """(stat, {"mode", "owner", "group"}) of what ``path`` leads to, or None where nothing is."""
+    """Return (stat, {"mode", "owner", "group"}), following links, or None if the path is missing."""
     try:
         seen = os.stat(path)
     except (FileNotFoundError, NotADirectoryError):

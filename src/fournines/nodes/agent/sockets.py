@@ -1,4 +1,4 @@
-"""Other processes of the node, asked at their sockets."""
+"""HTTP, TCP and UNIX socket requests from the node."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ BODY_LIMIT = 256 << 10
 
 
 def http_get(batch: Batch, url: str, timeout_s: float) -> Facts:
-    """No proxy, no redirect: what this very address answers."""
-    import http.client  # here: the slowest to import, and most conversations do without
+    """GET exactly this URL, without a proxy or redirects."""
+    import http.client  # slow to import, and most sessions do not need it
     import ssl
     import urllib.parse
 
@@ -30,18 +30,18 @@ def http_get(batch: Batch, url: str, timeout_s: float) -> Facts:
     if parts.scheme not in ("http", "https") or not parts.hostname:
         raise Refusal(f"{url!r} is not an HTTP address")
     started = time.monotonic()
-    asked: http.client.HTTPConnection
+    connection: http.client.HTTPConnection
     if parts.scheme == "https":
-        asked = http.client.HTTPSConnection(parts.hostname, parts.port, timeout=timeout_s,
+        connection = http.client.HTTPSConnection(parts.hostname, parts.port, timeout=timeout_s,
                                             context=ssl.create_default_context())
     else:
-        asked = http.client.HTTPConnection(parts.hostname, parts.port, timeout=timeout_s)
-    watchdog = threading.Timer(timeout_s, hang_up, (asked,))   # the socket's own timeout is per read
+        connection = http.client.HTTPConnection(parts.hostname, parts.port, timeout=timeout_s)
+    watchdog = threading.Timer(timeout_s, hang_up, (connection,))   # the socket's own timeout is per read
     watchdog.daemon = True
     watchdog.start()
     try:
-        asked.request("GET", (parts.path or "/") + ("?" + parts.query if parts.query else ""))
-        answer = asked.getresponse()
+        connection.request("GET", (parts.path or "/") + ("?" + parts.query if parts.query else ""))
+        answer = connection.getresponse()
         body = answer.read(BODY_LIMIT)
         taken = time.monotonic() - started
         if taken >= timeout_s:
@@ -53,7 +53,7 @@ def http_get(batch: Batch, url: str, timeout_s: float) -> Facts:
         raise Refusal(f"{url}: {what}") from None
     finally:
         watchdog.cancel()
-        asked.close()
+        connection.close()
 
 
 def hang_up(connection: http.client.HTTPConnection) -> None:
@@ -74,14 +74,14 @@ def tcp_connect(batch: Batch, host: str, port: int, timeout_s: float) -> Facts:
 def unix_ask(batch: Batch, path: str, question: str, answer_bytes: int, timeout_s: float) -> Facts:
     deadline = time.monotonic() + timeout_s
     answer = b""
-    with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as asked:
+    with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as connection:
         try:
-            asked.settimeout(timeout_s)
-            asked.connect(path)
-            asked.sendall(base64.b64decode(question))
+            connection.settimeout(timeout_s)
+            connection.connect(path)
+            connection.sendall(base64.b64decode(question))
             while len(answer) < MAX_FRAME // 4:
-                asked.settimeout(max(0.001, deadline - time.monotonic()))
-                piece = asked.recv(answer_bytes - len(answer) if answer_bytes else 65536)
+                connection.settimeout(max(0.001, deadline - time.monotonic()))
+                piece = connection.recv(answer_bytes - len(answer) if answer_bytes else 65536)
                 answer += piece
                 if not piece or len(answer) == answer_bytes:
                     return {"answer": base64.b64encode(answer).decode()}

@@ -1,4 +1,4 @@
-"""Commands that come to their end though whoever asked is gone: systemd runs them, each in a unit."""
+"""Run commands in transient systemd units, so that they finish even if the connection is lost."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ LOOK_EVERY_S = 0.5
 
 def run_in_unit(batch: Batch, unit: str, argv: list[str], env: dict[str, str], user: str,
                 timeout_s: float) -> Facts:
-    """What somebody began there who is gone is waited for; then it is this one's turn."""
+    """Wait for any command that an earlier session left in the unit, then run this one."""
     deadline = time.monotonic() + timeout_s
     if end_of(batch, unit, deadline) == "failed":
-        must(batch, ["systemctl", "reset-failed", "--", unit])   # the name is free only then
+        must(batch, ["systemctl", "reset-failed", "--", unit])   # frees the unit's name
     began_s = time.time()
     begin(batch, unit, argv, env, user)
     if end_of(batch, unit, deadline) == "failed":
@@ -31,7 +31,7 @@ def run_in_unit(batch: Batch, unit: str, argv: list[str], env: dict[str, str], u
 
 
 def end_of(batch: Batch, unit: str, deadline: float) -> str:
-    """Wait until nothing runs in the unit: ``failed``, or ``inactive`` for a good end and for none."""
+    """Wait until the unit has ended. Return ``failed``, or ``inactive`` if it succeeded or does not exist."""
     while True:
         state = str(unit_facts(batch, [unit])[unit]["active"])
         if state in ("failed", "inactive"):
@@ -42,8 +42,10 @@ def end_of(batch: Batch, unit: str, deadline: float) -> str:
 
 
 def begin(batch: Batch, unit: str, argv: list[str], env: dict[str, str], user: str) -> None:
-    """The environment may hold passwords, and everybody may read a unit's properties. So systemd is told of a
-    file, which is in memory only and open to nobody but root; it has read it when systemd-run returns."""
+    """Start the unit. Any user can read a unit's properties, so the environment goes in a file.
+
+    That file is in memory and readable only by root. systemd has read it when systemd-run returns.
+    """
     environment = {**identity(user)[1], **env}
     with os.fdopen(os.memfd_create(unit), "w", encoding="utf-8") as private:
         for name, value in environment.items():
@@ -51,11 +53,11 @@ def begin(batch: Batch, unit: str, argv: list[str], env: dict[str, str], user: s
         private.flush()
         must(batch, ["systemd-run", "--quiet", "--unit=" + unit, *(["--uid=" + user] if user else []),
                      f"--property=EnvironmentFile=/proc/{os.getpid()}/fd/{private.fileno()}",
-                     "--", *(word.replace("$", "$$") for word in argv)])   # systemd would put variables in
+                     "--", *(word.replace("$", "$$") for word in argv)])   # systemd expands variables
 
 
 def printed(batch: Batch, unit: str, since_s: float) -> str:
-    """Into the journal, for a pipe would end with whoever reads it."""
-    execute(batch, ["journalctl", "--sync"])   # else the last words may not be there yet
+    """The unit's output. It goes to the journal, because a pipe would break when the agent exits."""
+    execute(batch, ["journalctl", "--sync"])   # otherwise the last lines may be missing
     return execute(batch, ["journalctl", "--unit=" + unit, f"--since=@{since_s:.3f}", "--lines=1000",
                            "--no-pager", "--output=cat"])[1]

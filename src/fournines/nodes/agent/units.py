@@ -1,4 +1,4 @@
-"""systemd: what it says of units, the processes in their control groups, and what it is told to do."""
+"""Query and control systemd units."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ UNIT_FACTS = {"LoadState": "load", "ActiveState": "active", "SubState": "sub", "
 UNIT_ACTS = ("start", "stop", "restart", "reload", "enable", "disable", "mask", "unmask", "reset-failed",
              "kill")
 FILES_ONLY = ("enable", "disable")
-"""Each would have systemd read all units anew, and twice more for a start script of old that the package has
-beside the unit: a second of a processor, fifty times in the first apply."""
+"""Run with --no-reload. Otherwise each reloads systemd, and twice more if the package also has an init
+script: a second of CPU, fifty times in the first apply."""
 
 
 def unit_facts(batch: Batch, units: list[str]) -> dict[str, Facts]:
@@ -47,7 +47,7 @@ def one_unit(block: str) -> Facts:
 
 
 def unit_processes(batch: Batch, unit: str) -> dict[str, Facts]:
-    """By control group, never by name: a process belongs to the unit in whose group, or below, it is."""
+    """The processes in the unit's control group or below it. Names are never used for matching."""
     found: dict[str, Facts] = {}
     for pid in filter(str.isdigit, os.listdir("/proc")):
         try:

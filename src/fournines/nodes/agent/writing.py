@@ -1,4 +1,4 @@
-"""Files and directories of the node, put in place as a whole, durable, with their owner and mode."""
+"""Write files and directories atomically and durably, with their owner and mode."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def sync_directory(path: str) -> None:
 
 
 def make_parents(path: str) -> None:
-    """Missing parents of ``path``, 0755, each one durable in its own parent."""
+    """Create the missing parents of ``path`` with mode 0755, and sync each one's own parent."""
     parent = os.path.dirname(path)
     if os.path.isdir(parent):
         return
@@ -58,7 +58,7 @@ def absolute(path: str) -> None:
 
 
 def same(path: str, content: bytes, mode: int, uid: int, gid: int) -> bool:
-    """Whether the file is there already exactly as wanted."""
+    """Whether the file already has this content, mode and owner."""
     found = look(path)
     if found is None or not stat.S_ISREG(found[0].st_mode):
         return False
@@ -128,7 +128,7 @@ def make_directory(batch: Batch, path: str, mode: int, owner: str, group: str) -
         make_parents(path)
         try:
             os.mkdir(path, 0o700)
-        except FileExistsError:   # a request of another batch has made it meanwhile
+        except FileExistsError:   # another batch has just created it
             return make_directory(batch, path, mode, owner, group)
     os.chown(path, uid, gid)
     os.chmod(path, mode)

@@ -1,4 +1,4 @@
-"""The machines of a lab on the screen."""
+"""Print a lab's nodes and its BMC."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ _POWER = {"on": GOOD, "off": BAD, "frozen": DOUBTFUL, "starting": DOUBTFUL}
 
 
 def show_lab(console: Console, status: LabStatus) -> None:
-    """One line for each machine: power, addresses, and the cables that are not plugged in."""
+    """Print each node's driver, power state, addresses and disconnected links."""
     console.print(line((f"lab {status.name} ", STRONG), "is up" if status.up else "is not up"))
     table = Table(box=None, header_style=QUIET, padding=(0, 2, 0, 0))
-    for column in ("machine", "made of", "power", "addresses", "cables pulled"):
+    for column in ("node", "driver", "power", "addresses", "links down"):
         table.add_column(column, overflow="fold")
     for machine in status.machines:
         addresses = ", ".join(f"{name} {address}" for name, address in machine.addresses.items())
-        pulled = ", ".join(name for name, plugged in machine.links.items() if not plugged)
+        down = ", ".join(name for name, plugged in machine.links.items() if not plugged)
         table.add_row(machine.name, machine.driver, Text(machine.power, style=_POWER[machine.power]),
-                      addresses, Text(pulled, style=BAD))
+                      addresses, Text(down, style=BAD))
     if status.machines:
         console.print(table)
     if status.bmc:
@@ -33,13 +33,13 @@ def show_lab(console: Console, status: LabStatus) -> None:
 
 
 def show_bmc(console: Console, status: BmcStatus, actions: Sequence[PowerAction]) -> None:
-    """How fence agents reach it, and a line for each power action that was asked of it."""
+    """Print how fence agents reach the BMC, and each power action that it received."""
     _show_bmc(console, status)
-    for what, value in {"user": status.access.user, "password in": status.password_file,
-                        "certificates of": status.authority_file}.items():
+    for what, value in {"user": status.access.user, "password file": status.password_file,
+                        "CA certificate": status.authority_file}.items():
         console.print(line((f"{what} ", QUIET), value), soft_wrap=True)
     table = Table(box=None, header_style=QUIET, padding=(0, 2, 0, 0))
-    for column in ("at (UTC)", "by", "machine", "asked", "took", "then it was"):
+    for column in ("at (UTC)", "by", "node", "request", "took", "result"):
         table.add_column(column, overflow="fold")
     for action in actions:
         table.add_row(f"{action.at:%F %T.%f}"[:-3], action.by, action.node, action.asked,

@@ -1,11 +1,15 @@
-"""A plan on the screen: waves, steps, nodes, reasons, diffs."""
+"""Print a plan: its waves, steps, nodes, reasons and diffs."""
 
 from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
 
 from rich.console import Console
 from rich.padding import Padding
 from rich.text import Text
 
+from fournines.blueprint.node_names import IN_FULL, grouped, name_list
 from fournines.blueprint.steps import On
 from fournines.engine.plan import Action, FileChange, Plan, PlannedStep
 from fournines.report.cluster.tables import show_findings
@@ -16,14 +20,19 @@ _DIFF_STYLES = {"+": GOOD, "-": BAD, "@": "cyan"}
 
 
 def show_plan(console: Console, plan: Plan) -> None:
-    """The whole plan; ends with what it amounts to."""
+    """Print the plan and a summary line."""
     for number, wave in enumerate(plan.waves, start=1):
         console.print(line((f"wave {number}", STRONG)))
         for step in wave.steps:
             _show_step(console, step)
+    reasons = (f"{node}: {reason}" for node, reason in plan.skipped)
+    for reason in grouped(reasons, dict(plan.skipped)):
+        console.print(line(("will be skipped: ", DOUBTFUL), reason))
     if plan.blocking:
         show_findings(console, plan.blocking)
-        console.print(line(("nothing will be done", BAD), " while this is so"))
+        console.print(line(("nothing will be done", BAD), " until this is fixed"))
+    elif not plan.waves and plan.skipped:
+        console.print("nothing to do on the reachable nodes")
     else:
         nodes = len({action.node for action in plan.actions})
         console.print(f"{count(len(plan.actions), 'action')} on {count(nodes, 'node')} "
@@ -32,15 +41,30 @@ def show_plan(console: Console, plan: Plan) -> None:
 
 def _show_step(console: Console, step: PlannedStep) -> None:
     how = f" ({_HOW[step.on]})" if step.on in _HOW else ""
+    if step.batch > 1:
+        how = f" (one at a time; compute nodes in batches of up to {step.batch})"
     _indented(console, line((step.name, STRONG), how, (f": {step.why}", QUIET)), 2)
     shown: set[tuple[tuple[str, ...], tuple[FileChange, ...]]] = set()
-    for action in step.actions:
+    for action in _merged(step.actions):
         _show_action(console, action, brief=(action.does, action.changes) in shown)
         shown.add((action.does, action.changes))
 
 
+def _merged(actions: Sequence[Action]) -> Sequence[Action]:
+    """In a step with many nodes, merge the actions that differ only in their node."""
+    if len(actions) <= IN_FULL:
+        return actions
+    nodes: dict[Action, list[str]] = {}
+    for action in actions:
+        own = f"{action.node}: "
+        key = replace(action, node="", reason=action.reason.replace(own, ""),
+                      guard=action.guard.replace(own, ""))
+        nodes.setdefault(key, []).append(action.node)
+    return [replace(action, node=name_list(names)) for action, names in nodes.items()]
+
+
 def _show_action(console: Console, action: Action, *, brief: bool) -> None:
-    """``brief`` where the node before was to get the very same."""
+    """With ``brief``, omit the requests, which an earlier node has too."""
     reason = action.reason.removeprefix(f"{action.node}: ")
     _indented(console, line((f"{action.node}  ", STRONG), reason), 4)
     if action.guard:
@@ -64,7 +88,7 @@ def _show_change(console: Console, change: FileChange) -> None:
 
 
 def _indented(console: Console, text: Text, columns: int) -> None:
-    """Long lines hang on a terminal, and stay whole in a pipe."""
+    """Long lines wrap with a hanging indent on a terminal, and are not wrapped in a pipe."""
     if console.is_terminal:
         console.print(Padding(text, (0, 0, 0, columns), expand=False))
     else:

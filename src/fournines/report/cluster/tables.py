@@ -8,6 +8,7 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
+from fournines.blueprint.node_names import IN_FULL, grouped, name_list
 from fournines.cluster.timers import ChainRow, Row
 from fournines.engine.status import Loss, MembersStatus, SeatStatus, Status
 from fournines.engine.verify import Checked
@@ -25,48 +26,51 @@ def _table(*columns: str) -> Table:
 
 
 def show_findings(console: Console, findings: Iterable[Finding]) -> None:
-    """Each with its detail and remedy, worst first."""
+    """Print each finding with its detail and remedy, most severe first."""
     for finding in worst_first(findings):
         where = f"{finding.where}: " if str(finding.where) else ""
         console.print(line((f"{finding.severity}: ", _SEVERITY[finding.severity]), where, finding.summary))
         if finding.detail:
             console.print(line((f"  {finding.detail}", QUIET)))
         if finding.remedy:
-            console.print(line("  ", finding.remedy))
+            console.print(line("  hint: ", finding.remedy))
 
 
 def show_checked(console: Console, checked: Sequence[Checked]) -> None:
-    """Every invariant with its answer; those that do not hold with reason and remedy."""
+    """Print every invariant with its result, and the reason and remedy for those that do not hold."""
     marks = {True: ("holds    ", GOOD), False: ("fails    ", BAD), None: ("unknown  ", DOUBTFUL)}
     for item in checked:
         console.print(line(marks[item.judgement.truth], item.invariant.name))
         if item.finding is not None:
             console.print(line((f"         {item.judgement.because}", QUIET)))
-            console.print(line("         ", item.remedy))
+            console.print(line("         hint: ", item.remedy))
     held = sum(item.judgement.truth is True for item in checked)
     console.print(f"{held} of {count(len(checked), 'invariant')} hold")
 
 
 def show_status(console: Console, status: Status) -> None:
-    """The cluster on one screen."""
-    serves = ("serves", GOOD) if status.serves else ("does not serve as it should", BAD)
+    """Print the status. Long lists of nodes are shortened."""
+    serves = ("is available", GOOD) if status.serves else ("is not fully available", BAD)
     console.print(line((status.cluster, STRONG), " ", serves))
-    for node, reason in status.gone.items():
+    gone = list(status.gone.items())
+    for node, reason in gone[:IN_FULL]:
         console.print(line((f"{node} is unreachable: ", BAD), reason))
+    if rest := gone[IN_FULL:]:
+        console.print(line((f"{len(rest)} more unreachable: ", BAD), name_list(node for node, _ in rest)))
     console.print()
     if status.seats:
-        table = _table("seat", "held by")
+        table = _table("role", "held by")
         for seat in status.seats:
             table.add_row(seat.name, _holders(seat))
         console.print(table)
         console.print()
-    table = _table("layer", "well", "not well", "may still lose")
+    table = _table("layer", "healthy", "unhealthy", "may still lose")
     for members in status.members:
-        table.add_row(members.layer, ", ".join(members.well) or "none", _unwell(members), _margin(members))
+        table.add_row(members.layer, name_list(members.well) or "none", _unhealthy(members), _margin(members))
     console.print(table)
     console.print()
     if status.proofs:
-        table = _table("has to work when needed", "last proven", "seen by")
+        table = _table("standby mechanism", "last successful test", "reported by")
         for proof in status.proofs:
             table.add_row(proof.name, proof.at or line(("never", BAD)), proof.by)
         console.print(table)
@@ -78,14 +82,14 @@ def _holders(seat: SeatStatus) -> Text:
     unknown = f" (unknown: {', '.join(seat.unknown)})" if seat.unknown else ""
     if len(seat.holders) == 1:
         return line((seat.holders[0], GOOD), (unknown, DOUBTFUL))
-    held = f"nobody{unknown}" if not seat.holders else f"{', '.join(seat.holders)} at once{unknown}"
+    held = f"no node{unknown}" if not seat.holders else f"{', '.join(seat.holders)} at once{unknown}"
     return line((held, BAD))
 
 
-def _unwell(members: MembersStatus) -> Text:
+def _unhealthy(members: MembersStatus) -> Text:
     reasons = [reason if reason.startswith(node) else f"{node}: {reason}"
                for node, reason in members.unwell.items()]
-    return Text("\n".join(reasons), style=DOUBTFUL)
+    return Text("\n".join(grouped(reasons, members.unwell)), style=DOUBTFUL)
 
 
 def _margin(members: MembersStatus) -> Text:
@@ -96,14 +100,18 @@ def _margin(members: MembersStatus) -> Text:
 
 def _show_losses(console: Console, losses: Sequence[Loss]) -> None:
     fatal = [loss for loss in losses if loss.stops]
+    by_effect: dict[tuple[tuple[str, ...], str], list[str]] = {}
     for loss in fatal:
-        console.print(line(("losing ", DOUBTFUL), f"{loss.what} would stop: {', '.join(loss.stops)}"))
+        by_effect.setdefault((loss.stops, loss.what if len(fatal) <= IN_FULL else ""), []).append(loss.what)
+    for (stops, _), lost in by_effect.items():
+        which = lost[0] if len(lost) == 1 else f"any of {name_list(lost)}"
+        console.print(line(("losing ", DOUBTFUL), f"{which} would stop: {', '.join(stops)}"))
     if not fatal:
-        console.print(line(("any one of these may fail: ", GOOD), ", ".join(loss.what for loss in losses)))
+        console.print(line(("any one of these may fail: ", GOOD), name_list(loss.what for loss in losses)))
 
 
 def show_timers(console: Console, rows: Sequence[Row], chains: Sequence[ChainRow]) -> None:
-    """Every timer with its formula and reason, then what follows from them for each failure."""
+    """Print every timer with its formula and reason, then the predicted recovery time for each failure."""
     for row in rows:
         own = (" (overridden)", DOUBTFUL) if row.overridden else ""
         console.print(line((f"{row.name} ", STRONG), (row.value, GOOD), own, (f"  = {row.formula}", QUIET)))

@@ -1,0 +1,58 @@
+"""Apply a cluster file, under the cluster's lock and with a journal."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from pathlib import Path
+
+from fournines.api import signals
+from fournines.api.connection import Via, connected
+from fournines.api.context import Notify, Opened, ignore
+from fournines.api.planning import snapshot_for_plan
+from fournines.api.rotation import note_keys
+from fournines.engine.apply import ActionOutcome
+from fournines.engine.apply import apply as run_plan
+from fournines.engine.events import CARRIED_OUT, ApplyEnded, Event
+from fournines.engine.journal import Journal, last_run
+from fournines.engine.lock import only_one
+from fournines.engine.plan import Plan
+from fournines.engine.plan_file import refuse_stale
+from fournines.engine.planner import make_plan
+
+
+def apply(opened: Opened, saved: Plan | None = None, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
+          on_plan: Callable[[Plan], None] = ignore, on_event: Callable[[Event], None] = ignore,
+          on_notice: Notify = ignore) -> ApplyEnded:
+    """Bring the nodes to the state in the cluster file, then check every invariant.
+
+    With ``saved``, an earlier result of ``plan``, raises ``PlanStale`` if anything that it relied on has
+    changed. Raises ``Refused`` if the plan is blocked or another run holds the lock. A step that fails raises
+    nothing: check that the result's ``outcome`` is ``done``.
+
+    ``on_plan`` gets the plan before it runs, and ``on_event`` each event after it is in the journal.
+    """
+    with only_one(opened.state, f"apply of {opened.cluster.name}"):
+        store = opened.store()
+        blueprint = opened.blueprint(store)
+        for note in store.notes:
+            on_notice(note)
+        before = last_run(opened.state)
+
+        async def run() -> ApplyEnded:
+            async with connected(opened, via, ssh_config) as nodes:
+                plan = make_plan(blueprint, await snapshot_for_plan(blueprint, nodes), store.mask)
+                if saved is not None:
+                    refuse_stale(saved, plan)
+                on_plan(plan)
+                with Journal(opened.state) as journal, signals.stop_on_signals() as stop:
+                    def tell(event: Event) -> None:
+                        journal.write(event)
+                        on_event(event)
+
+                    return await run_plan(plan, blueprint, nodes, tell, store.mask, stop=stop,
+                                          resumes=before.resumes if before else "")
+
+        ended = signals.run(run(), "run the same command to continue")
+        if ended.outcome in (*CARRIED_OUT, ActionOutcome.PARTIAL):   # every controller has the Fernet keys
+            note_keys(opened, store, via)
+        return ended

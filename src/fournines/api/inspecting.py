@@ -1,0 +1,72 @@
+"""The operations that read the nodes and change nothing on them: plan, status and verify."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Callable, Mapping
+from contextlib import asynccontextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from fournines.api.connection import Via, connected
+from fournines.api.context import Opened
+
+if TYPE_CHECKING:
+    from fournines.cluster.secrets import SecretStore
+    from fournines.engine.compile import Blueprint
+    from fournines.engine.plan import Plan
+    from fournines.engine.status import Status
+    from fournines.engine.verify import Checked
+    from fournines.nodes.node import Node
+
+
+def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None) -> Plan:
+    """Compare the nodes with the cluster file. Secrets that do not exist yet are generated and stored.
+
+    The plan's ``actions`` are what ``apply`` would do, and ``blocking`` has any reasons why it would refuse.
+    """
+    store = opened.store()
+
+    async def run() -> Plan:
+        async with _prepared(opened, store, via, ssh_config) as (nodes, blueprint):
+            from fournines.api.planning import plan_with_diffs
+
+            return await plan_with_diffs(blueprint, nodes, store.mask)
+
+    return asyncio.run(run())
+
+
+def status(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None) -> Status:
+    """Get the VIP holders, the database writer, each layer's health and the remaining failure tolerance."""
+    from fournines.engine.observe import observe
+    from fournines.engine.status import status as status_of
+
+    async def run() -> Status:
+        async with _prepared(opened, opened.store(), via, ssh_config) as (nodes, blueprint):
+            return status_of(opened.cluster, blueprint, await observe(nodes, blueprint.probes))
+
+    return asyncio.run(run())
+
+
+def verify(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_config: Path | None = None,
+           on_wait: Callable[[str, float], None] | None = None) -> tuple[Checked, ...]:
+    """Evaluate every invariant. Each result's ``finding`` is None if its invariant holds.
+
+    Polls for up to ``wait_s`` seconds until all required invariants hold. Whenever the first unmet one
+    changes, ``on_wait`` gets its description and the seconds waited.
+    """
+    from fournines.engine.wait_healthy import check
+
+    async def run() -> tuple[Checked, ...]:
+        async with _prepared(opened, opened.store(), via, ssh_config) as (nodes, blueprint):
+            return await check(blueprint, nodes, wait_s, on_wait)
+
+    return asyncio.run(run())
+
+
+@asynccontextmanager
+async def _prepared(opened: Opened, store: SecretStore, via: Via,
+                    ssh_config: Path | None) -> AsyncIterator[tuple[Mapping[str, Node], Blueprint]]:
+    """Compile in a thread while the connections open."""
+    async with connected(opened, via, ssh_config) as nodes:
+        yield nodes, await asyncio.to_thread(opened.blueprint, store)
