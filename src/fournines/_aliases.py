@@ -161,6 +161,10 @@ MODULES = {
 # Old "module.name": new "module.name", for a renamed or moved class, function or constant.
 # If the old module is in MODULES, either of its paths works on the left.
 NAMES = {
+    "layers.api.node.identity_records.DOMAIN": "layers.node.openstack_rest.DOMAIN",
+    "layers.api.node.identity_records.REQUEST_TIMEOUT_S":
+        "layers.node.openstack_rest.REQUEST_TIMEOUT_S",
+    "layers.api.node.identity_records.issue": "layers.node.openstack_rest.issue",
     # artifacts
     # audit
     # blueprint

@@ -20,4 +20,6 @@ DEBIAN12 = Distro(
                     "neutron-metadata-agent"),
     },
     patches=frozenset(Patch),
+    unsupported_layers=dict.fromkeys(("ceph", "compute", "etcd", "ovn"),
+                                     "new services are added to 2025.1 only"),
 )

@@ -18,7 +18,8 @@ DEBIAN13 = Distro(
     cloud_layers={
         "ceph": ("ceph-common", "ceph-mgr", "ceph-mon", "ceph-osd", "python3-rados", "python3-rbd"),
         "etcd": ("etcd-client", "etcd-server"),
-        "ovn": ("openvswitch-switch", "ovn-central", "ovn-host"),
+        "ovn": ("ovn-central",),
+        "ovn.chassis": ("openvswitch-switch", "ovn-host"),
         "compute": ("haproxy", "libvirt-clients", "neutron-ovn-metadata-agent", "nova-compute",
                     "nova-compute-kvm", "openssh-client", "xorriso"),
     },

@@ -21,6 +21,7 @@ class Layout:
 
     galera_provider: str = "/usr/lib/galera/libgalera_smm.so"
     memcached_user: str = "memcache"
+    glance_metadefs: str = "/usr/share/glance-common/metadefs"
     uwsgi: str = "/usr/bin/uwsgi_python3"
 
 

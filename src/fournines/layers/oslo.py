@@ -1,5 +1,4 @@
-"""The sections of a configuration that all of OpenStack shares, whichever layer runs it: oslo.messaging, and
-where the one member of a layer is that has but one."""
+"""Configuration sections that OpenStack services share across layers: the broker and logins to other APIs."""
 
 from __future__ import annotations
 
@@ -15,7 +14,8 @@ from fournines.layers.layer import Site
 
 Section: TypeAlias = Mapping[str, Scalar]
 
-BROKER_PORT = 5672
+BROKER_PORT, IDENTITY_PORT = 5672, 5000
+SERVICE_PROJECT, DOMAIN = "service", "Default"
 ACTIVE_PASSIVE = "active-passive"
 _TRANSIENT_QUORUM_SINCE = (14, 7)   # the oslo.messaging version that added the option
 
@@ -63,4 +63,49 @@ def messaging(site: Site, account: BrokerAccount) -> Mapping[str, Section]:
             "rabbit_retry_backoff": round(timers.seconds("oslo.messaging.retry_backoff")),
             "kombu_reconnect_delay": timers.seconds("oslo.messaging.kombu_reconnect_delay"),
         },
+    }
+
+
+def notifications(cluster: Cluster) -> Section:
+    """``[oslo_messaging_notifications]``."""
+    return {"driver": "messagingv2" if getattr(cluster.layers["api"], "notifications", False) else "noop"}
+
+
+def region(cluster: Cluster) -> str:
+    """The region of the cluster's endpoints."""
+    return str(getattr(cluster.layers["api"], "region"))  # noqa: B009 - layers do not import each other
+
+
+def identity_secret(user: str) -> str:
+    """The name of the secret with a service user's Keystone password."""
+    return f"api.{user}.identity"
+
+
+def login(site: Site, user: str) -> Section:
+    """keystoneauth's options for a service user that calls other APIs."""
+    return {
+        "auth_type": "password",
+        "auth_url": f"http://{site.cluster.service_vip.address}:{IDENTITY_PORT}/v3",
+        "username": user,
+        "password": site.secret(identity_secret(user)),
+        "user_domain_name": DOMAIN,
+        "project_name": SERVICE_PROJECT,
+        "project_domain_name": DOMAIN,
+    }
+
+
+def nova_clients(site: Site) -> dict[str, Section]:
+    """How Nova calls other APIs, on controllers and computes alike. Connections are retried for longer than
+    the VIP takes to move."""
+    user, name = login(site, "nova"), region(site.cluster)
+    internal: Section = {"region_name": name, "valid_interfaces": "internal", "connect_retries": 5}
+    return {
+        "cinder": {**user, "os_region_name": name, "catalog_info": "volumev3::internalURL",
+                   "http_retries": 5},
+        "glance": internal,
+        "keystone": internal,
+        "neutron": {**user, **internal, "http_retries": 5},
+        "placement": {**user, **internal},
+        # Lets long operations outlive the user's token. Cinder also requires it to detach a volume.
+        "service_user": {**user, "send_service_user_token": True},
     }

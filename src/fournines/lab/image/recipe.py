@@ -47,6 +47,9 @@ FILES = {
     "etc/fstab": "# The root file system of a lab node is mounted from outside.\n",
 }
 
+# A container cannot create the control groups that libvirt wants for its guests.
+CLOUD_FILES = {"etc/libvirt/qemu.conf": "cgroup_controllers = []\n"}
+
 # What packages make once per installation and no two nodes may share; each node gets or makes its own.
 PER_NODE = ("etc/hostname", "etc/machine-id", "etc/ssh/ssh_host_*", "var/lib/dbus/machine-id",
             "etc/corosync/qnetd/nssdb/*", "var/lib/rabbitmq/.erlang.cookie", "var/lib/glusterd/glusterd.info")
@@ -88,8 +91,8 @@ def recipe_for(distro: Distro, archives: tuple[Archive, ...], layers: Collection
     more = [name for names in distro.cloud_layers.values() for name in names] if cloud else []
     packages = tuple(sorted({*distro.packages, *more, *packages_of(distro.release, cloud=cloud)}))
     return Recipe(FORMAT, distro.name, distro.codename, tuple(map(str, archives)), packages,
-                  distro.unwanted, APT_OPTIONS, DPKG_OPTIONS, HOOKS, tuple(FILES.items()), PER_NODE,
-                  LEFTOVERS)
+                  distro.unwanted, APT_OPTIONS, DPKG_OPTIONS, HOOKS,
+                  tuple((FILES | CLOUD_FILES if cloud else FILES).items()), PER_NODE, LEFTOVERS)
 
 
 def image_path(images: Path, recipe: Recipe) -> Path:

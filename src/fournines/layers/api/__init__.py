@@ -5,57 +5,46 @@ Each OpenStack service is one file in ``services``; everything else here is the 
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 
 from fournines.blueprint.contribution import Contribution, Exchange, Listener
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
-from fournines.errors import ClusterFileError
-from fournines.findings import Finding, Severity
-from fournines.layers import oslo
-from fournines.layers.api import active_passive, errands, health, procedures, records, settings
+from fournines.layers.api import active_passive, cloud, errands, health, procedures, records, rules, settings
 from fournines.layers.api.services import chosen
+from fournines.layers.api.services.service import ApiService
 from fournines.layers.api.spec import ApiSpec
 from fournines.layers.layer import Layer, Site
 from fournines.layers.resource_agents import shipped
-from fournines.layers.shipped_library import script
+from fournines.layers.shipped_library import library, script
 
 
 def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
-    """A listener, a database and a broker account for each service.
-
-    Raises ClusterFileError where the cluster has no database for them, or nobody who leads requests to them
-    or theirs to one of several members.
-    """
-    is_active_passive = settings.is_active_passive(cluster)
-    balanced = not is_active_passive or any(layer in cluster.layers and not oslo.one_address(cluster, layer)
-                                            for layer in ("database", "cache"))
-    missing = [name for name, is_needed in (("database", True), ("membership", is_active_passive),
-                                            ("loadbalancer", balanced))
-               if is_needed and name not in cluster.layers]
-    if missing:
-        raise ClusterFileError([
-            Finding(Severity.ERROR, f"the layer api needs the layer {name}", f"add {name}: {{}} under layers",
-                    where="layers.api") for name in missing])
-    vip = settings.spec_of(cluster).vip
-    if is_active_passive and vip not in ("", *cluster.vips):
-        raise ClusterFileError([
-            Finding(Severity.ERROR, f'layer api has vip "{vip}", and there is no such VIP',
-                    f"write one of: {', '.join(cluster.vips)}", where="layers.api")])
+    """Listeners and accounts for each service. Raises ClusterFileError if the file lacks what they need."""
+    rules.check(cluster)
     services = chosen(cluster)
     members = tuple(node.name for node in cluster.controllers)
     asked = Exchange(
         sql_accounts=tuple(database.account for service in services for database in service.databases),
         broker_accounts=tuple(service.broker_account for service in services if service.uses_broker),
-        secrets=(*(need for service in services for need in service.needs), *records.SECRETS))
-    if is_active_passive:
+        secrets=(*(need for service in services for need in service.needs), *records.SECRETS),
+        rbd_clients=tuple(replace(service.rbd, nodes=members) for service in services if service.rbd))
+    if settings.is_active_passive(cluster):
         return replace(asked, service_resources=active_passive.resources(cluster, timers),
                        before_service_resources=(active_passive.DISABLE, *procedures.before_start(cluster)))
-    return replace(asked, listeners=tuple(
-        Listener(service.name, cluster.service_vip.name, service.port, "api", members,
-                 check_path=service.check_path, unit=service.unit,
-                 repeatable_post=service.repeatable_post, errand_port=errands.PORT,
-                 at_once=service.wsgi.at_once(cluster) if service.wsgi else 0) for service in services))
+    return replace(asked, listeners=tuple(listener for service in services
+                                          for listener in _listeners(cluster, service, members)))
+
+
+def _listeners(cluster: Cluster, service: ApiService, members: tuple[str, ...]) -> Iterator[Listener]:
+    vip = cluster.service_vip.name
+    yield Listener(service.name, vip, service.port, "api", members, check_path=service.check_path,
+                   unit=service.unit, repeatable_post=service.repeatable_post, errand_port=errands.PORT,
+                   at_once=service.wsgi.at_once(cluster) if service.wsgi else 0, public=True)
+    for each in service.frontends:
+        yield Listener(each.name, vip, each.port, "api", members, check_path=each.check_path, unit=each.unit,
+                       at_once=each.wsgi.at_once(cluster) if each.wsgi else 0, public=each.public)
 
 
 def _contribute(site: Site) -> Contribution:
@@ -69,17 +58,19 @@ def _contribute(site: Site) -> Contribution:
     return Contribution(
         packages=dict.fromkeys(site.controllers, packages),
         directories=dict.fromkeys(site.controllers, directories),
-        files={node.name: (script("api", records.SCRIPT), *keys, *agents,
+        files={node.name: (script("api", records.SCRIPT), *library("openstack_rest"), *cloud.files(site),
+                           *keys, *agents,
                            *(() if is_active_passive else errands.files(site, node)),
                            *(item for service in services
                              for item in (*service.files(site, node), *service.manage_files(site))))
                for node in site.cluster.controllers},
         services=procedures.services(site),
-        steps=procedures.steps(site),
-        probes=health.probes(site),
-        invariants=health.invariants(site),
+        steps=(*procedures.steps(site), *cloud.steps(site)),
+        probes=(*health.probes(site), *cloud.probes(site)),
+        invariants=(*health.invariants(site), *cloud.invariants(site)),
         members=health.members(site))
 
 
-LAYER = Layer("api", ApiSpec, after=("database", "messaging", "cache", "images", "loadbalancer"),
+LAYER = Layer("api", ApiSpec, after=("database", "messaging", "cache", "images", "ceph", "etcd", "ovn",
+                                     "loadbalancer"),
               exchange=_exchange, contribute=_contribute)

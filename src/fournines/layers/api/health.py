@@ -7,17 +7,18 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from fournines.blueprint.contribution import Invariant, Members
-from fournines.blueprint.predicate import Answers, Fact, OnAny, OnEvery, Predicate
-from fournines.blueprint.requests import HttpGet, JsonValue
+from fournines.blueprint.predicate import All, Answers, Fact, OnAny, OnEvery, Predicate
+from fournines.blueprint.requests import HttpGet, JsonValue, TcpConnect
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.unit_active import active
 from fournines.layers.api import active_passive, errands, records, settings
 from fournines.layers.api.services import chosen
-from fournines.layers.api.services.service import ApiService, Database
+from fournines.layers.api.services.service import ApiService, Database, Frontend
 from fournines.layers.layer import Site
 
 ERRANDS = "api.served"
 _OK = 200
+_PAGE_S = 5.0   # all of a busy member's processes may have a request
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +43,7 @@ class Records:
     mark: str
     endpoints: tuple[str, ...]
     users: tuple[str, ...]
+    metadefs: bool = False
 
 
 def health_probe(service: ApiService) -> str:
@@ -52,6 +54,15 @@ def health_probe(service: ApiService) -> str:
 def companion_probe(unit: str) -> str:
     """The name of the probe of a service's other unit."""
     return f"api.unit.{unit}"
+
+
+def frontend_probe(frontend: Frontend) -> str:
+    """The name of the probe of a further port."""
+    return f"api.port.{frontend.name}"
+
+
+def _is_open(reply: JsonValue) -> bool:
+    return isinstance(reply, dict) and reply.get("open") is True
 
 
 def parse_status(reply: JsonValue) -> int:
@@ -69,7 +80,7 @@ def parse_records(reply: JsonValue) -> Records:
         schemas = {name: Schema(tuple(map(str, schema["at"])), tuple(map(str, schema["heads"])))
                    for name, schema in said["schemas"].items()}
         return Records(schemas, str(said["mark"]), tuple(" ".join(row) for row in said["endpoints"]),
-                       tuple(map(str, said["users"])))
+                       tuple(map(str, said["users"])), said.get("metadefs") is True)
     except (ValueError, KeyError, TypeError, AttributeError) as problem:
         raise Unreadable(f"not what Keystone has recorded: {problem}") from None
 
@@ -91,14 +102,17 @@ def probes(site: Site) -> tuple[Probe, ...]:
     """Health pages are cheap; errands need databases and a token, so only ``verify`` looks at them."""
     nodes = site.cluster.controllers
     pages = (Probe(health_probe(service),
-                   {node.name: HttpGet(f"{service.member_url(site, node)}{service.check_path}")
+                   {node.name: HttpGet(f"{service.member_url(site, node)}{service.check_path}", _PAGE_S)
                     for node in nodes},
                    parse_status) for service in chosen(site.cluster) if service.port)
     facts = records.facts_request(site)
     others = (active_passive.probes(site) if settings.is_active_passive(site.cluster) else
               (errands.probe(site), *(active(companion_probe(unit), unit, site.controllers)
                                       for service in chosen(site.cluster) for unit in service.companions)))
-    return (*pages, *others,
+    frontends = (Probe(frontend_probe(each), {node.name: TcpConnect(str(node.management), each.port, 5.0)
+                                              for node in nodes}, _is_open)
+                 for service in chosen(site.cluster) for each in service.frontends)
+    return (*pages, *others, *frontends,
             Probe(records.FACTS, {node.name: facts for node in nodes}, parse_records, costly=True),
             Probe(ERRANDS, {node.name: records.serve_request(site, node) for node in nodes}, parse_errands,
                   costly=True))
@@ -116,7 +130,10 @@ def runs(unit: str) -> Predicate:
 
 def ready(service: ApiService, unit: str) -> Predicate:
     """What shows that one of a service's units is up, where systemd runs it."""
-    return well(service) if unit == service.unit else runs(unit)
+    if unit == service.unit:
+        return well(service)
+    ports = tuple(Fact(frontend_probe(each)) for each in service.frontends if each.unit == unit)
+    return All((runs(unit), *ports)) if ports else runs(unit)
 
 
 def schema_current(site: Site, service: ApiService, database: Database | None = None) -> Predicate:
@@ -156,7 +173,7 @@ def _of_service(site: Site, service: ApiService) -> Iterator[Invariant]:
         yield Invariant(f"{service.name} answers {where}", OnEvery(site.controllers, well(service)),
                         f"journalctl -u {service.unit} there says why; then: fournines apply")
     for unit in () if settings.is_active_passive(site.cluster) else service.companions:
-        yield Invariant(f"{unit} runs on every controller", OnEvery(site.controllers, runs(unit)),
+        yield Invariant(f"{unit} runs on every controller", OnEvery(site.controllers, ready(service, unit)),
                         f"journalctl -u {unit} there says why; then: fournines apply")
     for database in service.databases:
         yield Invariant(f"the schema of {database.name} is that of the installed version",

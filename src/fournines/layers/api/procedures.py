@@ -6,11 +6,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from fournines.blueprint.in_force import restart_of
-from fournines.blueprint.predicate import OnAny, OnOthers
+from fournines.blueprint.predicate import Fact, OnAny, OnOthers
 from fournines.blueprint.requests import Request, RunInUnit
 from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.cluster.topology import Cluster, Node
-from fournines.layers.api import active_passive, errands, health, records, settings
+from fournines.layers.api import active_passive, errands, health, records, settings, units
 from fournines.layers.api.services import chosen
 from fournines.layers.api.services.keystone import SERVICE as KEYSTONE
 from fournines.layers.api.services.service import ApiService, Database
@@ -18,7 +18,7 @@ from fournines.layers.layer import Site
 
 BOOTSTRAP = "api: bootstrap Keystone"
 RECORD = "api: record accounts and catalogue"
-_READY_S, _SEEN_S = 300.0, 60.0
+_READY_S, _SEEN_S = 600.0, 60.0
 
 
 def _migration(database: Database) -> str:
@@ -32,7 +32,7 @@ def _migration_names(service: ApiService) -> tuple[str, ...]:
 def _migrate(site: Site, service: ApiService, database: Database, node: Node) -> tuple[RunInUnit, ...]:
     """MariaDB cannot roll back half a migration. So the commands use the node's own database member, and run
     in a unit that continues if ``apply`` is interrupted."""
-    connections = {name: url for each in service.databases
+    connections = {name: url for each in service.databases if not each.owner
                    for name, url in settings.own_database(site, each.account, node, each.section).items()}
     return tuple(RunInUnit(f"fournines-migrate-{database.name}.service", run.argv, connections, run.user,
                            run.timeout_s) for run in database.migrate)
@@ -48,9 +48,34 @@ def _migrations(site: Site, service: ApiService) -> Iterator[Step]:
                    unless=current, until=Gate(current, _SEEN_S), needs=_migration_names(service)[:number])
 
 
+def _load_metadefs(site: Site) -> Iterator[Step]:
+    """Only into an empty catalog, so that the administrator's changes stay."""
+    for service in (each for each in chosen(site.cluster) if each.name == "glance"):
+        loaded = OnAny(site.controllers, Fact(records.FACTS, "metadefs"))
+        command = ("glance-manage", "db", "load_metadefs", site.distro.layout.glance_metadefs)
+        yield Step("api: load Glance's metadata definitions", On.FIRST,
+                   {node.name: (RunInUnit("fournines-glance-metadefs.service", command,
+                                          settings.own_database(site, service.sql_account, node), "glance",
+                                          600.0),) for node in site.cluster.controllers},
+                   why="clients and the dashboard offer them as properties of images and flavors",
+                   unless=loaded, until=Gate(loaded, _SEEN_S), needs=_migration_names(service))
+
+
 def before_start(cluster: Cluster) -> tuple[str, ...]:
     """The steps that must finish before any service starts for the first time."""
     return (*(name for service in chosen(cluster) for name in _migration_names(service)), BOOTSTRAP)
+
+
+def _files_of(site: Site, service: ApiService, unit: str) -> tuple[str, ...]:
+    """The service's files, without the unit files of its other units."""
+    others = {units.path(each) for each in service.units if each != unit}
+    return tuple(item.path for item in service.files(site, site.cluster.controllers[0])
+                 if item.path not in others)
+
+
+def _started(site: Site, names: tuple[str, ...]) -> tuple[str, ...]:
+    """The steps that start the APIs of these services. Nova's daemons exit if Placement does not answer."""
+    return tuple(f"api: start {service.unit}" for service in chosen(site.cluster) if service.name in names)
 
 
 def services(site: Site) -> tuple[Service, ...]:
@@ -59,11 +84,11 @@ def services(site: Site) -> tuple[Service, ...]:
     if settings.is_active_passive(site.cluster):
         return ()
     return (*(
-        Service(unit, site.controllers,
-                tuple(item.path for item in service.files(site, site.cluster.controllers[0])),
+        Service(unit, site.controllers, _files_of(site, service, unit),
                 ready=Gate(health.ready(service, unit), _READY_S),
                 others_ok=OnOthers(site.controllers, health.ready(service, unit)),
-                needs=(*_migration_names(service), BOOTSTRAP if service is KEYSTONE else RECORD))
+                needs=(*_migration_names(service), BOOTSTRAP if service is KEYSTONE else RECORD,
+                       *_started(site, service.needs_services)))
         for service in chosen(site.cluster) for unit in service.units),
         errands.service(site, RECORD))
 
@@ -80,6 +105,7 @@ def steps(site: Site) -> tuple[Step, ...]:
         node.name: (records.apply_request(site, node),) for node in site.cluster.controllers}
     return (
         *migrations,
+        *_load_metadefs(site),
         Step(BOOTSTRAP, On.FIRST,
              {node.name: (records.bootstrap_request(site, node),) for node in site.cluster.controllers},
              why="somebody has to be there who may make the other accounts, and clients must find Keystone",

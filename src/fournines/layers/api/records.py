@@ -42,10 +42,10 @@ def bootstrap_request(site: Site, node: Node) -> Run:
     needs no running Keystone, only the node's own member of the database; the password travels in the
     environment."""
     spec = settings.spec_of(site.cluster)
-    url = KEYSTONE.url(site)
     argv = ("keystone-manage", "bootstrap", "--bootstrap-username", ADMIN,
             "--bootstrap-project-name", ADMIN_PROJECT, "--bootstrap-region-id", spec.region,
-            *(word for interface in INTERFACES for word in (f"--bootstrap-{interface}-url", url)))
+            *(word for interface in INTERFACES
+              for word in (f"--bootstrap-{interface}-url", KEYSTONE.url(site, interface))))
     secrets = {"OS_BOOTSTRAP_PASSWORD": site.secret(ADMIN_SECRET),
                **settings.own_database(site, KEYSTONE.sql_account, node)}
     return Run(argv, env=secrets, user="keystone", timeout_s=300.0)
@@ -89,7 +89,7 @@ def bootstrapped(site: Site) -> Predicate:
 
 def complete(site: Site) -> Predicate:
     """Everything else has been made as it should be now, and is still there."""
-    users = [user["name"] for user in _users(site)]
+    users = dict.fromkeys(user["name"] for user in _users(site))
     others = [service for service in chosen(site.cluster) if service is not KEYSTONE]
     return All((Fact(FACTS, "mark", wanted=mark(site)),
                 *(Fact(FACTS, "users", Test.HAS, user) for user in users),
@@ -99,9 +99,9 @@ def complete(site: Site) -> Predicate:
 def _endpoints(site: Site, service: ApiService) -> tuple[Fact, ...]:
     if service.endpoint is None:
         return ()
-    kind, region, url = service.endpoint.type, settings.spec_of(site.cluster).region, service.url(site)
-    return tuple(Fact(FACTS, "endpoints", Test.HAS, f"{kind} {interface} {region} {url}")
-                 for interface in INTERFACES)
+    kind, region = service.endpoint.type, settings.spec_of(site.cluster).region
+    return tuple(Fact(FACTS, "endpoints", Test.HAS, f"{kind} {each} {region} {service.url(site, each)}")
+                 for each in INTERFACES)
 
 
 def _wanted(site: Site) -> Mapping[str, JsonValue]:
@@ -114,17 +114,23 @@ def _wanted(site: Site) -> Mapping[str, JsonValue]:
         "projects": [settings.SERVICE_PROJECT, DRILL_PROJECT],
         "users": [dict(user) for user in users],
         "services": [{"type": service.endpoint.type, "name": service.name, "url": service.url(site),
-                      "description": service.endpoint.description}
+                      "description": service.endpoint.description, **_public_url(site, service)}
                      for service in others if service.endpoint],
     }
+
+
+def _public_url(site: Site, service: ApiService) -> dict[str, str]:
+    public = service.url(site, "public")
+    return {"public_url": public} if public != service.url(site) else {}
 
 
 def _users(site: Site) -> list[Mapping[str, str]]:
     """Service users may ask about tokens (role service) and nothing more, unless their service needs another
     role; the drills' user is a plain member."""
     services = [{"name": service.user, "password": site.secret(service.identity_secret),
-                 "project": settings.SERVICE_PROJECT, "role": service.role}
-                for service in chosen(site.cluster) if service.identity_secret]
+                 "project": settings.SERVICE_PROJECT, "role": role}
+                for service in chosen(site.cluster) if service.identity_secret
+                for role in (service.role, *(("admin",) if service.administrator else ()))]
     drills = {"name": DRILL_USER, "password": site.secret(DRILL_SECRET),
               "project": DRILL_PROJECT, "role": "member"}
     return [*services, drills]

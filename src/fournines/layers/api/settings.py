@@ -12,14 +12,15 @@ from fournines.blueprint.contribution import BrokerAccount, SqlAccount
 from fournines.cluster.topology import Cluster, Node, Vip
 from fournines.layers import oslo
 from fournines.layers.layer import Site
+from fournines.layers.oslo import DOMAIN as DOMAIN
+from fournines.layers.oslo import IDENTITY_PORT as IDENTITY_PORT
+from fournines.layers.oslo import SERVICE_PROJECT as SERVICE_PROJECT
 from fournines.layers.oslo import Section
 
 if TYPE_CHECKING:
     from fournines.layers.api.spec import ApiSpec
 
 CACHE_PORT, SQL_PORT = 11211, 3306
-IDENTITY_PORT = 5000
-SERVICE_PROJECT, DOMAIN = "service", "Default"
 
 
 def spec_of(cluster: Cluster) -> ApiSpec:
@@ -44,6 +45,18 @@ def api_vip(cluster: Cluster) -> Vip:
 def vip(site: Site) -> IPv4Address:
     """The address of the APIs."""
     return api_vip(site.cluster).address
+
+
+def public_host(site: Site) -> str:
+    """The host of the public endpoints: the public VIP if the load balancer serves one."""
+    public = None if is_active_passive(site.cluster) else site.cluster.public_vip
+    return public.host if public else str(vip(site))
+
+
+def public_endpoint(site: Site, port: int) -> Section:
+    """The base of the links in a service's version document. With a public VIP it is left out, and the
+    service answers with the host that the client used."""
+    return {"public_endpoint": f"http://{vip(site)}:{port}"} if public_host(site) == str(vip(site)) else {}
 
 
 def listening(site: Site, node: Node) -> IPv4Address:
@@ -110,12 +123,7 @@ def messaging(site: Site, account: BrokerAccount) -> Mapping[str, Section]:
     """The broker, and whether it is told of what happens."""
     if "messaging" not in site.cluster.layers:
         return {}
-    return {
-        **oslo.messaging(site, account),
-        "oslo_messaging_notifications": {
-            "driver": "messagingv2" if spec_of(site.cluster).notifications else "noop",
-        },
-    }
+    return {**oslo.messaging(site, account), "oslo_messaging_notifications": oslo.notifications(site.cluster)}
 
 
 def cache(site: Site) -> Section:
@@ -145,7 +153,7 @@ def authtoken(site: Site, user: str, secret: str) -> Section:
         "memcache_pool_conn_get_timeout": round(timers.seconds("oslo.cache.pool_connection_get_timeout")),
     }
     return {
-        "www_authenticate_uri": identity_url(site),
+        "www_authenticate_uri": f"http://{public_host(site)}:{IDENTITY_PORT}/v3",
         "auth_url": identity_url(site),
         "auth_type": "password",
         "username": user,

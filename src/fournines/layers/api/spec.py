@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Literal
 from fournines.cluster.document import Problem
 from fournines.cluster.notation import Wrong
 from fournines.distros import Distro
-from fournines.layers.api.services import SERVICES
+from fournines.layers.api.services import SERVICES, descriptions
 
 if TYPE_CHECKING:
     ServiceName = str
@@ -59,7 +59,8 @@ class ApiSpec:
     def unsupported(self, distro: Distro) -> Iterator[Problem]:
         """A problem for each service that is not supported on the platform's release."""
         for service in SERVICES:
-            if service.name in self.services and distro.release not in service.releases:
+            releases = [release for each in descriptions(service.name) for release in each.releases]
+            if service.name in self.services and distro.release not in releases:
                 yield Problem(("services", self.services.index(service.name)),
                               f"{service.name} is not supported on release {distro.release} ({distro.title})",
-                              f"remove it, or write release: {service.releases[0]}")
+                              f"remove it, or write release: {releases[0]}")

@@ -56,3 +56,18 @@ def unit_file(site: Site, unit: str, user: str, description: str, command: Seque
         **({} if is_active_passive else {"Install": {"WantedBy": "multi-user.target"}}),
     })
     return NodeFile(path(unit), systemd.emit(document).encode())
+
+
+def companion_file(site: Site, unit: str, user: str, description: str, command: Sequence[Scalar]) -> NodeFile:
+    """A unit for another daemon of an active/active service. It has no runtime directory, because systemd
+    would remove that from under the service's other units when this one stops."""
+    document = systemd.document({
+        "Unit": {"Description": f"{description} (written by Fournines)", "After": "network-online.target",
+                 "Wants": "network-online.target", "StartLimitIntervalSec": 0},
+        "Service": {"User": user, "Group": user, "WorkingDirectory": "~",
+                    "ExecStart": systemd.command(command),
+                    "Restart": "always", "RestartSec": site.timers.seconds("systemd.restart_delay"),
+                    "LimitNOFILE": 65535},
+        "Install": {"WantedBy": "multi-user.target"},
+    })
+    return NodeFile(path(unit), systemd.emit(document).encode())

@@ -8,7 +8,7 @@ from fournines.blueprint.predicate import All, Answers, Either, Fact, OnAny, OnE
 from fournines.blueprint.requests import NODE_PYTHON, Run, WriteFile
 from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.layers.database import artifacts, foreign_data, health
-from fournines.layers.database.node.sql_accounts import Account
+from fournines.layers.database.node.sql_accounts import Account, digest, native_hash
 from fournines.layers.layer import Site
 
 JOIN_WITHIN_S = 900.0   # a full copy of the data to a new member included
@@ -74,13 +74,19 @@ def accounts(site: Site) -> tuple[Account, ...]:
                  for each in site.exchange.sql_accounts)
 
 
+def _digest(wanted: tuple[Account, ...], user: str) -> str:
+    """Of one user, which may own several databases."""
+    return digest((each.host, native_hash(each.password), each.database) for each in wanted
+                  if each.user == user)
+
+
 def accounts_step(site: Site) -> Step:
     """Passwords travel on standard input; what is there is known by digests."""
     first, wanted = site.controllers[0], accounts(site)
     content = json.dumps({"accounts": [{"user": each.user, "host": each.host, "password": each.password,
                                         "database": each.database} for each in wanted]})
-    as_wanted = All(tuple(Fact(health.ACCOUNTS, f"digests.{each.user}", Test.EQ, each.digest)
-                          for each in wanted))
+    as_wanted = All(tuple(Fact(health.ACCOUNTS, f"digests.{user}", Test.EQ, _digest(wanted, user))
+                          for user in dict.fromkeys(each.user for each in wanted)))
     return Step(ACCOUNTS, On.FIRST,
                 {first: (Run((*NODE_PYTHON, artifacts.ACCOUNTS_SCRIPT, "apply"), stdin=content,
                              timeout_s=60),)},

@@ -28,5 +28,5 @@ def _contribute(site: Site) -> Contribution:
         members=(health.members(site),))
 
 
-LAYER = Layer("loadbalancer", LoadbalancerSpec, after=("host", "database", "messaging", "cache"),
+LAYER = Layer("loadbalancer", LoadbalancerSpec, after=("host", "database", "messaging", "cache", "etcd"),
               exchange=_exchange, contribute=_contribute)

@@ -23,12 +23,12 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
-Json = dict[str, Any]
-REQUEST_TIMEOUT_S = 30.0
+sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
+from fournines.layers.node.openstack_rest import Json, Refusal, ask, cached_login, token
+
 SQL_TIMEOUT_S = 3
 PAUSES_S = (1.0, 2.0, 4.0)     # together longer than a failover takes
 NO_SUCH_TABLE = 1146
-DOMAIN = {"id": "default"}
 KEPT_TOKEN = Path("/run/fournines/client.token")
 
 
@@ -53,19 +53,21 @@ def known(services: Iterable[str]) -> Json:
     for service in services:
         package, migrations, config, *named = service.split(":")
         section, name = named or ("database", package)
-        connection = connect(config, section)
+        connection = connect(config, section, name)
         try:
             at = column(connection, "SELECT version_num FROM alembic_version")
             schemas[name] = {"at": at, "heads": heads(package_folder(package) / migrations)}
             if package == "keystone":
-                records = identity_records(connection)
+                records |= identity_records(connection)
+            if package == "glance":
+                records["metadefs"] = bool(column(connection, "SELECT id FROM metadef_namespaces LIMIT 1"))
         finally:
             connection.close()
     return {"schemas": schemas, **records}
 
 
-def connect(config: str, section: str = "database") -> Any:
-    """Open the database that a service's configuration file names, with that service's own account."""
+def connect(config: str, section: str = "database", name: str = "") -> Any:
+    """Open the database ``name``, or the one in a service's configuration, with that service's account."""
     import pymysql
 
     settings = configparser.RawConfigParser(strict=False)
@@ -73,7 +75,7 @@ def connect(config: str, section: str = "database") -> Any:
     url = urllib.parse.urlsplit(settings.get(section, "connection").replace("\\$", "$"))
     return pymysql.connect(
         host=url.hostname, port=url.port or 3306, user=url.username,
-        password=urllib.parse.unquote(url.password or ""), database=url.path.lstrip("/"),
+        password=urllib.parse.unquote(url.password or ""), database=name or url.path.lstrip("/"),
         connect_timeout=SQL_TIMEOUT_S, read_timeout=SQL_TIMEOUT_S, write_timeout=SQL_TIMEOUT_S)
 
 
@@ -136,14 +138,6 @@ def assigned(text: str, name: str) -> list[str]:
 
 
 # ---------------------------------------------------------------------------------------------------- apply
-
-
-class Refusal(Exception):
-    """The API answered with an error."""
-
-    def __init__(self, status: int, text: str) -> None:
-        super().__init__(text)
-        self.status = status
 
 
 class Identity:
@@ -223,63 +217,15 @@ def ensure_service(identity: Identity, service: Json, region: str) -> None:
     for interface in ("public", "internal", "admin"):
         identity.ensure("endpoints",
                         {"service_id": found["id"], "interface": interface, "region_id": region},
-                        {"url": service["url"], "enabled": True})
-
-
-def token(url: str, user: str, password: str, project: str) -> tuple[str, Json]:
-    """A new token on a project, and what Keystone says of it."""
-    who = {"user": {"name": user, "domain": DOMAIN, "password": password}}
-    return issue(url, {"methods": ["password"], "password": who}, project)
-
-
-def issue(url: str, identity: Json, project: str) -> tuple[str, Json]:
-    """As ``token``, for whoever ``identity`` shows."""
-    scope = {"project": {"name": project, "domain": DOMAIN}}
-    answer, headers = ask("POST", f"{url}/auth/tokens", {"auth": {"identity": identity, "scope": scope}}, {})
-    return headers["X-Subject-Token"], answer["token"]
-
-
-def ask(method: str, url: str, body: Json | None,
-        headers: Mapping[str, str]) -> tuple[Json, Mapping[str, str]]:
-    """One HTTP request, never through a proxy. The error text never carries what was sent."""
-    import urllib.error  # here: slow to import, and every plan asks for the facts, which need neither
-    import urllib.request
-
-    request = urllib.request.Request(  # noqa: S310 - the URL is ours, and always http
-        url, method=method, data=None if body is None else json.dumps(body).encode(),
-        headers={"Content-Type": "application/json", "Accept": "application/json", **headers})
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    try:
-        with opener.open(request, timeout=REQUEST_TIMEOUT_S) as answer:
-            text = answer.read()
-            return (json.loads(text) if text else {}), answer.headers
-    except urllib.error.HTTPError as error:
-        with error:
-            said = error.read(400).decode("utf-8", "replace").strip()
-        raise Refusal(error.code, f"{method} {url}: {error.code} {error.reason} {said}") from None
-    except OSError as error:
-        raise Refusal(0, f"{method} {url}: {error}") from None
+                        {"url": service.get(f"{interface}_url", service["url"]), "enabled": True})
 
 
 # ---------------------------------------------------------------------------------------------------- serve
 
 
 def issue_again(asked: Json) -> tuple[str, Json]:
-    """As ``token``, for the one that is kept here: a password is hashed for a quarter of a second, on all
-    controllers at once each time that somebody looks at the cluster."""
-    try:
-        identity = {"methods": ["token"], "token": {"id": KEPT_TOKEN.read_text(encoding="ascii")}}
-        return issue(asked["url"], identity, asked["project"])
-    except FileNotFoundError:
-        pass
-    except Refusal as refusal:
-        if not 400 <= refusal.status < 500:   # else it has expired, or another look is just writing it
-            raise
-    issued = token(asked["url"], asked["user"], asked["password"], asked["project"])
-    KEPT_TOKEN.parent.mkdir(exist_ok=True)
-    KEPT_TOKEN.touch(0o600)
-    KEPT_TOKEN.write_text(issued[0], encoding="ascii")
-    return issued
+    """Log in as the drills' user, with the token of the last run if possible."""
+    return cached_login(asked, KEPT_TOKEN)
 
 
 def serve(asked: Json) -> Json:

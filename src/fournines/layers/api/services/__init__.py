@@ -1,26 +1,51 @@
-"""The supported OpenStack services. ``SERVICES`` is the only registration, in start order."""
+"""The supported OpenStack services. ``SERVICES`` and ``VARIANTS`` are the only registration."""
 
 from __future__ import annotations
 
 from fournines.cluster.topology import Cluster
 from fournines.layers.api import settings
-from fournines.layers.api.services import ceilometer, cinder, glance, keystone, neutron, placement
+from fournines.layers.api.services import (
+    ceilometer,
+    cinder,
+    cinder_rbd,
+    glance,
+    glance_rbd,
+    keystone,
+    neutron,
+    neutron_ovn,
+    nova,
+    placement,
+)
 from fournines.layers.api.services.service import ApiService
 
-SERVICES: tuple[ApiService, ...] = (
-    keystone.SERVICE, glance.SERVICE, placement.SERVICE, cinder.SERVICE, neutron.SERVICE, ceilometer.SERVICE)
+# In start order.
+SERVICES: tuple[ApiService, ...] = (keystone.SERVICE, glance.SERVICE, placement.SERVICE, cinder.SERVICE,
+                                    neutron.SERVICE, nova.SERVICE, ceilometer.SERVICE)
+
+# Each replaces the service of its name in clusters that have the first of its ``needs_layers``.
+VARIANTS: tuple[ApiService, ...] = (glance_rbd.SERVICE, cinder_rbd.SERVICE, neutron_ovn.SERVICE)
+
+
+def descriptions(name: str) -> tuple[ApiService, ...]:
+    """A service and its variants."""
+    return tuple(service for service in (*SERVICES, *VARIANTS) if service.name == name)
 
 
 def chosen(cluster: Cluster) -> tuple[ApiService, ...]:
-    """The services that the cluster file names."""
-    return tuple(service for service in SERVICES if service.name in settings.spec_of(cluster).services)
+    """The services that the cluster file names, each in the variant that fits its layers and release."""
+    named = settings.spec_of(cluster).services
+    return tuple(_variant(service, cluster) for service in SERVICES if service.name in named)
+
+
+def _variant(service: ApiService, cluster: Cluster) -> ApiService:
+    for variant in descriptions(service.name)[1:]:
+        if variant.needs_layers[0] in cluster.layers or cluster.release not in service.releases:
+            return variant
+    return service
 
 
 def packages_of(release: str, *, cloud: bool = False) -> tuple[str, ...]:
-    """The packages of the services that a release supports. With ``cloud``, also of those that need a cloud
-    layer."""
-    more = ("cinder-scheduler", "cinder-volume", "python3-etcd3gw", "neutron-api", "neutron-rpc-server",
-            "neutron-periodic-workers", "neutron-ovn-maintenance-worker", "python3-ovsdbapp", "nova-api",
-            "nova-conductor", "nova-scheduler", "nova-consoleproxy") if cloud else ()
-    supported = [service for service in SERVICES if release in service.releases]
-    return (*more, *(name for service in supported for name in service.packages))
+    """The packages of the services that a release supports. Without ``cloud``, only of those that need no
+    further layer."""
+    return tuple(name for service in (*SERVICES, *VARIANTS) for name in service.packages
+                 if release in service.releases and (cloud or not service.needs_layers))

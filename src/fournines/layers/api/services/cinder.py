@@ -1,8 +1,4 @@
-"""Cinder: volumes. Its API only, as in the guide: whatever owns volumes (cinder-scheduler, cinder-volume) is
-not the API's to move.
-
-Sources: Cinder administrator guide (Zed); Debian's cinder 21.3 packaging.
-"""
+"""Cinder's API alone, as in the HA Guide. ``cinder_rbd.py`` adds the scheduler and volumes in Ceph."""
 
 from __future__ import annotations
 
@@ -13,6 +9,7 @@ from fournines.cluster.topology import Node
 from fournines.layers.api import settings, units, uwsgi
 from fournines.layers.api.services.service import ApiService, Endpoint
 from fournines.layers.layer import Site
+from fournines.layers.oslo import Section
 
 UNIT = "cinder-api.service"
 CONFIG, UWSGI = "/etc/cinder/cinder.conf", "/etc/cinder/fournines-uwsgi.ini"
@@ -24,16 +21,18 @@ CINDER_WSGI = uwsgi.Application("cinder", "cinder-api", "/usr/bin/cinder-wsgi", 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """What the service is started with."""
     return (
-        NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "cinder", secret=True),
+        NodeFile(CONFIG, ini.emit(ini.oslo(sections(site, node))).encode(), 0o640, "root",
+                 "cinder", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, CINDER_WSGI)),
         units.unit_file(site, UNIT, "cinder", "OpenStack Block Storage API",
                         uwsgi.command(UWSGI, site.distro.layout), port=PORT),
     )
 
 
-def _config(site: Site, node: Node) -> ini.Document:
+def sections(site: Site, node: Node) -> dict[str, Section]:
+    """Its configuration."""
     messaging = settings.messaging(site, SERVICE.broker_account)
-    return ini.oslo({
+    return {
         "DEFAULT": {
             "use_stderr": True,     # into the journal
             **({} if settings.is_active_passive(site.cluster) else
@@ -42,7 +41,7 @@ def _config(site: Site, node: Node) -> ini.Document:
             # uWSGI binds; these tell the resource agent and the version document where.
             "osapi_volume_listen": settings.listening(site, node),
             "osapi_volume_listen_port": PORT,
-            "public_endpoint": f"http://{settings.vip(site)}:{PORT}",
+            **settings.public_endpoint(site, PORT),
             "state_path": "/var/lib/cinder",
             **messaging.get("DEFAULT", {}),
         },
@@ -51,7 +50,7 @@ def _config(site: Site, node: Node) -> ini.Document:
         "oslo_concurrency": {"lock_path": "/run/lock/cinder"},
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         **{name: section for name, section in messaging.items() if name != "DEFAULT"},
-    })
+    }
 
 
 SERVICE = ApiService(

@@ -14,6 +14,7 @@ from fournines.distros import Patch
 from fournines.layers.api import settings, units
 from fournines.layers.api.services.service import ApiService, Endpoint
 from fournines.layers.layer import Site
+from fournines.layers.oslo import Section
 from fournines.layers.shipped_library import script
 
 UNIT = "glance-api.service"
@@ -33,7 +34,8 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     patched = Patch.GLANCE in site.distro.patches
     command = (*((SCRIPT, *threads) if patched else ("/usr/bin/glance-api",)), f"--config-file={CONFIG}")
     return (
-        NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "glance", secret=True),
+        NodeFile(CONFIG, ini.emit(ini.oslo(sections(site, node))).encode(), 0o640, "root",
+                 "glance", secret=True),
         *((script("api", SCRIPT),) if patched else ()),
         units.unit_file(site, UNIT, "glance", "OpenStack Image API", command, port=PORT,
                         mount=_store(site)),
@@ -44,9 +46,10 @@ def _store(site: Site) -> str:
     return IMAGES if "images" in site.cluster.layers else ""
 
 
-def _config(site: Site, node: Node) -> ini.Document:
+def sections(site: Site, node: Node) -> dict[str, Section]:
+    """Its configuration."""
     messaging = settings.messaging(site, SERVICE.broker_account)
-    return ini.oslo({
+    return {
         "DEFAULT": {
             "use_stderr": True,     # into the journal
             "default_log_levels": settings.quiet("eventlet.wsgi.server"),
@@ -54,7 +57,7 @@ def _config(site: Site, node: Node) -> ini.Document:
             "bind_port": PORT,
             "http_keepalive": False,   # a connection is a request, and ends with it (see leaving.py)
             "workers": settings.spec_of(site.cluster).workers,
-            "public_endpoint": f"http://{settings.vip(site)}:{PORT}",
+            **settings.public_endpoint(site, PORT),
             # An import must go on where its data were staged, whichever member was asked.
             "worker_self_reference_url": SERVICE.member_url(site, node),
             "enabled_backends": "local:file",
@@ -70,7 +73,7 @@ def _config(site: Site, node: Node) -> ini.Document:
         "oslo_policy": {"policy_dirs": "/etc/glance/policy.d"},
         "paste_deploy": {"flavor": "keystone"},
         **{name: section for name, section in messaging.items() if name != "DEFAULT"},
-    })
+    }
 
 
 SERVICE = ApiService(

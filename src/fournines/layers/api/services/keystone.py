@@ -70,7 +70,7 @@ def _config(site: Site) -> ini.Document:
     return ini.oslo({
         "DEFAULT": {
             "use_stderr": True,     # into the journal
-            "public_endpoint": f"http://{settings.vip(site)}:{settings.IDENTITY_PORT}",
+            **settings.public_endpoint(site, settings.IDENTITY_PORT),
             **messaging.get("DEFAULT", {}),
         },
         "cache": settings.cache(site),

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
 from fournines.artifacts import ini
-from fournines.blueprint.contribution import BrokerAccount, SecretKind, SecretNeed, SqlAccount
+from fournines.blueprint.contribution import BrokerAccount, RbdClient, SecretKind, SecretNeed, SqlAccount
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Node
@@ -37,11 +37,43 @@ class Database:
     """The directory of its Alembic revisions, below the service's Python package."""
     section: str = "database"
     """The section of the service's configuration that has its ``connection``."""
+    owner: str = ""
+    """Another database of the service, whose account and section this one shares."""
 
     @property
     def account(self) -> SqlAccount:
-        """The account that owns this database and nothing else."""
-        return SqlAccount(self.name, self.name, f"api.{self.name}.database")
+        """The account that owns this database."""
+        user = self.owner or self.name
+        return SqlAccount(self.name, user, f"api.{user}.database")
+
+
+@dataclass(frozen=True, slots=True)
+class Frontend:
+    """A further HTTP port of a service, with a listener of its own."""
+
+    name: str
+    unit: str
+    """The one of the service's ``companions`` that serves it."""
+    port: int
+    check_path: str = ""
+    """A path that answers 200 without a token. Empty for a TCP check."""
+    public: bool = False
+    wsgi: Application | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Registry:
+    """An API's list of its daemons, which only an administrator may read."""
+
+    probe: str
+    path: str
+    key: str
+    """The key of the list in the response."""
+    fields: tuple[str, ...]
+    """The fields with an item's program (empty if it has none), host and state."""
+    programs: tuple[str, ...] = ()
+    """The programs that must be up on every controller."""
+    headers: Mapping[str, str] = field(default_factory=dict, hash=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,6 +132,14 @@ class ApiService:
     uses_broker: bool = True
     drill_layer: str = "api"
     """The layer that a cluster must have for this service's drills."""
+    needs_layers: tuple[str, ...] = ()
+    needs_services: tuple[str, ...] = ()
+    administrator: bool = False
+    """Whether its Keystone user also has the role admin, which calls to other services require."""
+    frontends: tuple[Frontend, ...] = ()
+    registries: tuple[Registry, ...] = ()
+    rbd: RbdClient | None = None
+    """Its Ceph user. The keyring goes to the controllers."""
 
     def __post_init__(self) -> None:
         if self.migrate and not self.databases:
@@ -136,24 +176,26 @@ class ApiService:
         names = (*(database.account.secret for database in self.databases),
                  *((self.broker_account.secret,) if self.uses_broker else ()),
                  *((self.identity_secret,) if self.identity_secret else ()))
-        return (*(SecretNeed(name, SecretKind.PASSWORD) for name in names), *self.secrets)
+        return (*(SecretNeed(name, SecretKind.PASSWORD) for name in dict.fromkeys(names)), *self.secrets)
 
     def database_sections(self, site: Site, *, limited: bool = True) -> dict[str, Section]:
         """The configuration section of each database. Without ``limited``, statements have no timeout."""
         return {database.section: settings.database(site, database.account, limited=limited)
-                for database in self.databases}
+                for database in self.databases if not database.owner}
 
     def manage_files(self, site: Site) -> tuple[NodeFile, ...]:
         """The file that oslo.config reads after ``config`` for the service's manage command. It removes the
         statement timeout, because a purge or an online data migration may run one statement for minutes."""
-        programs = dict.fromkeys(run.argv[0] for database in self.databases for run in database.migrate)
+        programs = dict.fromkeys(run.argv[0] for database in self.databases for run in database.migrate
+                                 if run.argv[0].endswith("-manage"))
         content = ini.emit(ini.oslo(self.database_sections(site, limited=False))).encode()
         return tuple(NodeFile(f"/etc/{self.user}/{program}.conf", content, 0o640, "root", self.user,
                               secret=True) for program in programs)
 
-    def url(self, site: Site) -> str:
-        """Its URL at the VIP."""
-        return f"http://{settings.vip(site)}:{self.port}{self.endpoint.path if self.endpoint else ''}"
+    def url(self, site: Site, interface: str = "internal") -> str:
+        """Its URL for one of the catalog's interfaces."""
+        host = settings.public_host(site) if interface == "public" else settings.vip(site)
+        return f"http://{host}:{self.port}{self.endpoint.path if self.endpoint else ''}"
 
     def member_url(self, site: Site, node: Node) -> str:
         """Its URL on one node."""

@@ -1,0 +1,133 @@
+"""What a cloud's APIs must hold beyond Keystone's records: registered daemons and the external network.
+
+``node/cloud_records.py`` reads and creates them on a controller.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping
+from functools import partial
+from typing import Any
+
+from fournines.blueprint.contribution import Invariant
+from fournines.blueprint.files import NodeFile
+from fournines.blueprint.predicate import Fact, OnAny, OnEvery, Predicate, Test
+from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
+from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.steps import Gate, On, Step
+from fournines.cluster.topology import Node
+from fournines.layers import backends
+from fournines.layers.api import records
+from fournines.layers.api.services import chosen, keystone, neutron
+from fournines.layers.api.services.service import ApiService, Registry
+from fournines.layers.layer import Site
+from fournines.layers.service_registry import Registered
+from fournines.layers.shipped_library import script
+
+SCRIPT = "/usr/lib/fournines/cloud_records.py"
+SUBNETS = "api.external_subnets"
+EXTERNAL_NETWORK = "public"
+_SUBNET_FIELDS = ("cidr", "gateway_ip", "allocation_pools")
+_SEEN_S = 120.0
+
+
+def _registries(site: Site) -> Iterator[tuple[ApiService, Registry]]:
+    return ((service, registry) for service in chosen(site.cluster) for registry in service.registries)
+
+
+def files(site: Site) -> tuple[NodeFile, ...]:
+    """The script, for clusters that use it."""
+    return (script("api", SCRIPT),) if any(_registries(site)) else ()
+
+
+def _request(site: Site, node: Node, command: str, arguments: Mapping[str, object]) -> Run:
+    login = {"url": f"{keystone.SERVICE.member_url(site, node)}/v3", "user": records.ADMIN,
+             "project": records.ADMIN_PROJECT, "password": site.secret(records.ADMIN_SECRET)}
+    return Run((*NODE_PYTHON, SCRIPT, command), stdin=json.dumps({"login": login, **arguments}),
+               timeout_s=60.0)
+
+
+def _list_request(site: Site, node: Node, service: ApiService, registry: Registry) -> Run:
+    wanted = {"url": service.member_url(site, node) + registry.path, "key": registry.key,
+              "fields": registry.fields, "headers": dict(registry.headers)}
+    return _request(site, node, "list", {"lists": {"rows": wanted}})
+
+
+def _rows(reply: JsonValue) -> list[list[Any]]:
+    try:
+        return list(json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")["rows"])
+    except (ValueError, KeyError, TypeError) as problem:
+        raise Unreadable(f"not a list from an API: {problem}") from None
+
+
+def parse_registry(key: str, reply: JsonValue) -> frozenset[str]:
+    """``program host`` of each daemon that is up. Hosts lose their domain and Cinder's ``@backend``."""
+    return frozenset(f"{program or key.removesuffix('s')} {str(host).partition('@')[0].partition('.')[0]}"
+                     for program, host, state in _rows(reply) if state in ("up", True))
+
+
+def _describe(cidr: str, gateway: str | None, pools: list[dict[str, str]]) -> str:
+    ranges = " ".join(f"{pool['start']}-{pool['end']}" for pool in pools)
+    return f"{cidr} via {gateway or 'no gateway'} with {ranges}"
+
+
+def parse_subnets(reply: JsonValue) -> tuple[str, ...]:
+    """One line for each subnet of an external network."""
+    return tuple(_describe(*row) for row in _rows(reply))
+
+
+def probes(site: Site) -> Iterator[Probe]:
+    """Each controller asks its own members."""
+    nodes = site.cluster.controllers
+    for service, registry in _registries(site):
+        yield Probe(registry.probe,
+                    {node.name: _list_request(site, node, service, registry) for node in nodes},
+                    partial(parse_registry, registry.key), costly=True)
+    if "ovn" in site.cluster.layers:
+        subnets = Registry(SUBNETS, "/v2.0/subnets?router:external=true", "subnets", _SUBNET_FIELDS)
+        yield Probe(SUBNETS,
+                    {node.name: _list_request(site, node, neutron.SERVICE, subnets) for node in nodes},
+                    parse_subnets, costly=True)
+
+
+def _subnet(site: Site) -> dict[str, Any]:
+    ovn: Any = site.cluster.layers["ovn"]   # another layer's spec
+    network, (first, last) = site.cluster.networks[ovn.external_network], ovn.floating_ips
+    return {"name": EXTERNAL_NETWORK, "ip_version": 4, "cidr": str(network.cidr), "enable_dhcp": False,
+            "gateway_ip": str(network.gateway) if network.gateway else None,
+            "allocation_pools": [{"start": str(first), "end": str(last)}]}
+
+
+def _has_external_network(site: Site) -> Predicate:
+    subnet = _subnet(site)
+    wanted = _describe(*(subnet[field] for field in _SUBNET_FIELDS))
+    return OnAny(site.controllers, Fact(SUBNETS, test=Test.HAS, wanted=wanted))
+
+
+def steps(site: Site) -> Iterator[Step]:
+    """The external network, for clusters with OVN."""
+    if "ovn" not in site.cluster.layers:
+        return
+    network = {"name": EXTERNAL_NETWORK, "router:external": True, "is_default": True,
+               "provider:network_type": "flat", "provider:physical_network": backends.PHYSICAL_NETWORK}
+    requests = {node.name: (_request(site, node, "network", {
+        "url": f"{neutron.SERVICE.member_url(site, node)}/v2.0", "network": network,
+        "subnet": _subnet(site)}),)
+        for node in site.cluster.controllers}
+    yield Step("api: create the external network", On.FIRST, requests,
+               why="routers and floating IPs take their addresses from it",
+               unless=_has_external_network(site),
+               until=Gate(_has_external_network(site), _SEEN_S), needs=(f"api: restart {neutron.UNIT}",))
+
+
+def invariants(site: Site) -> Iterator[Invariant]:
+    """A daemon is up only if its heartbeats reach the database, which a running unit does not show."""
+    for service, registry in _registries(site):
+        for program in registry.programs:
+            yield Invariant(f"{service.title} lists {program} as up on every controller",
+                            OnEvery(site.controllers, Registered(site.controllers, registry.probe, program)),
+                            f"read journalctl -u {program} on that node")
+    if "ovn" in site.cluster.layers:
+        yield Invariant("the external network has the floating IP range of the cluster file",
+                        _has_external_network(site), "run fournines apply")

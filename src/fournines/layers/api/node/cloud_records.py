@@ -1,0 +1,74 @@
+#!/usr/bin/python3
+"""Reads and creates records of a cloud through its APIs, as the administrator.
+
+    cloud_records.py list      print chosen fields of some collections, as JSON
+    cloud_records.py network   create or update the external network and its subnet
+
+The arguments are JSON on standard input, because they include the password. Both commands may be repeated.
+"""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
+from fournines.layers.node.openstack_rest import Json, Refusal, ask, cached_login
+
+TOKEN_CACHE = Path("/run/fournines/admin.token")
+
+
+def collection(url: str, key: str, headers: dict[str, str]) -> Iterator[Json]:
+    """The items of a collection, over all of its pages."""
+    while url:
+        page = ask("GET", url, None, headers)[0]
+        yield from page[key]
+        url = next((link["href"] for link in page.get(f"{key}_links", ()) if link["rel"] == "next"), "")
+
+
+def listed(lists: Json, token: str, project: str) -> Json:
+    """For each named list, one row of ``fields`` per item."""
+    return {name: [[item.get(field) for field in wanted["fields"]]
+                   for item in collection(wanted["url"].replace("{project}", project), wanted["key"],
+                                          {**wanted["headers"], "X-Auth-Token": token})]
+            for name, wanted in lists.items()}
+
+
+def ensure_network(url: str, network: Json, subnet: Json, token: str) -> None:
+    """Create what is missing and update the subnet's range. Existing subnets are never deleted."""
+    headers = {"X-Auth-Token": token}
+    physical = network["provider:physical_network"]
+    # A physical network carries one flat network, so this finds it even if it was renamed.
+    query = f"provider:physical_network={physical}&provider:network_type=flat"
+    found = next(collection(f"{url}/networks?{query}", "networks", headers), None)
+    found = found or ask("POST", f"{url}/networks", {"network": network}, headers)[0]["network"]
+    subnets = collection(f"{url}/subnets?network_id={found['id']}", "subnets", headers)
+    existing = next((each for each in subnets if each["cidr"] == subnet["cidr"]), None)
+    if existing is None:
+        ask("POST", f"{url}/subnets", {"subnet": {**subnet, "network_id": found["id"]}}, headers)
+        return
+    changes = {key: subnet[key] for key in ("allocation_pools", "gateway_ip") if existing[key] != subnet[key]}
+    if changes:
+        ask("PUT", f"{url}/subnets/{existing['id']}", {"subnet": changes}, headers)
+
+
+def main() -> None:
+    """Run one command. A failure is one line on standard error."""
+    if sys.argv[1:] not in (["list"], ["network"]):
+        sys.exit("usage: cloud_records.py list | network")
+    arguments = json.load(sys.stdin)
+    try:
+        token, described = cached_login(arguments["login"], TOKEN_CACHE)
+        if sys.argv[1] == "list":
+            rows = listed(arguments["lists"], token, described["project"]["id"])
+            print(json.dumps(rows, separators=(",", ":")))
+        else:
+            ensure_network(arguments["url"], arguments["network"], arguments["subnet"], token)
+    except (Refusal, OSError) as error:
+        sys.exit(str(error))
+
+
+if __name__ == "__main__":
+    main()

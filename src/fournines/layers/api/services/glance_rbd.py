@@ -1,0 +1,42 @@
+"""Glance with images in Ceph, for clusters with the ceph layer."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from fournines.artifacts import ini
+from fournines.blueprint.contribution import RbdClient
+from fournines.blueprint.files import NodeFile
+from fournines.cluster.topology import Node
+from fournines.layers import backends
+from fournines.layers.api import units
+from fournines.layers.api.services import glance
+from fournines.layers.layer import Site
+
+
+def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
+    """Its configuration and unit."""
+    return (
+        NodeFile(glance.CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "glance", secret=True),
+        units.unit_file(site, glance.UNIT, "glance", "OpenStack Image API",
+                        ("/usr/bin/glance-api", f"--config-file={glance.CONFIG}"), port=glance.PORT),
+    )
+
+
+def _config(site: Site, node: Node) -> ini.Document:
+    sections = {name: section for name, section in glance.sections(site, node).items() if name != "local"}
+    return ini.oslo({
+        **sections,
+        # With the URL, Nova and Cinder clone a raw image inside Ceph and do not download it.
+        "DEFAULT": {**sections["DEFAULT"], "enabled_backends": "ceph:rbd", "show_image_direct_url": True},
+        "glance_store": {"default_backend": "ceph"},
+        "ceph": {"rbd_store_pool": backends.IMAGES_POOL, "rbd_store_user": "glance",
+                 "rbd_store_ceph_conf": backends.CEPH_CONFIG},
+    })
+
+
+SERVICE = replace(
+    glance.SERVICE, releases=("2025.1",), needs_layers=("ceph",), agent="", files=files, drill_layer="ceph",
+    # Before it deletes an image, Glance looks for its clones in the other pools.
+    rbd=RbdClient("glance", (backends.IMAGES_POOL,), (), "glance",
+                  (backends.VOLUMES_POOL, backends.DISKS_POOL)))

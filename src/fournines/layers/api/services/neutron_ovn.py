@@ -1,0 +1,95 @@
+"""Neutron with the OVN driver, for clusters with the ovn layer.
+
+There are no agents that use RPC, so no RPC server runs. The API's workers talk to OVN's databases directly.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from fournines.artifacts import ini
+from fournines.blueprint.files import NodeFile
+from fournines.cluster.topology import Node
+from fournines.layers import backends, oslo, service_registry
+from fournines.layers.api import settings, units, uwsgi
+from fournines.layers.api.services import neutron
+from fournines.layers.api.services.service import Registry
+from fournines.layers.layer import Site
+
+PERIODIC_UNIT, MAINTENANCE_UNIT = "neutron-periodic-workers.service", "neutron-ovn-maintenance-worker.service"
+_GENEVE_HEADER_BYTES = 38
+# Workers register in OVN's hash ring under the server's start time, which is uWSGI's variable %t.
+_START_TIME = b"start-time = %t\n"
+
+
+def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
+    """Its configuration, uWSGI settings and units."""
+    return (
+        NodeFile(neutron.CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "neutron",
+                 secret=True),
+        NodeFile(neutron.ML2, ini.emit(_ml2(site)).encode(), 0o640, "root", "neutron"),
+        NodeFile(neutron.UWSGI, uwsgi.emit(site, node, neutron.NEUTRON_WSGI) + _START_TIME),
+        units.unit_file(site, neutron.UNIT, "neutron", "OpenStack Networking API",
+                        uwsgi.command(neutron.UWSGI, site.distro.layout), port=neutron.PORT),
+        units.companion_file(site, PERIODIC_UNIT, "neutron", "OpenStack Networking periodic workers",
+                             ("/usr/bin/neutron-periodic-workers", *neutron.ARGUMENTS)),
+        units.companion_file(site, MAINTENANCE_UNIT, "neutron", "OpenStack Networking OVN maintenance worker",
+                             ("/usr/bin/neutron-ovn-maintenance-worker", *neutron.ARGUMENTS)),
+    )
+
+
+def _config(site: Site, node: Node) -> ini.Document:
+    cluster, messaging = site.cluster, settings.messaging(site, SERVICE.broker_account)
+    has_nova = "nova" in settings.spec_of(cluster).services
+    return ini.oslo({
+        "DEFAULT": {
+            "use_stderr": True,
+            "host": node.name,
+            "core_plugin": "ml2",
+            "service_plugins": "ovn-router",
+            "api_workers": neutron.NEUTRON_WSGI.processes(cluster),   # the size of its part of the hash ring
+            "rpc_workers": 0,
+            "global_physnet_mtu": getattr(cluster.layers["ovn"], "mtu"),  # noqa: B009 - another layer's spec
+            "state_path": "/var/lib/neutron",
+            "notify_nova_on_port_status_changes": has_nova,
+            "notify_nova_on_port_data_changes": has_nova,
+            **messaging.get("DEFAULT", {}),
+        },
+        **SERVICE.database_sections(site),
+        "keystone_authtoken": settings.authtoken(site, "neutron", neutron.IDENTITY_SECRET),
+        "nova": {**oslo.login(site, "neutron"), "region_name": oslo.region(cluster),
+                 "endpoint_type": "internal"},
+        "oslo_concurrency": {"lock_path": "/var/lib/neutron/lock"},
+        "oslo_middleware": {"enable_proxy_headers_parsing": True},
+        **{name: section for name, section in messaging.items() if name != "DEFAULT"},
+    })
+
+
+def _ml2(site: Site) -> ini.Document:
+    cluster = site.cluster
+    return ini.oslo({
+        "ml2": {
+            "type_drivers": "flat,geneve",
+            "tenant_network_types": "geneve",
+            "mechanism_drivers": "ovn",
+            "extension_drivers": "port_security",
+        },
+        "ml2_type_flat": {"flat_networks": backends.PHYSICAL_NETWORK},
+        # One VNI per network. Neutron writes a row for each at its first start, so the range is modest.
+        "ml2_type_geneve": {"vni_ranges": "1:8192", "max_header_size": _GENEVE_HEADER_BYTES},
+        "ovn": {
+            "ovn_nb_connection": backends.ovn_remotes(cluster, backends.NORTHBOUND_PORT),
+            "ovn_sb_connection": backends.ovn_remotes(cluster, backends.SOUTHBOUND_PORT),
+            "ovsdb_probe_interval": backends.ovn_probe_ms(cluster),
+            "ovn_metadata_enabled": True,
+        },
+    })
+
+
+SERVICE = replace(
+    neutron.SERVICE, releases=("2025.1",), needs_layers=("ovn",), agent="", files=files, administrator=True,
+    packages=("neutron-api", "neutron-ovn-maintenance-worker", "neutron-periodic-workers",
+              "python3-ovsdbapp"),
+    companions=(PERIODIC_UNIT, MAINTENANCE_UNIT),
+    registries=(Registry(service_registry.NETWORK_AGENTS, "/v2.0/agents", "agents",
+                         ("binary", "host", "alive")),))

@@ -1,0 +1,119 @@
+"""Nova's control plane: API, metadata API, conductor, scheduler and the noVNC proxy, with one cell.
+
+nova-compute belongs to the compute layer.
+"""
+
+from __future__ import annotations
+
+import shlex
+
+from fournines.artifacts import ini
+from fournines.blueprint.contribution import SecretKind, SecretNeed
+from fournines.blueprint.files import NodeFile
+from fournines.blueprint.requests import Run
+from fournines.cluster.topology import Node
+from fournines.layers import backends, oslo, service_registry
+from fournines.layers.api import settings, units, uwsgi
+from fournines.layers.api.services.service import ApiService, Database, Endpoint, Frontend, Registry
+from fournines.layers.layer import Site
+
+UNIT, METADATA_UNIT = "nova-api.service", "nova-api-metadata.service"
+CONDUCTOR_UNIT, SCHEDULER_UNIT = "nova-conductor.service", "nova-scheduler.service"
+CONSOLE_UNIT = "nova-novncproxy.service"
+CONFIG = "/etc/nova/nova.conf"
+UWSGI, METADATA_UWSGI = "/etc/nova/fournines-uwsgi.ini", "/etc/nova/fournines-metadata-uwsgi.ini"
+PORT = 8774
+IDENTITY_SECRET = oslo.identity_secret("nova")
+API_WSGI = uwsgi.Application("nova", "nova-api", "/usr/bin/nova-api-wsgi", PORT)
+METADATA_WSGI = uwsgi.Application("nova", "nova-metadata", "/usr/bin/nova-metadata-wsgi",
+                                  backends.METADATA_PORT)
+_DISCOVER_HOSTS_S = 15
+
+# Nova fills these templates from nova.conf, so cell mappings hold no password and follow a changed one.
+_SERVER = "{scheme}://{username}:{password}@{hostname}:{port}"
+_CREATE_CELL = ("nova-manage", "cell_v2", "create_cell", "--name", "cell1", "--transport-url",
+                _SERVER + "/{path}", "--database_connection", _SERVER + "/nova?{query}")
+# create_cell does not recognize an existing cell by its templates, and would add a second one.
+_CREATE_CELL_ONCE = ('cells=$(nova-manage cell_v2 list_cells) && '
+                     f'case $cells in *" cell1 "*) ;; *) {shlex.join(_CREATE_CELL)} ;; esac')
+
+
+def _as_nova(*argv: str) -> Run:
+    return Run(argv, user="nova", timeout_s=900.0)
+
+
+def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
+    """Its configuration, uWSGI settings and units."""
+    layout, config = site.distro.layout, f"--config-file={CONFIG}"
+    return (
+        NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "nova", secret=True),
+        NodeFile(UWSGI, uwsgi.emit(site, node, API_WSGI)),
+        NodeFile(METADATA_UWSGI, uwsgi.emit(site, node, METADATA_WSGI)),
+        units.unit_file(site, UNIT, "nova", "OpenStack Compute API", uwsgi.command(UWSGI, layout), port=PORT),
+        units.companion_file(site, METADATA_UNIT, "nova", "OpenStack Compute metadata API",
+                             uwsgi.command(METADATA_UWSGI, layout)),
+        units.companion_file(site, CONDUCTOR_UNIT, "nova", "OpenStack Compute conductor",
+                             ("/usr/bin/nova-conductor", config)),
+        units.companion_file(site, SCHEDULER_UNIT, "nova", "OpenStack Compute scheduler",
+                             ("/usr/bin/nova-scheduler", config)),
+        units.companion_file(site, CONSOLE_UNIT, "nova", "OpenStack Compute noVNC proxy",
+                             ("/usr/bin/nova-novncproxy", config)),
+    )
+
+
+def _config(site: Site, node: Node) -> ini.Document:
+    messaging, clients = settings.messaging(site, SERVICE.broker_account), oslo.nova_clients(site)
+    workers = settings.spec_of(site.cluster).workers
+    return ini.oslo({
+        "DEFAULT": {
+            "use_stderr": True,
+            "default_log_levels": settings.quiet("nova.api.openstack.requestlog"),
+            "host": node.name,
+            "my_ip": node.management,
+            "state_path": "/var/lib/nova",
+            **messaging["DEFAULT"],
+        },
+        "cache": settings.cache(site),
+        "conductor": {"workers": workers},
+        **SERVICE.database_sections(site),
+        "keystone_authtoken": settings.authtoken(site, "nova", IDENTITY_SECRET),
+        **clients,
+        "neutron": {**clients["neutron"], "service_metadata_proxy": True,
+                    "metadata_proxy_shared_secret": site.secret(backends.METADATA_SECRET)},
+        "oslo_concurrency": {"lock_path": "/var/lib/nova/locks"},
+        "oslo_middleware": {"enable_proxy_headers_parsing": True},
+        # The schedulers elect one of themselves to map new computes to the cell.
+        "scheduler": {"workers": workers, "discover_hosts_in_cells_interval": _DISCOVER_HOSTS_S},
+        "upgrade_levels": {"compute": "auto"},
+        "vnc": {"novncproxy_host": node.management, "novncproxy_port": backends.CONSOLE_PORT},
+        **{name: section for name, section in messaging.items() if name != "DEFAULT"},
+    })
+
+
+_SYNC, _CELL_REVISIONS = _as_nova("nova-manage", "db", "sync"), "db/main/migrations/versions"
+_MICROVERSION = {"OpenStack-API-Version": "compute 2.53"}
+
+SERVICE = ApiService(
+    name="nova", releases=("2025.1",), unit=UNIT, agent="", port=PORT, config=CONFIG, files=files,
+    wsgi=API_WSGI, packages=("nova-api", "nova-conductor", "nova-consoleproxy", "nova-scheduler"),
+    needs_layers=("compute", "messaging"), needs_services=("glance", "neutron", "placement"),
+    companions=(CONDUCTOR_UNIT, SCHEDULER_UNIT, METADATA_UNIT, CONSOLE_UNIT),
+    frontends=(Frontend("nova-metadata", METADATA_UNIT, backends.METADATA_PORT, "/", wsgi=METADATA_WSGI),
+               Frontend("nova-console", CONSOLE_UNIT, backends.CONSOLE_PORT, public=True)),
+    databases=(
+        Database("nova_api", (_as_nova("nova-manage", "api_db", "sync"),), "db/api/migrations/versions",
+                 section="api_database"),
+        Database("nova_cell0", (_as_nova("nova-manage", "cell_v2", "map_cell0", "--database_connection",
+                                         _SERVER + "/nova_cell0?{query}"),
+                                _as_nova("sh", "-c", _CREATE_CELL_ONCE), _SYNC),
+                 _CELL_REVISIONS, owner="nova"),
+        Database("nova", (_SYNC,), _CELL_REVISIONS)),
+    endpoint=Endpoint("compute", "OpenStack Compute", "/v2.1"), identity_secret=IDENTITY_SECRET,
+    administrator=True, secrets=(SecretNeed(backends.METADATA_SECRET, SecretKind.PASSWORD),),
+    check_path="/", errand="/v2.1/os-keypairs", listing="/v2.1/servers?limit=1",
+    registries=(
+        Registry("api.nova_services", "/v2.1/os-services", "services", ("binary", "host", "state"),
+                 programs=("nova-conductor", "nova-scheduler"), headers=_MICROVERSION),
+        # Unlike the list of services, it has only computes that are mapped to a cell.
+        Registry(service_registry.HYPERVISORS, "/v2.1/os-hypervisors", "hypervisors",
+                 ("", "hypervisor_hostname", "state"), headers=_MICROVERSION)))

@@ -1,0 +1,62 @@
+"""Addresses and names that several layers of a cloud must agree on. Layers never import each other."""
+
+from __future__ import annotations
+
+import uuid
+from collections.abc import Iterable
+
+from fournines.cluster.topology import Cluster, Node
+from fournines.errors import ClusterFileError
+from fournines.findings import Finding, Severity
+
+ETCD_PORT = 2379
+NORTHBOUND_PORT, SOUTHBOUND_PORT = 6641, 6642
+OVSDB_LOCAL_PORT = 6640
+PHYSICAL_NETWORK = "external"
+"""Neutron's and OVN's name for the network that has the floating IPs."""
+METADATA_PORT, CONSOLE_PORT = 8775, 6080
+METADATA_SECRET = "api.nova.metadata"  # noqa: S105 - its name in the secret store
+IMAGES_POOL, VOLUMES_POOL, DISKS_POOL = "images", "volumes", "vms"
+CEPH_CONFIG = "/etc/ceph/ceph.conf"
+
+_MOST_RAFT_MEMBERS = 5
+
+
+def raft_members(cluster: Cluster) -> tuple[Node, ...]:
+    """The controllers that run etcd and OVN's databases. More than five would only slow writes down."""
+    return cluster.controllers[:_MOST_RAFT_MEMBERS]
+
+
+def ovn_remotes(cluster: Cluster, port: int) -> str:
+    """All members of one OVN database, as its clients take them."""
+    return ",".join(f"tcp:{node.management}:{port}" for node in raft_members(cluster))
+
+
+def ovn_probe_ms(cluster: Cluster) -> int:
+    """How long an OVN client lets a database be silent before it probes. It reconnects after twice as long.
+
+    The lower bound is OVSDB's default. Shorter intervals disconnect clients from a database that is busy.
+    """
+    return round(1000 * min(max(cluster.recovery.recover_within_s / 4, 5), 60))
+
+
+def libvirt_secret(cluster: Cluster, ceph_user: str) -> str:
+    """The UUID under which libvirt keeps a Ceph user's key. Cinder stores it in each attachment."""
+    return str(uuid.uuid5(uuid.NAMESPACE_DNS, f"{ceph_user}.{cluster.name}.fournines.invalid"))
+
+
+def require_layers(cluster: Cluster, what: str, where: str, layers: Iterable[str]) -> None:
+    """Raise ClusterFileError for each of ``layers`` that the cluster file lacks."""
+    findings = [Finding(Severity.ERROR, f"{what} needs the layer {name}", f"add {name}: under layers",
+                        where=where) for name in layers if name not in cluster.layers]
+    if findings:
+        raise ClusterFileError(findings)
+
+
+def require_nodes(cluster: Cluster, layer: str, role: str, least: int) -> None:
+    """Raise ClusterFileError if fewer than ``least`` nodes have the role."""
+    found = len(cluster.with_role(role))
+    if found < least:
+        raise ClusterFileError([Finding(
+            Severity.ERROR, f"the layer {layer} needs {least} or more nodes with the role {role}, and the "
+            f"file has {found}", f"add {role} to the roles of more nodes", where=f"layers.{layer}")])

@@ -1,0 +1,75 @@
+"""Compute: libvirt, nova-compute and OVN's metadata agent on every node with the role compute."""
+
+from __future__ import annotations
+
+from fournines.blueprint.contribution import Contribution, Exchange, RbdClient, SecretKind, SecretNeed
+from fournines.blueprint.preconditions import precondition
+from fournines.blueprint.predicate import All, Fact
+from fournines.blueprint.steps import Gate, Service, Step
+from fournines.cluster.timers import Timers
+from fournines.cluster.topology import COMPUTE, CONTROLLER, Cluster
+from fournines.errors import ClusterFileError
+from fournines.findings import Finding, Severity
+from fournines.layers import backends
+from fournines.layers.compute import artifacts, health, migration
+from fournines.layers.compute.spec import ComputeSpec
+from fournines.layers.layer import Layer, Site
+
+_READY_S, _REGISTERED_S = 120.0, 600.0
+_CHECK_KVM = "compute: check that KVM is available"
+
+
+def _nodes(cluster: Cluster) -> tuple[str, ...]:
+    return tuple(node.name for node in cluster.with_role(COMPUTE))
+
+
+def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
+    backends.require_layers(cluster, "the layer compute", "layers.compute", ("ceph", "ovn"))
+    backends.require_nodes(cluster, "compute", COMPUTE, 1)
+    if "nova" not in getattr(cluster.layers.get("api"), "services", ()):
+        raise ClusterFileError([Finding(Severity.ERROR, "the layer compute needs the service nova",
+                                        "add nova to services of the layer api", where="layers.compute")])
+    nodes = _nodes(cluster)
+    # A compute that is also a controller has Cinder's key already. libvirt_secret reads it as root.
+    others = tuple(node.name for node in cluster.with_role(COMPUTE) if not node.has(CONTROLLER))
+    return Exchange(
+        secrets=(SecretNeed(migration.SECRET, SecretKind.PASSWORD),),
+        # Nova writes snapshots of instances straight into the pool of images.
+        rbd_clients=(RbdClient("nova", (backends.DISKS_POOL, backends.IMAGES_POOL), nodes, "nova"),
+                     RbdClient("cinder", (backends.VOLUMES_POOL,), others, "root", (backends.IMAGES_POOL,))))
+
+
+def _services(site: Site, checks: tuple[Step, ...]) -> tuple[Service, ...]:
+    """Restarting any of these leaves running instances alone."""
+    nodes = _nodes(site.cluster)
+    before_nova = (f"compute: start {artifacts.LIBVIRT_UNIT}", f"compute: start {migration.UNIT}",
+                   *(step.name for step in checks))
+    return (
+        Service(artifacts.LIBVIRT_UNIT, nodes, artifacts.LIBVIRT_FILES,
+                Gate(health.LIBVIRT_ANSWERS, _READY_S)),
+        Service(migration.UNIT, nodes, migration.SERVER_FILES, Gate(Fact(health.SSH), _READY_S)),
+        Service(artifacts.METADATA_UNIT, nodes, artifacts.METADATA_FILES,
+                Gate(All((Fact(health.METADATA), health.metadata_agent_alive(site))), _REGISTERED_S)),
+        Service(artifacts.NOVA_UNIT, nodes, artifacts.NOVA_FILES,
+                Gate(All((Fact(health.NOVA), health.hypervisor_up(site))), _REGISTERED_S), needs=before_nova),
+    )
+
+
+def _contribute(site: Site) -> Contribution:
+    spec, nodes = site.cluster.spec(ComputeSpec) or ComputeSpec(), _nodes(site.cluster)
+    checks = (precondition(_CHECK_KVM, nodes, Fact(health.KVM),
+                           why="Nova would schedule instances to a host that cannot start them",
+                           refusal="enable virtualization in the node's firmware, or write hypervisor: qemu"),
+              ) if spec.hypervisor == "kvm" else ()
+    return Contribution(
+        packages=dict.fromkeys(nodes, site.distro.cloud_layers["compute"]),
+        files={node.name: artifacts.files(site, spec, node) for node in site.cluster.with_role(COMPUTE)},
+        services=_services(site, checks),
+        steps=checks,
+        probes=health.probes(nodes),
+        invariants=health.invariants(site, nodes),
+        members=(health.members(site, nodes),))
+
+
+LAYER = Layer("compute", ComputeSpec, after=("ceph", "ovn", "api"), exchange=_exchange,
+              contribute=_contribute)

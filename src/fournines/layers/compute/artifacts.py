@@ -1,0 +1,133 @@
+"""The files of libvirt, nova-compute and OVN's metadata agent, on each compute."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from fournines.artifacts import environment, ini, systemd
+from fournines.artifacts.document import notice
+from fournines.blueprint.contribution import BrokerAccount
+from fournines.blueprint.files import NodeFile
+from fournines.cluster.topology import Node
+from fournines.layers import backends, oslo
+from fournines.layers.compute import migration
+from fournines.layers.compute.spec import ComputeSpec
+from fournines.layers.layer import Site
+from fournines.layers.shipped_library import script
+
+LIBVIRT_UNIT, NOVA_UNIT = "libvirtd.service", "nova-compute.service"
+METADATA_UNIT = "neutron-ovn-metadata-agent.service"
+LIBVIRT_FILES = ("/etc/libvirt/libvirtd.conf", "/etc/default/libvirtd")
+NOVA_FILES = ("/etc/nova/nova-compute.conf", f"/etc/systemd/system/{NOVA_UNIT}",
+              "/usr/lib/fournines/libvirt_secret")
+METADATA_FILES = ("/etc/neutron/neutron_ovn_metadata_agent.ini", f"/etc/systemd/system/{METADATA_UNIT}")
+CEPH_USERS = ("nova", "cinder")
+"""Nova's for instance disks, Cinder's for attached volumes."""
+
+_LOCAL_OVSDB = f"tcp:127.0.0.1:{backends.OVSDB_LOCAL_PORT}"
+
+
+def files(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
+    """Everything that the layer writes on one compute."""
+    return (*_libvirt(), *_nova(site, spec, node), *_metadata(site, node), *migration.files(site, node))
+
+
+def _libvirt() -> tuple[NodeFile, ...]:
+    # Migration is refused between hosts with one UUID, and some mainboards all report the same.
+    config = notice() + 'host_uuid_source = "machine-id"\n'
+    # Without its default --timeout, libvirtd keeps running while it is idle.
+    arguments = environment.emit(environment.document({"LIBVIRTD_ARGS": ""}))
+    return NodeFile(LIBVIRT_FILES[0], config.encode()), NodeFile(LIBVIRT_FILES[1], arguments.encode())
+
+
+def _nova(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
+    """It reads this one file. A compute must not have the database credentials of nova.conf."""
+    config, unit, secret_script = NOVA_FILES
+    secrets = ["+" + systemd.command((secret_script, backends.libvirt_secret(site.cluster, user), user))
+               for user in CEPH_USERS]
+    service = {"User": "nova", "Group": "nova", "WorkingDirectory": "~", "ExecStartPre": secrets,
+               "ExecStart": systemd.command(("/usr/bin/nova-compute", f"--config-file={config}"))}
+    return (NodeFile(config, ini.emit(_nova_config(site, spec, node)).encode(), 0o640, "root", "nova",
+                     secret=True),
+            _unit(site, unit, "OpenStack Compute hypervisor agent", LIBVIRT_UNIT, service),
+            script("compute", secret_script))
+
+
+def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
+    cluster = site.cluster
+    messaging = oslo.messaging(site, BrokerAccount("nova", "api.nova.broker"))
+    console = f"{(cluster.public_vip or cluster.service_vip).host}:{backends.CONSOLE_PORT}"
+    emulated: oslo.Section = {"cpu_mode": "none", "tb_cache_size": 64} if spec.hypervisor == "qemu" else {}
+    return ini.oslo({
+        "DEFAULT": {
+            "use_stderr": True,
+            "host": node.name,
+            "my_ip": node.management,
+            "state_path": "/var/lib/nova",
+            "compute_driver": "libvirt.LibvirtDriver",
+            "resume_guests_state_on_host_boot": True,
+            **messaging["DEFAULT"],
+        },
+        "libvirt": {
+            "virt_type": spec.hypervisor,
+            **emulated,
+            "images_type": "rbd",
+            "images_rbd_pool": backends.DISKS_POOL,
+            "images_rbd_ceph_conf": backends.CEPH_CONFIG,
+            "rbd_user": "nova",
+            "rbd_secret_uuid": backends.libvirt_secret(cluster, "nova"),
+            "hw_disk_discard": "unmap",
+            "live_migration_uri": migration.URI,
+            "live_migration_inbound_addr": node.management,
+            "migration_inbound_addr": node.management,
+        },
+        "os_vif_ovs": {"ovsdb_connection": _LOCAL_OVSDB},
+        "oslo_concurrency": {"lock_path": "/var/lib/nova/locks"},
+        "oslo_messaging_notifications": oslo.notifications(cluster),
+        "oslo_messaging_rabbit": messaging["oslo_messaging_rabbit"],
+        "upgrade_levels": {"compute": "auto"},
+        "vnc": {
+            "server_listen": node.management,
+            "server_proxyclient_address": node.management,
+            "novncproxy_base_url": f"http://{console}/vnc_lite.html",
+        },
+        **oslo.nova_clients(site),
+    })
+
+
+def _metadata(site: Site, node: Node) -> tuple[NodeFile, ...]:
+    """It runs as root, as Debian's unit does, because it creates a network namespace for each network."""
+    config, unit = METADATA_FILES
+    cluster = site.cluster
+    document = ini.oslo({
+        "DEFAULT": {
+            "use_stderr": True,
+            "host": node.name,
+            "state_path": "/var/lib/neutron",
+            "nova_metadata_host": cluster.service_vip.address,
+            "nova_metadata_port": backends.METADATA_PORT,
+            "metadata_proxy_shared_secret": site.secret(backends.METADATA_SECRET),
+        },
+        "agent": {"root_helper": "env"},
+        "oslo_concurrency": {"lock_path": "/var/lib/neutron/lock"},
+        "ovn": {"ovn_sb_connection": backends.ovn_remotes(cluster, backends.SOUTHBOUND_PORT),
+                "ovsdb_probe_interval": backends.ovn_probe_ms(cluster)},
+        "ovs": {"ovsdb_connection": _LOCAL_OVSDB},
+    })
+    command = ("/usr/bin/neutron-ovn-metadata-agent", f"--config-file={config}")
+    service = {"ExecStart": systemd.command(command)}
+    return (NodeFile(config, ini.emit(document).encode(), 0o600, secret=True),
+            _unit(site, unit, "OpenStack Networking OVN metadata agent", "ovn-controller.service", service))
+
+
+def _unit(site: Site, path: str, description: str, after: str,
+          service: Mapping[str, systemd.Value]) -> NodeFile:
+    """Replaces Debian's unit, which starts after a local database and broker, and gives up on failure."""
+    document = systemd.document({
+        "Unit": {"Description": f"{description} (written by Fournines)",
+                 "After": f"network-online.target fournines-ovn-chassis.service {after}",
+                 "Wants": f"network-online.target {after}", "StartLimitIntervalSec": 0},
+        "Service": {**service, "Restart": "always", "RestartSec": 5, "LimitNOFILE": 65535},
+        "Install": {"WantedBy": "multi-user.target"},
+    })
+    return NodeFile(path, systemd.emit(document).encode())

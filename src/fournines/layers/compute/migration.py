@@ -1,0 +1,74 @@
+"""SSH between computes, for live migration and resize.
+
+A second sshd admits only the user nova, with a key and a host key that all computes share. The operator's
+own sshd and keys are not touched.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from functools import lru_cache
+
+from fournines.artifacts import systemd
+from fournines.artifacts.document import notice
+from fournines.blueprint.files import NodeFile
+from fournines.cluster.topology import Node
+from fournines.layers.layer import Site
+
+UNIT, PORT = "fournines-nova-ssh.service", 8022
+SECRET = "compute.migration"  # noqa: S105 - its name in the secret store
+URI = "qemu+ssh://nova@%s/system"
+_FOLDER = "/etc/fournines/nova-ssh"
+_CONFIG, _HOST_KEY = f"{_FOLDER}/sshd_config", f"{_FOLDER}/host_key"
+_AUTHORIZED = f"{_FOLDER}/authorized_keys"
+_USER_KEY, _KNOWN_HOSTS = f"{_FOLDER}/user_key", f"{_FOLDER}/known_hosts"
+_UNIT_FILE = f"/etc/systemd/system/{UNIT}"
+SERVER_FILES = (_CONFIG, _HOST_KEY, _UNIT_FILE)
+
+
+@lru_cache(maxsize=2)
+def _key_pair(secret: str, purpose: str) -> tuple[bytes, bytes]:
+    """An Ed25519 key derived from a secret. PKCS #8, because OpenSSH's own format differs at each export."""
+    from cryptography.hazmat.primitives import serialization as formats  # slow to import
+    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+
+    key = Ed25519PrivateKey.from_private_bytes(hashlib.sha256(f"{purpose}:{secret}".encode()).digest())
+    return (key.private_bytes(formats.Encoding.PEM, formats.PrivateFormat.PKCS8, formats.NoEncryption()),
+            key.public_key().public_bytes(formats.Encoding.OpenSSH, formats.PublicFormat.OpenSSH))
+
+
+def _text(*lines: str) -> bytes:
+    return (notice() + "".join(f"{line}\n" for line in lines)).encode()
+
+
+def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
+    """Both ends. The client settings are system-wide, because libvirtd connects as root and Nova as nova."""
+    (user_key, user_public), (host_key, host_public) = (
+        _key_pair(site.secret(SECRET), purpose) for purpose in ("user", "host"))
+    sources = site.cluster.networks["management"].cidr
+    return (
+        NodeFile(_USER_KEY, user_key, 0o600, "nova", "nova", secret=True),
+        NodeFile(_HOST_KEY, host_key, 0o600, secret=True),
+        NodeFile(_AUTHORIZED, _text(f'restrict,from="{sources}" {user_public.decode()}')),
+        NodeFile(_KNOWN_HOSTS, _text(f"nova {host_public.decode()}")),
+        NodeFile("/etc/ssh/ssh_config.d/fournines-nova.conf", _text(
+            "Match user nova", f"    Port {PORT}", f"    IdentityFile {_USER_KEY}", "    HostKeyAlias nova",
+            f"    UserKnownHostsFile {_KNOWN_HOSTS}", "    StrictHostKeyChecking yes", "    BatchMode yes")),
+        NodeFile(_CONFIG, _text(
+            f"ListenAddress {node.management}:{PORT}", f"HostKey {_HOST_KEY}", "AllowUsers nova",
+            f"AuthorizedKeysFile {_AUTHORIZED}", "AuthenticationMethods publickey", "UsePAM yes",
+            "PidFile none", "Subsystem sftp internal-sftp")),
+        NodeFile(_UNIT_FILE, systemd.emit(_unit(site)).encode()),
+    )
+
+
+def _unit(site: Site) -> systemd.Document:
+    return systemd.document({
+        "Unit": {"Description": "SSH for Nova's migrations", "After": "network-online.target",
+                 "Wants": "network-online.target", "StartLimitIntervalSec": 0},
+        "Service": {"Type": "notify", "ExecStart": systemd.command(("/usr/sbin/sshd", "-D", "-f", _CONFIG)),
+                    "RuntimeDirectory": "sshd", "RuntimeDirectoryPreserve": True,
+                    "KillMode": "process",   # a restart leaves running migrations alone
+                    "Restart": "always", "RestartSec": site.timers.seconds("systemd.restart_delay")},
+        "Install": {"WantedBy": "multi-user.target"},
+    })

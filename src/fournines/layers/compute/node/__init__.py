@@ -1,0 +1,1 @@
+"""Scripts that the compute layer installs on nodes."""

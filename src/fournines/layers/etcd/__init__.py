@@ -1,0 +1,43 @@
+"""etcd: distributed locks for services that run active/active, reached through the load balancer."""
+
+from __future__ import annotations
+
+from fournines.blueprint.contribution import Contribution, Exchange, Listener
+from fournines.blueprint.predicate import OnOthers
+from fournines.blueprint.steps import Gate, Service
+from fournines.cluster.timers import Timers
+from fournines.cluster.topology import CONTROLLER, Cluster
+from fournines.layers import backends
+from fournines.layers.etcd import artifacts, health
+from fournines.layers.etcd.spec import EtcdSpec
+from fournines.layers.layer import Layer, Site
+
+_READY_S = 120.0
+
+
+def _members(cluster: Cluster) -> tuple[str, ...]:
+    return tuple(node.name for node in backends.raft_members(cluster))
+
+
+def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
+    """tooz takes one address, so clients use the VIP."""
+    backends.require_layers(cluster, "the layer etcd", "layers.etcd", ("loadbalancer",))
+    backends.require_nodes(cluster, "etcd", CONTROLLER, 3)
+    return Exchange(listeners=(Listener("etcd", cluster.service_vip.name, backends.ETCD_PORT, "api",
+                                        _members(cluster), check_path="/health", unit=artifacts.UNIT),))
+
+
+def _contribute(site: Site) -> Contribution:
+    members = _members(site.cluster)
+    return Contribution(
+        packages=dict.fromkeys(members, site.distro.cloud_layers["etcd"]),
+        files={node.name: artifacts.files(site, node) for node in backends.raft_members(site.cluster)},
+        services=(Service(artifacts.UNIT, members, artifacts.FILES, Gate(health.HEALTHY, _READY_S),
+                          others_ok=OnOthers(members, health.HEALTHY)),),
+        probes=health.probes(site),
+        invariants=health.invariants(members),
+        seats=(health.leader(members),),
+        members=(health.members(members),))
+
+
+LAYER = Layer("etcd", EtcdSpec, after=("host",), exchange=_exchange, contribute=_contribute)

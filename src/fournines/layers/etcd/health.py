@@ -1,0 +1,68 @@
+"""Probes and invariants of etcd."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass
+
+from fournines.blueprint.contribution import Invariant, Members, Seat
+from fournines.blueprint.predicate import Agree, All, Fact, OnEvery, OnExactly
+from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.layers import backends
+from fournines.layers.etcd.artifacts import UNIT, client_url
+from fournines.layers.layer import Site
+
+STATUS = "etcd.status"
+HEALTHY = All((Fact(STATUS, "has_leader"), Fact(STATUS, "errors", wanted=())))
+_LEADS = Fact(STATUS, "is_leader")
+
+
+@dataclass(frozen=True, slots=True)
+class EtcdStatus:
+    """What one member reports."""
+
+    cluster_id: int
+    has_leader: bool
+    is_leader: bool
+    errors: tuple[str, ...]
+    """Active alarms, such as NOSPACE."""
+
+
+def parse_status(reply: JsonValue) -> EtcdStatus:
+    """The output of ``etcdctl endpoint status``. It omits fields that are zero or empty."""
+    try:
+        status = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")[0]["Status"]
+        leader = status.get("leader", 0)
+        return EtcdStatus(status["header"]["cluster_id"], leader != 0,
+                          leader == status["header"]["member_id"], tuple(status.get("errors", ())))
+    except (ValueError, LookupError, TypeError, AttributeError) as problem:
+        raise Unreadable(f"not the status of an etcd member: {problem}") from None
+
+
+def probes(site: Site) -> tuple[Probe, ...]:
+    """Each member is asked on its own node."""
+    requests = {node.name: Run(("etcdctl", f"--endpoints={client_url(node)}", "--write-out=json",
+                                "endpoint", "status"), timeout_s=10.0)
+                for node in backends.raft_members(site.cluster)}
+    return (Probe(STATUS, requests, parse_status),)
+
+
+def leader(nodes: tuple[str, ...]) -> Seat:
+    """The Raft leader, for ``status`` and drills."""
+    return Seat("etcd leader", _LEADS, nodes)
+
+
+def members(nodes: tuple[str, ...]) -> Members:
+    """etcd needs a majority."""
+    return Members("etcd", HEALTHY, nodes, needs=len(nodes) // 2 + 1)
+
+
+def invariants(nodes: tuple[str, ...]) -> tuple[Invariant, ...]:
+    """What ``verify`` checks."""
+    remedy = f"read journalctl -u {UNIT} on that node, then run fournines apply"
+    return (
+        Invariant("every etcd member has a leader and no alarm", OnEvery(nodes, HEALTHY), remedy),
+        Invariant("the etcd members form one cluster with one leader",
+                  All((Agree(nodes, STATUS, "cluster_id"), OnExactly(1, nodes, _LEADS))), remedy),
+    )

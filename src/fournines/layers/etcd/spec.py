@@ -1,0 +1,10 @@
+"""The settings of the etcd layer in the cluster file."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True, slots=True)
+class EtcdSpec:
+    """etcd on the controllers, behind the load balancer. It holds the locks of cinder-volume."""

@@ -1,0 +1,77 @@
+"""The files of Open vSwitch and ovn-controller, on each compute and gateway."""
+
+from __future__ import annotations
+
+import json
+
+from fournines.artifacts import systemd
+from fournines.blueprint.files import NodeFile
+from fournines.cluster.topology import COMPUTE, GATEWAY, Cluster, Node
+from fournines.layers import backends
+from fournines.layers.layer import Site
+from fournines.layers.ovn.central import drop_in
+from fournines.layers.ovn.spec import OvnSpec
+from fournines.layers.shipped_library import script
+
+SWITCH_UNIT, CONTROLLER_UNIT = "openvswitch-switch.service", "ovn-controller.service"
+SETUP_UNIT = "fournines-ovn-chassis.service"
+SYSTEM_ID = "/etc/openvswitch/system-id.conf"
+SETUP_FILES = ("/usr/lib/fournines/ovn_chassis.py", "/etc/fournines/ovn-chassis.json",
+               f"/etc/systemd/system/{SETUP_UNIT}")
+_EXTERNAL_BRIDGE, _TUNNEL_BRIDGE = "br-ex", "br-geneve"
+
+
+def nodes(cluster: Cluster) -> tuple[Node, ...]:
+    """The nodes that are a chassis."""
+    return cluster.with_role(COMPUTE, GATEWAY)
+
+
+def files(site: Site, spec: OvnSpec, node: Node) -> tuple[NodeFile, ...]:
+    """The chassis is named after its node, so that ``ovn-sbctl show`` is readable."""
+    program, settings, unit = SETUP_FILES
+    return (
+        NodeFile(SYSTEM_ID, f"{node.name}\n".encode()),
+        script("ovn", program),
+        NodeFile(settings, (json.dumps(_settings(site.cluster, spec, node), indent=1) + "\n").encode()),
+        NodeFile(unit, systemd.emit(_setup_unit((program, settings))).encode()),
+        drop_in(site, CONTROLLER_UNIT, after=SETUP_UNIT),
+    )
+
+
+def _settings(cluster: Cluster, spec: OvnSpec, node: Node) -> dict[str, object]:
+    userspace, gateway = spec.datapath == "userspace", node.has(GATEWAY)
+    datapath = "netdev" if userspace else "system"
+    # The userspace datapath can only terminate a tunnel at an address that is on one of its bridges.
+    bridges = {**({_EXTERNAL_BRIDGE: spec.external_network} if gateway else {}),
+               **({_TUNNEL_BRIDGE: spec.tunnel_network} if userspace else {})}
+    return {
+        "datapath": datapath,
+        "external_ids": {
+            "hostname": node.name,
+            "ovn-remote": backends.ovn_remotes(cluster, backends.SOUTHBOUND_PORT),
+            "ovn-remote-probe-interval": str(backends.ovn_probe_ms(cluster)),
+            "ovn-encap-type": "geneve",
+            "ovn-encap-ip": str(node.addresses[spec.tunnel_network]),
+            "ovn-bridge-datapath-type": datapath,
+            "ovn-bridge-mappings": f"{backends.PHYSICAL_NETWORK}:{_EXTERNAL_BRIDGE}" if gateway else "",
+            "ovn-cms-options": "enable-chassis-as-gw" if gateway else "",
+        },
+        # Virtual interfaces hand over packets with unfinished checksums. Without this, TCP hangs.
+        "other_config": {"userspace-tso-enable": "true"} if userspace else {},
+        # os-vif and the metadata agent connect here.
+        "manager": f"ptcp:{backends.OVSDB_LOCAL_PORT}:127.0.0.1" if node.has(COMPUTE) else "",
+        "bridges": {bridge: f"{node.addresses[network]}/{cluster.networks[network].cidr.prefixlen}"
+                    for bridge, network in bridges.items()},
+    }
+
+
+def _setup_unit(command: tuple[str, ...]) -> systemd.Document:
+    """It runs at every boot, because the host's network configuration puts addresses back on interfaces."""
+    return systemd.document({
+        "Unit": {"Description": "Configure Open vSwitch as an OVN chassis",
+                 "After": f"network-online.target {SWITCH_UNIT}", "Wants": "network-online.target",
+                 "Requires": SWITCH_UNIT, "StartLimitIntervalSec": 0},
+        "Service": {"Type": "oneshot", "RemainAfterExit": True, "ExecStart": systemd.command(command),
+                    "Restart": "on-failure", "RestartSec": 5},
+        "Install": {"WantedBy": "multi-user.target"},
+    })

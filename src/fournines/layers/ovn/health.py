@@ -1,0 +1,178 @@
+"""Probes and invariants of OVN."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from fournines.blueprint.contribution import Invariant, Members, Seat
+from fournines.blueprint.predicate import Agree, All, Fact, OnEvery, OnExactly, Predicate, Test
+from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.unit_active import active
+from fournines.cluster.topology import GATEWAY, Cluster
+from fournines.layers import backends
+from fournines.layers.layer import Site
+from fournines.layers.ovn import chassis
+from fournines.layers.ovn.central import DATABASES, NORTHD_UNIT, OvnDatabase
+
+NORTHD, CONTROLLER, SETUP, SWITCH = "ovn.northd", "ovn.controller", "ovn.chassis", "ovn.switch"
+GATEWAY_PORTS = "ovn.gateway"
+NORTHD_RUNS = Fact(NORTHD, test=Test.IN, wanted=("Status: active", "Status: standby"))
+CONNECTED = Fact(CONTROLLER, wanted="connected")
+SWITCH_RUNS = Fact(SWITCH, test=Test.HAS, wanted="Open vSwitch")
+_TIMEOUT_S = 10.0
+_FILE_KIND = ('if [ ! -e "$1" ]; then echo none; elif ovsdb-tool db-is-clustered "$1"; then echo clustered; '
+              "else echo standalone; fi")
+
+
+@dataclass(frozen=True, slots=True)
+class RaftStatus:
+    """What one member of a database reports."""
+
+    cluster_id: str
+    status: str
+    """``cluster member`` while it is connected to a majority."""
+    role: str
+    has_leader: bool
+    servers: int
+
+
+def _stdout(reply: JsonValue) -> str:
+    text = reply.get("stdout") if isinstance(reply, dict) else None
+    if not isinstance(text, str):
+        raise Unreadable("not the output of a command")
+    return text.strip()
+
+
+def parse_raft(reply: JsonValue) -> RaftStatus:
+    """The output of ``cluster/status``."""
+    text = _stdout(reply)
+    fields = dict(re.findall(r"^([A-Z][\w ]*): (.*)$", text, re.MULTILINE))
+    try:
+        return RaftStatus(fields["Cluster ID"], fields["Status"], fields["Role"],
+                          fields["Leader"] != "unknown", text.partition("\nServers:")[2].count(" at tcp:"))
+    except KeyError as missing:
+        raise Unreadable(f"cluster/status has no {missing}") from None
+
+
+def parse_busiest_gateway(reply: JsonValue) -> bool:
+    """Whether this chassis, whose UUID comes first, hosts the most of the gateway ports that follow."""
+    own, *hosts = _stdout(reply).split() or [""]
+    counts = Counter(sorted(hosts))
+    return bool(counts) and counts.most_common(1)[0][0] == own
+
+
+def raft_nodes(cluster: Cluster) -> tuple[str, ...]:
+    """The members of both databases."""
+    return tuple(node.name for node in backends.raft_members(cluster))
+
+
+def chassis_nodes(cluster: Cluster) -> tuple[str, ...]:
+    """The computes and gateways."""
+    return tuple(node.name for node in chassis.nodes(cluster))
+
+
+def gateways(cluster: Cluster) -> tuple[str, ...]:
+    """The nodes that can host routers."""
+    return tuple(node.name for node in cluster.with_role(GATEWAY))
+
+
+def _raft(database: OvnDatabase) -> str:
+    return f"ovn.{database.title}"
+
+
+def _file(database: OvnDatabase) -> str:
+    return f"ovn.{database.title}_file"
+
+
+def is_member(database: OvnDatabase) -> Predicate:
+    """This member is connected to a majority that has a leader."""
+    return All((Fact(_raft(database), "status", wanted="cluster member"),
+                Fact(_raft(database), "has_leader")))
+
+
+def has_file(database: OvnDatabase, kind: str) -> Predicate:
+    """The database's file on this node is ``none``, ``clustered`` or ``standalone``."""
+    return Fact(_file(database), wanted=kind)
+
+
+def _leads(database: OvnDatabase) -> Predicate:
+    return Fact(_raft(database), "role", wanted="leader")
+
+
+def _appctl(target: str, *words: str, program: str = "ovn-appctl") -> Run:
+    return Run((program, "--timeout=5", "-t", target, *words), timeout_s=_TIMEOUT_S)
+
+
+def _gateway_ports(cluster: Cluster, node: str) -> Run:
+    southbound = ("unix:/var/run/ovn/ovnsb_db.sock" if node in raft_nodes(cluster)
+                  else backends.ovn_remotes(cluster, backends.SOUTHBOUND_PORT))
+    return Run(("ovn-sbctl", f"--db={southbound}", "--no-leader-only", "--timeout=5", "--bare",
+                "get", "Chassis", node, "_uuid", "--",
+                "--columns=chassis", "find", "Port_Binding", "type=chassisredirect"), timeout_s=_TIMEOUT_S)
+
+
+def probes(site: Site) -> tuple[Probe, ...]:
+    """Each daemon is asked through its own control socket."""
+    members, every_chassis = raft_nodes(site.cluster), chassis_nodes(site.cluster)
+    return (
+        *(Probe(_raft(each), dict.fromkeys(members, _appctl(f"/var/run/ovn/ovn{each.short}_db.ctl",
+                                                            "cluster/status", each.schema)), parse_raft)
+          for each in DATABASES),
+        *(Probe(_file(each), dict.fromkeys(members, Run(("sh", "-c", _FILE_KIND, "sh", each.path))), _stdout)
+          for each in DATABASES),
+        Probe(NORTHD, dict.fromkeys(members, _appctl("ovn-northd", "status")), _stdout),
+        Probe(SWITCH, dict.fromkeys(every_chassis, _appctl("ovs-vswitchd", "version", program="ovs-appctl")),
+              _stdout),
+        active(SETUP, chassis.SETUP_UNIT, every_chassis),
+        Probe(CONTROLLER, dict.fromkeys(every_chassis, _appctl("ovn-controller", "connection-status")),
+              _stdout),
+        Probe(GATEWAY_PORTS, {node: _gateway_ports(site.cluster, node) for node in gateways(site.cluster)},
+              parse_busiest_gateway),
+    )
+
+
+def seats(site: Site) -> tuple[Seat, ...]:
+    """Routers are spread over the gateways. The active gateway is the one that hosts most of them."""
+    return (*(Seat(f"ovn {each.title} leader", _leads(each), raft_nodes(site.cluster)) for each in DATABASES),
+            Seat("active gateway", Fact(GATEWAY_PORTS), gateways(site.cluster)))
+
+
+def members(site: Site) -> tuple[Members, ...]:
+    """The databases need a majority. One gateway is enough."""
+    nodes = raft_nodes(site.cluster)
+    return (Members("ovn", All(tuple(map(is_member, DATABASES))), nodes, needs=len(nodes) // 2 + 1),
+            Members("gateways", All((SWITCH_RUNS, CONNECTED)), gateways(site.cluster), needs=1))
+
+
+def invariants(site: Site) -> tuple[Invariant, ...]:
+    """What ``verify`` checks."""
+    nodes = raft_nodes(site.cluster)
+    return (
+        *(item for each in DATABASES for item in _of_database(each, nodes)),
+        Invariant("ovn-northd is active on one node and on standby on the others",
+                  All((OnEvery(nodes, NORTHD_RUNS),
+                       OnExactly(1, nodes, Fact(NORTHD, wanted="Status: active")))),
+                  _journal(NORTHD_UNIT)),
+        Invariant("Open vSwitch is configured and running on every chassis",
+                  OnEvery(chassis_nodes(site.cluster), All((SWITCH_RUNS, Fact(SETUP)))),
+                  _journal(chassis.SETUP_UNIT)),
+        Invariant("every chassis is connected to the OVN southbound database",
+                  OnEvery(chassis_nodes(site.cluster), CONNECTED), _journal(chassis.CONTROLLER_UNIT)),
+    )
+
+
+def _of_database(database: OvnDatabase, nodes: tuple[str, ...]) -> Iterator[Invariant]:
+    joined = All((is_member(database), Fact(_raft(database), "servers", wanted=len(nodes))))
+    yield Invariant(f"the OVN {database.title} database has all {len(nodes)} members",
+                    OnEvery(nodes, joined), _journal(database.unit))
+    yield Invariant(f"the OVN {database.title} database is one cluster with one leader",
+                    All((Agree(nodes, _raft(database), "cluster_id"), OnExactly(1, nodes, _leads(database)))),
+                    _journal(database.unit))
+
+
+def _journal(unit: str) -> str:
+    return f"read journalctl -u {unit} and /var/log/ovn on that node, then run fournines apply"

@@ -1,0 +1,1 @@
+"""Scripts that the OVN layer installs on nodes."""

@@ -1,0 +1,73 @@
+#!/usr/bin/python3
+"""Configures the local Open vSwitch as an OVN chassis: ovn_chassis.py SETTINGS.json
+
+Each bridge takes over the interface that has a given address, with the interface's IPv4 addresses and routes.
+It may be run again at any time.
+"""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+
+def run(*argv: str) -> str:
+    """The output of a command. Ends the script with the command's own error if it fails."""
+    done = subprocess.run(argv, capture_output=True, text=True, check=False)
+    if done.returncode:
+        sys.exit(f"{' '.join(argv)}: {done.stderr.strip()}")
+    return done.stdout
+
+
+def vsctl(*words: str) -> str:
+    """Run ovs-vsctl."""
+    return run("ovs-vsctl", "--timeout=60", *words)
+
+
+def addresses() -> dict[str, list[str]]:
+    """The IPv4 addresses of each interface, with their prefix lengths."""
+    return {link["ifname"]: [f"{each['local']}/{each['prefixlen']}" for each in link["addr_info"]]
+            for link in json.loads(run("ip", "-json", "-4", "address", "show"))}
+
+
+def take_over(bridge: str, address: str, datapath: str) -> None:
+    """Make the interface that has ``address`` a port of ``bridge``, and move its addresses and routes."""
+    found = addresses()
+    holders = [name for name, held in found.items()
+               if any(each.split("/")[0] == address.split("/")[0] for each in held)]
+    if not holders:
+        sys.exit(f"no interface has the address {address}, which identifies the port of {bridge}")
+    vsctl("--may-exist", "add-br", bridge, "--", "set", "Bridge", bridge, f"datapath_type={datapath}")
+    for interface in (name for name in holders if name != bridge):
+        routes = json.loads(run("ip", "-json", "-4", "route", "show", "dev", interface))
+        vsctl("--may-exist", "add-port", bridge, interface)
+        run("ip", "link", "set", bridge, "up")
+        for each in found[interface]:
+            run("ip", "address", "replace", each, "dev", bridge)
+        run("ip", "-4", "address", "flush", "dev", interface)
+        for route in (each for each in routes if "gateway" in each):
+            run("ip", "route", "replace", route["dst"], "via", route["gateway"], "dev", bridge,
+                "metric", str(route.get("metric", 0)))
+        if datapath == "netdev":
+            # The kernel still receives the port's packets too, and would answer each one twice.
+            Path(f"/proc/sys/net/ipv4/conf/{interface}/rp_filter").write_text("1\n", encoding="ascii")
+
+
+def configure(settings: dict[str, Any]) -> None:
+    """``other_config`` comes first, because it only affects ports that are added later."""
+    for column in ("other_config", "external_ids"):
+        pairs = [f"{column}:{key}={json.dumps(value)}" for key, value in settings[column].items()]
+        if pairs:
+            vsctl("set", "Open_vSwitch", ".", *pairs)
+    if settings["manager"] and settings["manager"] not in vsctl("get-manager").split():
+        vsctl("--", "--id=@new", "create", "Manager", f"target={json.dumps(settings['manager'])}",
+              "inactivity_probe=0", "--", "add", "Open_vSwitch", ".", "manager_options", "@new")
+    for bridge, address in settings["bridges"].items():
+        take_over(bridge, address, settings["datapath"])
+
+
+if __name__ == "__main__":
+    configure(json.loads(Path(sys.argv[1]).read_text(encoding="utf-8")))

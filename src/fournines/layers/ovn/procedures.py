@@ -1,0 +1,58 @@
+"""The order in which OVN starts: the databases, ovn-northd, then each chassis."""
+
+from __future__ import annotations
+
+from fournines.blueprint.predicate import Fact, Not, OnAny, OnEvery, OnOthers
+from fournines.blueprint.requests import MakeDirectory, Run
+from fournines.blueprint.steps import Gate, On, Service, Step
+from fournines.layers import backends
+from fournines.layers.layer import Site
+from fournines.layers.ovn import central, chassis, health
+from fournines.layers.ovn.central import DATABASES, OvnDatabase, drop_in_path
+
+_READY_S = 120.0
+
+
+def _create(database: OvnDatabase) -> str:
+    return f"ovn: create the {database.title} database"
+
+
+def _started(unit: str) -> str:
+    return f"ovn: start {unit}"
+
+
+def steps(site: Site) -> tuple[Step, ...]:
+    """A new cluster is created only if every member is known to have no database."""
+    members, first = health.raft_nodes(site.cluster), backends.raft_members(site.cluster)[0]
+    return tuple(Step(
+        _create(each), On.FIRST,
+        {first.name: (MakeDirectory("/var/lib/ovn"),
+                      Run(("ovsdb-tool", f"--election-timer={central.ELECTION_MS}", "create-cluster",
+                           each.path,
+                           f"/usr/share/ovn/ovn-{each.short}.ovsschema", each.raft_address(first))))},
+        why="one member creates the cluster, and the others join it",
+        unless=OnAny(members, health.has_file(each, "clustered")),
+        only_if=OnEvery(members, health.has_file(each, "none")),
+        refusal=f"make every controller reachable. If one has a standalone {each.path}, move it away",
+    ) for each in DATABASES)
+
+
+def services(site: Site) -> tuple[Service, ...]:
+    """A running member is restarted only while all others are healthy."""
+    members, every_chassis = health.raft_nodes(site.cluster), health.chassis_nodes(site.cluster)
+    databases = tuple(_started(each.unit) for each in DATABASES)
+    return (
+        *(Service(each.unit, members, (each.config, drop_in_path(each.unit)),
+                  Gate(health.is_member(each), _READY_S), others_ok=OnOthers(members, health.is_member(each)),
+                  may_start=Not(health.has_file(each, "standalone")),
+                  refusal=f"joining would replace the standalone database {each.path}: move it away",
+                  needs=(_create(each),)) for each in DATABASES),
+        Service(central.NORTHD_UNIT, members, (drop_in_path(central.NORTHD_UNIT),),
+                Gate(health.NORTHD_RUNS, _READY_S), others_ok=OnOthers(members, health.NORTHD_RUNS),
+                needs=databases),
+        Service(chassis.SWITCH_UNIT, every_chassis, (chassis.SYSTEM_ID,), Gate(health.SWITCH_RUNS, _READY_S)),
+        Service(chassis.SETUP_UNIT, every_chassis, chassis.SETUP_FILES, Gate(Fact(health.SETUP), _READY_S),
+                needs=(f"ovn: restart {chassis.SWITCH_UNIT}",)),
+        Service(chassis.CONTROLLER_UNIT, every_chassis, (drop_in_path(chassis.CONTROLLER_UNIT),),
+                Gate(health.CONNECTED, _READY_S), needs=(_started(chassis.SETUP_UNIT), *databases)),
+    )

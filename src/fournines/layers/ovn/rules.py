@@ -1,0 +1,49 @@
+"""What the OVN layer requires of the rest of the cluster file."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from fournines.cluster.topology import CONTROLLER, GATEWAY, Cluster
+from fournines.errors import ClusterFileError
+from fournines.findings import Finding, Severity
+from fournines.layers import backends
+from fournines.layers.ovn.spec import OvnSpec
+
+
+def check(cluster: Cluster, spec: OvnSpec) -> None:
+    """Raise ClusterFileError with every problem."""
+    backends.require_nodes(cluster, "ovn", CONTROLLER, 3)
+    backends.require_nodes(cluster, "ovn", GATEWAY, 2)
+    problems = [*_shared_networks(cluster, spec), *_floating_range(cluster, spec)]
+    if "neutron" not in getattr(cluster.layers.get("api"), "services", ()):
+        problems.append(("the layer ovn needs the service neutron",
+                         "add neutron to services of the layer api"))
+    if problems:
+        raise ClusterFileError([Finding(Severity.ERROR, problem, remedy, where="layers.ovn")
+                                for problem, remedy in problems])
+
+
+def _shared_networks(cluster: Cluster, spec: OvnSpec) -> Iterator[tuple[str, str]]:
+    """Moving an interface into a bridge interrupts it, and would tie the control plane to ovs-vswitchd."""
+    uses = {vip.network: f"VIP {name}" for name, vip in cluster.vips.items()}
+    uses |= dict.fromkeys(("management", "replication"), "the control plane")
+    for network in dict.fromkeys(spec.bridged_networks):
+        key = "external_network" if network == spec.external_network else "tunnel_network"
+        if network in uses:
+            yield (f"Open vSwitch would take over the network {network}, which {uses[network]} uses",
+                   f"add a network for this purpose under networks, and write its name as {key}")
+    if spec.external_network == spec.tunnel_network:
+        yield (f"the network {spec.external_network} is both external_network and tunnel_network",
+               "give tunnels a network that tenants cannot reach")
+
+
+def _floating_range(cluster: Cluster, spec: OvnSpec) -> Iterator[tuple[str, str]]:
+    network, (first, last) = cluster.networks[spec.external_network], spec.floating_ips
+    if first < network.cidr[1] or last > network.cidr[-2]:
+        yield (f"floating_range {spec.floating_range} is not inside the network {network.name}",
+               f"write addresses from {network.cidr[1]} to {network.cidr[-2]}")
+    taken = {node.addresses.get(network.name): f"node {node.name}" for node in cluster.nodes}
+    for address, owner in (taken | {network.gateway: "the network's gateway"}).items():
+        if address is not None and first <= address <= last:
+            yield (f"floating_range includes {address}, the address of {owner}", "write a range without it")
