@@ -1,8 +1,8 @@
 # Three controllers, active/active: the smallest cluster that survives the loss of any one machine.
-# `fournines lab up` builds exactly this on one computer; with `reach:` entries the same file serves real hosts.
+# `fournines lab up` builds exactly this on one host; with `reach:` entries the same file serves real hosts.
 cluster: demo
-release: zed
-recovery:                       # the promise; every timer is derived from it (fournines render --explain)
+release: 2025.1                 # on Debian 13
+recovery:                       # every timer is derived from it (fournines render --explain)
   recover_within: 5s            # longest client-visible gap after any single failure
   lose_acknowledged_writes: never
 networks:

@@ -161,6 +161,12 @@ MODULES = {
 # Old "module.name": new "module.name", for a renamed or moved class, function or constant.
 # If the old module is in MODULES, either of its paths works on the left.
 NAMES = {
+    "layers.database.PACKAGES": "distros.debian.DATABASE",
+    "layers.host.PACKAGES": "distros.debian.HOST",
+    "layers.images.PACKAGES": "distros.debian.IMAGES",
+    "layers.loadbalancer.PACKAGES": "distros.debian.LOADBALANCER",
+    "layers.messaging.PACKAGES": "distros.debian.MESSAGING",
+    "layers.messaging.active_passive.PACKAGES": "distros.debian.MESSAGING",
     "layers.api.node.identity_records.DOMAIN": "layers.node.openstack_rest.DOMAIN",
     "layers.api.node.identity_records.REQUEST_TIMEOUT_S":
         "layers.node.openstack_rest.REQUEST_TIMEOUT_S",

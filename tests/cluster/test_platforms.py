@@ -55,9 +55,10 @@ def test_an_unknown_platform_is_refused(tmp_path: Path, release: str, message: s
 
 
 def test_a_service_of_another_release_is_refused(tmp_path: Path) -> None:
-    ((said, line),) = refusals(written(tmp_path, "2025.1", services="neutron, "))
-    assert said == "neutron is not supported on release 2025.1 (Debian 13): remove it, or write release: zed"
-    assert "neutron" in line
+    ((said, line),) = refusals(written(tmp_path, "zed", services="placement, "))
+    assert said.startswith("placement is not supported on release zed (Debian 12)")
+    assert said.endswith("remove it, or write release: 2025.1")
+    assert "placement" in line
 
 
 def test_pacemaker_and_linux_bridge_are_refused_on_debian_13(tmp_path: Path) -> None:

@@ -7,13 +7,18 @@ BASE = (
     "libpam-systemd", "nftables", "openssh-server", "procps", "psmisc", "python3", "socat", "systemd-sysv",
     "udev",
 )
+HOST = ("chrony", "procps", "python3")
+DATABASE = ("mariadb-server", "mariadb-backup", "galera-4", "socat", "python3-pymysql")
+MESSAGING = ("rabbitmq-server", "erlang-base")
+IMAGES = ("glusterfs-server", "glusterfs-client", "glance-common")   # the last one creates the user
+LOADBALANCER = ("haproxy", "keepalived")
 LAYERS = {
-    "host": ("chrony", "procps", "python3"),
-    "database": ("mariadb-server", "mariadb-backup", "galera-4", "socat", "python3-pymysql"),
-    "messaging": ("rabbitmq-server", "erlang-base"),
+    "host": HOST,
+    "database": DATABASE,
+    "messaging": MESSAGING,
     "cache": ("memcached",),
-    "images": ("glusterfs-server", "glusterfs-client", "glance-common"),   # the last one creates the user
-    "loadbalancer": ("haproxy", "keepalived"),
+    "images": IMAGES,
+    "loadbalancer": LOADBALANCER,
     "api": ("python3-memcache", "python3-pymysql", "uwsgi-plugin-python3"),
 }
 UNWANTED = (

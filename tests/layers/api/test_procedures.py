@@ -36,7 +36,7 @@ def complete(site: Site) -> Records:
     endpoints = tuple(f"{service.endpoint.type} {interface} RegionOne {service.url(site)}"
                       for service in chosen(site.cluster) if service.endpoint
                       for interface in records.INTERFACES)
-    return Records(CURRENT, records.mark(site), endpoints, ("admin", "drills", "glance"))
+    return Records(CURRENT, records.mark(site), endpoints, ("admin", "drills", "glance"), metadefs=True)
 
 
 def seen(**values: object) -> Snapshot:

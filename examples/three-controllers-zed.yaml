@@ -1,0 +1,23 @@
+# three-controllers.yaml on Debian 12 with OpenStack Zed, which stays supported with the services that it has.
+cluster: demo
+release: zed
+recovery:                       # every timer is derived from it (fournines render --explain)
+  recover_within: 5s            # longest client-visible gap after any single failure
+  lose_acknowledged_writes: never
+networks:
+  management:  {cidr: 192.168.42.0/24, switch: sw-a}
+  replication: {cidr: 10.0.42.0/24,    switch: sw-b}
+vips:
+  internal: 192.168.42.101
+nodes:
+  - {name: ctl1, management: 192.168.42.11, replication: 10.0.42.11, rack: r1, power: pdu-a}
+  - {name: ctl2, management: 192.168.42.12, replication: 10.0.42.12, rack: r2, power: pdu-b}
+  - {name: ctl3, management: 192.168.42.13, replication: 10.0.42.13, rack: r3, power: pdu-c}
+layers:
+  host: {}
+  database:     {pattern: active-active}
+  messaging:    {pattern: active-active}
+  cache:        {}
+  loadbalancer: {}
+  images:       {}              # one replicated directory, so an image is there whichever node took the upload
+  api:          {services: [keystone, glance]}
