@@ -29,7 +29,7 @@ layers:
   loadbalancer: {}
   etcd: {}
   ceph:
-    file_size: 8G               # lab; real hosts name disks, as devices: [/dev/sdb]
+    file_size: 10GiB            # lab; real hosts name disks, as devices: [/dev/sdb]
   ovn:
     floating_range: 172.24.4.100-172.24.4.200
     tunnel_network: tunnel

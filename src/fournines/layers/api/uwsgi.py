@@ -54,6 +54,9 @@ def emit(site: Site, node: Node, application: Application) -> bytes:
         # http-socket closes the connection after each response. Without the header, clients and HAProxy
         # would send their next request into the closed connection.
         "add-header": "Connection: close",
+        # The default of 4 s would cut a client that pauses in a request or a response.
+        "socket-timeout": round(site.timers.seconds("haproxy.api.client")),
+        "so-keepalive": True,
         "wsgi-file": application.script,
         **arguments,
         "name": application.name,
