@@ -11,7 +11,7 @@ from ipaddress import IPv4Address
 
 from fournines.blueprint.contribution import Contribution, Exchange, Invariant, Members
 from fournines.blueprint.files import NodeFile
-from fournines.blueprint.predicate import Fact, OnEvery, OnOthers
+from fournines.blueprint.predicate import All, Fact, Judgement, OnEvery, OnOthers
 from fournines.blueprint.requests import Run, Unit
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Service, Step
@@ -27,6 +27,20 @@ STATE, REGISTER = Run(("agent-state",)), Run(("register-agents",))
 READY = Fact("agent.state", wanted="ready")
 
 
+class Listed:
+    """The first controller does not list the node as down."""
+
+    def judge(self, snapshot, node):
+        down = snapshot.value("ctl1", "agent.down")
+        return Judgement(node not in down if isinstance(down, list) else None, f"{node}: listing")
+
+    def __str__(self):
+        return "it is listed"
+
+
+LISTED, LIST = Listed(), Run(("list-agents",))
+
+
 @dataclass(frozen=True)
 class AgentSpec:
     line: str = "size = 1"
@@ -40,13 +54,14 @@ def agent(site):
     return Contribution(
         packages=dict.fromkeys(nodes, ("agent",)),
         files=dict.fromkeys(nodes, (NodeFile(CONFIG, spec.line.encode()),)),
-        services=(Service(UNIT, nodes, (CONFIG,), Gate(READY, 0.05),
+        services=(Service(UNIT, nodes, (CONFIG,), Gate(All((READY, LISTED)), 0.5),
                           others_ok=OnOthers(nodes, READY) if spec.coupled else None),),
         steps=(Step("agent: register", On.FIRST, {"ctl1": (REGISTER,)}, why="for a test",
                     unless=Fact("agent.registered"), needs=(f"agent: start {UNIT}",)),),
         probes=(Probe("agent.state", dict.fromkeys(nodes, STATE), text_at("state")),
-                Probe("agent.registered", {"ctl1": STATE}, text_at("registered"))),
-        invariants=(Invariant("every agent is ready", OnEvery(nodes, READY), "start it"),),
+                Probe("agent.registered", {"ctl1": STATE}, text_at("registered")),
+                Probe("agent.down", {"ctl1": LIST}, text_at("down"))),
+        invariants=(Invariant("every agent is ready", OnEvery(nodes, All((READY, LISTED))), "start it"),),
         members=(Members("agent", READY, nodes, needs=1),))
 
 
@@ -91,6 +106,7 @@ class Cloud(World):
         self.nodes |= {name: AgentNode(name, self) for name in self.roles}
         first = self.nodes["ctl1"]
         first.script(REGISTER, lambda _: self.events.append("registered") or {"rc": 0})
+        first.script(LIST, lambda _: {"down": [name for name in self.roles if self.nodes[name].unreachable]})
         first.script(STATE, lambda _: {"registered": "registered" in self.events})
 
     def cluster(self, **settings):

@@ -8,7 +8,7 @@ from io import StringIO
 import pytest
 from rich.console import Console
 
-from compute_cluster import CONFIG, UNIT, Cloud
+from compute_cluster import CONFIG, LIST, STATE, UNIT, Cloud
 from fournines.blueprint.requests import Failed, InstallPackages, WriteFile
 from fournines.engine import plan_file
 from fournines.engine.apply import apply
@@ -18,6 +18,7 @@ from fournines.engine.observe import observe
 from fournines.engine.status import status
 from fournines.engine.verify import verify
 from fournines.errors import PlanStale, Refused
+from fournines.nodes.fake import FakeNode
 from fournines.report.cluster.plan_view import show_plan
 from fournines.report.cluster.progress import ApplyView
 from fournines.report.cluster.tables import show_checked, show_status
@@ -50,6 +51,30 @@ async def test_computes_start_in_parallel_up_to_the_limit():
     cloud = await deployed(80)
     assert max(map(len, cloud.overlaps)) == MAX_BATCH
     assert not (await cloud.plan(cloud.blueprint())).actions
+
+
+async def test_concurrent_computes_share_their_polls_of_a_controller(monkeypatch):
+    cloud = Cloud(80)
+    controller, ask = cloud.nodes["ctl1"], FakeNode.ask
+
+    async def slow(node, requests, **options):
+        if LIST in requests:
+            await asyncio.sleep(0.01)
+        return await ask(node, requests, **options)
+
+    monkeypatch.setattr(FakeNode, "ask", slow)
+    assert (await run(cloud))[0].outcome == "done"
+    assert controller.asked.count(LIST) < 40   # each compute polls at least twice
+
+
+async def test_skipping_a_compute_does_not_hide_the_problems_of_another():
+    cloud = await deployed(3)
+    cloud.nodes["cmp1"].unreachable = "no route to host"
+    plan = await cloud.plan(cloud.blueprint())
+    cloud.nodes["cmp2"].script(STATE, Failed("timed out"))
+    ended = await apply(plan, cloud.blueprint(), cloud.nodes, lambda event: None, mask)
+    assert (ended.outcome, ended.missing) == (
+        "not whole", ("cannot be known: every agent is ready: cmp2: agent.state: no answer (timed out)",))
 
 
 async def test_a_restart_takes_other_roles_singly_then_computes_in_growing_batches():
@@ -183,7 +208,7 @@ async def test_the_output_stays_short_with_many_computes():
     assert "will be skipped: cmp[101-140]: unreachable (no route to host)" in planned
     assert "40 compute nodes not up to date: cmp[101-140]" in applied
     assert "cmp[1-100,141-200,251-300]" in shown
-    assert "cmp[201-250]: agent.state is down, expected ready" in verified
+    assert "cmp[201-250]: agent.state is down, expected ready" in " ".join(verified.split())
     assert max(map(len, (applied, shown, verified))) < 2500
     assert len(planned.splitlines()) < 120
     assert len(state.as_data()["members"][-1]["unwell"]) == 90

@@ -12,7 +12,7 @@ from enum import StrEnum
 from typing import Protocol
 
 from fournines.blueprint.node_names import grouped, name_list
-from fournines.blueprint.snapshot import Absent, Gone, Snapshot
+from fournines.blueprint.snapshot import Absent, Gone, Skipped, Snapshot
 
 
 @dataclass(frozen=True, slots=True)
@@ -213,7 +213,8 @@ class OnEvery:
     part: Predicate
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        return _all([self.part.judge(snapshot, each) for each in self.nodes])
+        return _all([self.part.judge(snapshot, each) for each in self.nodes
+                     if not isinstance(snapshot.gone.get(each), Skipped)])
 
     def __str__(self) -> str:
         return f"on each of {name_list(self.nodes)}: {self.part}"

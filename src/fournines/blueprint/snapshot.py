@@ -33,6 +33,11 @@ class Gone:
 
 
 @dataclass(frozen=True, slots=True)
+class Skipped(Gone):
+    """An apply has gone on without this node. In its final check, ``OnEvery`` leaves the node out."""
+
+
+@dataclass(frozen=True, slots=True)
 class Probe:
     """A request to some nodes, and the pure function that parses its reply."""
 

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
+from typing import Generic, TypeVar
 
 from fournines.blueprint.predicate import Judgement
 from fournines.blueprint.requests import (
@@ -19,7 +21,7 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.engine.compile import Blueprint
 from fournines.engine.events import ActionBegan, ActionWaiting, Event
-from fournines.engine.observe import Asked, consulted, observe, observe_twice
+from fournines.engine.observe import Asked, consulted, observe_twice
 from fournines.engine.steps.decide import Decision, DecisionKind, candidates, decide, decide_for, still_needed
 from fournines.engine.steps.desired_state import FILES, PACKAGES, UNITS
 from fournines.engine.steps.service_steps import writes
@@ -28,6 +30,7 @@ from fournines.engine.wait import wait_until
 from fournines.errors import GateTimeout, Interrupted, Refused, RequestFailed
 from fournines.nodes.node import Node
 
+Result = TypeVar("Result")
 Tell = Callable[[Event], None]
 PATIENCE_S = 60.0   # the probe timeout: a node that is copying data answers slowly
 DAEMON_RELOAD = Unit("daemon-reload")
@@ -41,6 +44,7 @@ class Acting:
                  stop: asyncio.Event) -> None:
         self._blueprint, self._nodes, self._tell, self._stop = blueprint, nodes, tell, stop
         self._reloads = {name: Reloads(node) for name, node in nodes.items()}
+        self._polls: dict[tuple[frozenset[Asked], tuple[str, ...]], _Shared[Snapshot]] = {}
 
     async def act(self, step: Step, planned_for: str) -> str:
         """Run the step on one node. Return an empty string, or the reason why it was unnecessary.
@@ -50,9 +54,8 @@ class Acting:
         ``GateTimeout`` and ``NodeError``.
         """
         # These probes should always answer. Retry them, because no answer would count as not up to date.
-        snapshot = await observe_twice(
-            self._nodes, self._blueprint.probes, self._conditions(step, planned_for),
-            (FILES, PACKAGES, UNITS), timeout_s=PATIENCE_S)
+        snapshot = await self._observe(planned_for, self._conditions(step, planned_for),
+                                       retry=(FILES, PACKAGES, UNITS))
         decision = (decide(step, snapshot)[0] if step.on is On.FIRST
                     else decide_for(step, planned_for, snapshot))
         if decision.verdict is DecisionKind.NOTHING:
@@ -103,11 +106,23 @@ class Acting:
         """Whether the step has a gate and it holds on the node now."""
         if step.until is None:
             return False
-        snapshot = await self._observe(consulted((step.until.holds,), node, self._blueprint.nodes))
+        snapshot = await self._observe(node, consulted((step.until.holds,), node, self._blueprint.nodes))
         return step.until.holds.judge(snapshot, node).truth is True
 
-    async def _observe(self, pairs: frozenset[Asked]) -> Snapshot:
-        return await observe(self._nodes, self._blueprint.probes, pairs, timeout_s=PATIENCE_S)
+    async def _observe(self, node: str, pairs: frozenset[Asked], retry: tuple[str, ...] = ()) -> Snapshot:
+        """Run the probes for an action on ``node``, and retry those in ``retry`` if they get no answer.
+
+        Actions on computes share their probes of other nodes, such as a controller's list of hypervisors.
+        """
+        def poll(which: frozenset[Asked]) -> Awaitable[Snapshot]:
+            return observe_twice(self._nodes, self._blueprint.probes, which, retry, timeout_s=PATIENCE_S)
+
+        others = frozenset(pair for pair in pairs if pair[0] != node)
+        if node not in self._blueprint.computes or not others:
+            return await poll(pairs)
+        shared = self._polls.setdefault((others, retry), _Shared(partial(poll, others)))
+        of_node, of_others = await asyncio.gather(poll(pairs - others), shared.after_now())
+        return of_others.merged(of_node)
 
     async def _run(self, name: str, requests: Sequence[Request]) -> None:
         """Send the requests in order, and stop at the first failure."""
@@ -123,7 +138,7 @@ class Acting:
         pairs = consulted((gate.holds,), node, self._blueprint.nodes)
 
         async def poll() -> Judgement:
-            return gate.holds.judge(await self._observe(pairs), node)
+            return gate.holds.judge(await self._observe(node, pairs), node)
 
         def progress(last_seen: str, elapsed_s: float) -> None:
             self._tell(ActionWaiting(step.name, node, waiting_for, last_seen, elapsed_s, gate.timeout_s))
@@ -132,27 +147,32 @@ class Acting:
         await wait_until(poll, waiting_for, gate.timeout_s, progress=progress, stop=self._stop)
 
 
-class Reloads:
-    """Shares ``systemctl daemon-reload`` on one node between concurrent steps.
+class _Shared(Generic[Result]):
+    """Work that concurrent callers share. One run serves everyone who called before it started."""
 
-    A reload takes a second, and one that starts after several steps have written their files serves them all.
-    """
-
-    def __init__(self, node: Node) -> None:
-        self._node = node
+    def __init__(self, work: Callable[[], Awaitable[Result]]) -> None:
+        self._work = work
         self._lock = asyncio.Lock()
         self._requested = self._served = 0
+        self._result: Result
 
-    async def after_now(self) -> None:
-        """Return once a reload that started after this call has finished."""
+    async def after_now(self) -> Result:
+        """Return the result of a run that started after this call."""
         self._requested += 1
         mine = self._requested
         async with self._lock:
-            if self._served >= mine:
-                return
-            serves = self._requested
-            await _send(self._node, [DAEMON_RELOAD])
-            self._served = serves
+            if self._served < mine:
+                serves = self._requested
+                self._result = await self._work()
+                self._served = serves
+            return self._result
+
+
+class Reloads(_Shared[None]):
+    """``systemctl daemon-reload`` on one node. It takes a second, and many steps write unit files at once."""
+
+    def __init__(self, node: Node) -> None:
+        super().__init__(partial(_send, node, [DAEMON_RELOAD]))
 
 
 async def _send(node: Node, batch: Sequence[Request]) -> None:

@@ -60,9 +60,9 @@ def _planned(blueprint: Blueprint, step: Step, decisions: Sequence[Decision], sn
     actions = []
     gate = f"{step.until.holds} (within {step.until.timeout_s:g} s)" if step.until else ""
     for decision in decisions:
-        if decision.verdict is not DecisionKind.ACT:
-            continue
         node = decision.node
+        if decision.verdict is not DecisionKind.ACT or _is_skipped(blueprint, snapshot, step, node):
+            continue
         requests = still_needed(step.do[node], snapshot, node)
         actions.append(Action(
             step.name, node, mask(decision.because),
@@ -74,6 +74,11 @@ def _planned(blueprint: Blueprint, step: Step, decisions: Sequence[Decision], sn
         return PlannedStep(step.name, step.on, step.why, tuple(actions))
     actions.sort(key=lambda action: action.node in blueprint.computes)
     return PlannedStep(step.name, step.on, step.why, tuple(actions), _batch(blueprint, step))
+
+
+def _is_skipped(blueprint: Blueprint, snapshot: Snapshot, step: Step, node: str) -> bool:
+    """Whether the node is an unreachable compute. A step that must run on some one node is never skipped."""
+    return node in blueprint.computes and node in snapshot.gone and step.on is not On.FIRST
 
 
 def _batch(blueprint: Blueprint, step: Step) -> int:
@@ -133,8 +138,7 @@ def _unreachable(blueprint: Blueprint, snapshot: Snapshot,
     needed: set[str] = set()
     for step in blueprint.steps:
         for each in decided[step.name]:
-            skipped = each.node in blueprint.computes and each.node in snapshot.gone
-            if each.verdict is DecisionKind.UNKNOWN and (step.on is On.FIRST or not skipped):
+            if each.verdict is DecisionKind.UNKNOWN and not _is_skipped(blueprint, snapshot, step, each.node):
                 undecided[step.name] = None
                 needed.update((each.node, *(node for node, _, _ in each.consulted)))
     if not undecided:

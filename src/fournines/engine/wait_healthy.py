@@ -7,7 +7,7 @@ from collections.abc import Mapping, Set
 from contextlib import suppress
 
 from fournines.blueprint.predicate import Judgement
-from fournines.blueprint.snapshot import Gone, Snapshot
+from fournines.blueprint.snapshot import Skipped, Snapshot
 from fournines.engine.compile import Blueprint
 from fournines.engine.observe import observe, observe_twice
 from fournines.engine.verify import Checked, first_missing, verify
@@ -22,16 +22,16 @@ async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float
     """Poll until all required invariants hold or ``within_s`` seconds have passed. Return the last result.
 
     With ``within_s`` 0, poll once and retry unanswered probes. ``progress`` is called whenever the first
-    unmet invariant changes. The nodes in ``without`` are not probed, and invariants that are unknown for lack
-    of them are left out. Raises ``Interrupted`` once ``stop`` is set.
+    unmet invariant changes. The nodes in ``without`` are not probed or judged, and invariants that cannot do
+    without them are left out. Raises ``Interrupted`` once ``stop`` is set.
     """
     checked: tuple[Checked, ...] | None = None
     probed = {name: node for name, node in nodes.items() if name not in without}
-    skipped = dict.fromkeys(without, Gone("skipped"))
+    skipped = dict.fromkeys(without, Skipped("skipped"))
 
     def evaluate(snapshot: Snapshot) -> tuple[Checked, ...]:
         results = verify(blueprint, Snapshot(snapshot.values, {**snapshot.gone, **skipped}))
-        return tuple(item for item in results if not item.gone or not set(item.gone) <= without)
+        return tuple(item for item in results if not _unknown_without(item, without))
 
     async def poll() -> Judgement:
         nonlocal checked
@@ -44,3 +44,9 @@ async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float
     if checked is None:   # also if the first poll did not finish in time
         return evaluate(await observe_twice(probed, blueprint.probes))
     return checked
+
+
+def _unknown_without(item: Checked, without: Set[str]) -> bool:
+    """Whether the invariant is unknown because it reads a skipped node, and no other that is unreachable."""
+    return (item.judgement.truth is None and set(item.gone) <= without
+            and any(node in without for node, _, _ in item.judgement.consulted))
