@@ -68,8 +68,14 @@ def agent(site):
 AGENT = Layer("agent", AgentSpec, ("store",), lambda cluster, timers: Exchange(), agent)
 
 
+async def take_turns(count):
+    """A delay that does not depend on the host's speed."""
+    for _ in range(count):
+        await asyncio.sleep(0)
+
+
 class AgentNode(FakeNode):
-    """A node whose requests take a turn of the event loop, so that concurrent ones overlap."""
+    """A node whose agent takes a while to start, so that concurrent starts overlap."""
 
     def __init__(self, name, cloud):
         super().__init__(name, brings={"agent": (UNIT,)})
@@ -85,7 +91,7 @@ class AgentNode(FakeNode):
         self.cloud.busy.add(self.name)
         self.cloud.overlaps.append(frozenset(self.cloud.busy))
         try:
-            await asyncio.sleep(0)
+            await take_turns(100)
             replies = await super().ask(requests, **options)
             self.loaded = self.files[CONFIG].content
             return replies

@@ -56,9 +56,13 @@ def test_check_accepts_a_valid_file(capsys: pytest.CaptureFixture[str]) -> None:
     assert json.loads(capsys.readouterr().out) == []
 
 
-def test_check_counts_the_nodes_of_each_role(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_check_counts_the_nodes_of_each_role(capsys: pytest.CaptureFixture[str]) -> None:
     assert run("check", EXAMPLE.with_name("two-node-arbitrator.yaml")) == 0
     assert "3 nodes (2 controller, 1 arbitrator)" in capsys.readouterr().out
+    assert run("check", EXAMPLE.with_name("cloud.yaml"), "--json") == 0
+    summary = json.loads(capsys.readouterr().out)[-1]
+    assert summary["summary"] == "5 nodes (3 controller, 2 compute, 3 storage, 3 gateway)"
+    assert summary["roles"] == {"controller": 3, "compute": 2, "storage": 3, "gateway": 3, "arbitrator": 0}
 
 
 def test_risky_settings_are_warnings(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -80,7 +84,7 @@ def test_risky_settings_are_warnings(tmp_path: Path, capsys: pytest.CaptureFixtu
 def test_check_reports_every_problem_with_its_position(
         tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     wrong = tmp_path / "cluster.yaml"
-    wrong.write_text(EXAMPLE.read_text().replace("release: zed", "release: zen").replace("cidr:", "cdir:"))
+    wrong.write_text(EXAMPLE.read_text().replace("release: ", "release: x").replace("cidr:", "cdir:"))
     assert run("check", wrong) == 1
     captured = capsys.readouterr()
     assert f"{wrong}:4:" in captured.err

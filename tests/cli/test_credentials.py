@@ -104,3 +104,11 @@ def test_other_clouds_and_the_clusters_own_files_are_not_overwritten(file, passw
 def test_an_unwritable_path_is_an_error(file, password, capsys):
     assert run(file, "--out", file / "openrc") == 1
     assert "error: cannot write" in capsys.readouterr().err
+
+
+def test_the_public_endpoint_is_the_default(file):
+    file.write_text(EXAMPLE.with_name("cloud.yaml").read_text())
+    opened = open_cluster(file)
+    opened.secrets(opened.store())
+    assert admin_environment(opened)["OS_AUTH_URL"] == "http://cloud.example.org:5000/v3"
+    assert admin_environment(opened, "internal")["OS_AUTH_URL"] == "http://192.168.52.101:5000/v3"

@@ -8,7 +8,7 @@ from io import StringIO
 import pytest
 from rich.console import Console
 
-from compute_cluster import CONFIG, LIST, STATE, UNIT, Cloud
+from compute_cluster import CONFIG, LIST, STATE, UNIT, Cloud, take_turns
 from fournines.blueprint.requests import Failed, InstallPackages, WriteFile
 from fournines.engine import plan_file
 from fournines.engine.apply import apply
@@ -59,7 +59,7 @@ async def test_concurrent_computes_share_their_polls_of_a_controller(monkeypatch
 
     async def slow(node, requests, **options):
         if LIST in requests:
-            await asyncio.sleep(0.01)
+            await take_turns(50)
         return await ask(node, requests, **options)
 
     monkeypatch.setattr(FakeNode, "ask", slow)

@@ -99,6 +99,7 @@ def admin_credentials(opened: Opened, interface: Interface = Interface.PUBLIC) -
     A cluster file's lab and its real hosts have the same credentials.
     """
     from fournines.layers.api import records, settings
+    from fournines.layers.api.services import keystone
     from fournines.layers.layer import Site
 
     cluster = opened.cluster
@@ -112,10 +113,9 @@ def admin_credentials(opened: Opened, interface: Interface = Interface.PUBLIC) -
             f"the cluster {cluster.name} has no administrator password yet: Keystone has not been deployed",
             hint=f"run fournines apply {opened.file} or fournines lab up {opened.file}; if it was deployed "
                  f"from another directory, copy its secret store to {opened.secrets_file}")
-    site = Site(cluster, opened.timers, {})
-    return Credentials(cluster.name, settings.identity_url(site), records.ADMIN, password,
-                       records.ADMIN_PROJECT, settings.DOMAIN, settings.spec_of(cluster).region,
-                       Interface(interface).value)
+    site, chosen = Site(cluster, opened.timers, {}), Interface(interface).value
+    return Credentials(cluster.name, keystone.SERVICE.url(site, chosen), records.ADMIN, password,
+                       records.ADMIN_PROJECT, settings.DOMAIN, settings.spec_of(cluster).region, chosen)
 
 
 def admin_environment(opened: Opened, interface: Interface = Interface.PUBLIC) -> dict[str, str]:
