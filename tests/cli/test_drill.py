@@ -59,8 +59,8 @@ def test_nobody_who_could_be_asked_is_no(file: Path, capsys: pytest.CaptureFixtu
     allow(file, "processes", "packets")
     assert drill("run", "kill-keystone", file) == 1
     err = capsys.readouterr().err
-    assert "This breaks REAL machines of nolabofthisname: kill-keystone." in err
-    assert "nobody can be asked whether real machines may be broken" in err
+    assert "This injects faults into the REAL hosts of nolabofthisname: kill-keystone." in err
+    assert "cannot ask for confirmation: stdin is not a terminal" in err
 
 
 def test_a_no_is_a_no(file: Path, capsys: pytest.CaptureFixture[str],
@@ -69,7 +69,7 @@ def test_a_no_is_a_no(file: Path, capsys: pytest.CaptureFixture[str],
     monkeypatch.setattr("sys.stdin.isatty", lambda: True, raising=False)
     monkeypatch.setattr("typer.confirm", lambda *args, **options: False)
     assert drill("suite", "processes", file) == 1
-    assert "not agreed to, so nothing was broken" in capsys.readouterr().err
+    assert "not confirmed, so no fault was injected" in capsys.readouterr().err
 
 
 def test_nothing_that_can_be_drawn(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -109,7 +109,7 @@ def test_terminated_it_ends_as_by_ctrl_c(file: Path, tmp_path: Path, monkeypatch
             await asyncio.sleep(60.0)
 
     allow(file, "processes")
-    monkeypatch.setattr(drilling, "_run", under_way)
+    monkeypatch.setattr("fournines.api.drilling._run", under_way)
     assert drill("run", "kill-keystone", "--yes", file, "--runs", tmp_path / "runs") == 130
     assert "interrupted" in capsys.readouterr().err
 

@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
+from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from fournines.api.connection import Via, doors_of, is_lab, leave
-from fournines.api.context import Opened
+from fournines.api.context import Notify, Opened, ignore
 from fournines.errors import Refused
 
 if TYPE_CHECKING:
     from fournines.drills.model.drill import Capability
+    from fournines.drills.model.settings import KeystoneSettings
+    from fournines.drills.model.tenant import TenantOptions
     from fournines.drills.observe.environment import Place
     from fournines.drills.run.series import Planned
 
@@ -38,33 +42,43 @@ def refuse_if_nothing_is_allowed(planned: Sequence[Planned], opened: Opened) -> 
 
 
 @asynccontextmanager
-async def place_of(opened: Opened, via: Via, ssh_config: Path | None) -> AsyncIterator[Place]:
+async def place_of(opened: Opened, via: Via, ssh_config: Path | None, tenant: TenantOptions | None = None,
+                   on_notice: Notify = ignore) -> AsyncIterator[Place]:
     """Nodes are connected when they are first asked, and left at the end. In a lab everything may be done
     that its machines can; on real hosts what the cluster file allows."""
     from fournines.blueprint.constraints import precedences
     from fournines.cluster.timers.waits import give_up_s
-    from fournines.drills.clients.endpoints import clients_of
+    from fournines.drills.clients.endpoints import clients_of, is_cloud
+    from fournines.drills.model.tenant import TenantOptions, TenantPath
     from fournines.drills.observe.environment import Place, health_of, mounts_of, recheck_of, resources_of
     from fournines.drills.observe.leftovers import configuration_of
     from fournines.drills.observe.liveness import working
     from fournines.drills.observe.quorum_groups import majorities_of
     from fournines.drills.observe.roles import finding
+    from fournines.drills.run.tenant import chosen_paths, preparing, rpc_settings
     from fournines.lab.lab import Lab
     from fournines.nodes.pipe import PipeNode
 
     store = opened.store()
     blueprint = opened.blueprint(store)
     lab = Lab(opened.cluster) if is_lab(opened, via) else None
+    secrets, prefix = opened.secrets(store), lab.inside() if lab else ()
+    options = tenant or TenantOptions()
+    paths = chosen_paths(options, opened.cluster, in_lab=lab is not None, progress=on_notice)
+    prepare = preparing(paths, options, prefix, _accounts(opened, secrets), opened.state,
+                        partial(_guest_image, on_notice)) if paths else None
     doors = doors_of(opened, via, ssh_config)
     nodes = {node: PipeNode(door) for node, door in doors.items()}
     resources = resources_of(opened.cluster, opened.timers)
     try:
         yield Place(
             opened.cluster, doors, nodes, health_of(blueprint, nodes),
-            clients_of(opened.cluster, opened.timers, opened.secrets(store), arp=lab is not None),
+            clients_of(opened.cluster, opened.timers, secrets, arp=lab is not None,
+                       low_rates=lab is not None and is_cloud(opened.cluster)),
             machines={machine.name: machine for machine in lab.machines} if lab else {},
             can=may_here(opened, via),
-            client_prefix=lab.inside() if lab else (),
+            client_prefix=prefix, tenant=prepare,
+            rpc=rpc_settings(secrets) if TenantPath.RPC in paths else None,
             timers={timer.name: timer.shown for timer in opened.timers.values()}, chains=opened.timers.chains,
             views_apart_s=give_up_s(opened.timers),
             find=finding(blueprint, nodes), work=working(blueprint, nodes),
@@ -73,3 +87,32 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None) -> AsyncIt
             mounts=mounts_of(resources), orders=precedences(resources), recheck=recheck_of(blueprint, nodes))
     finally:
         await leave(nodes, doors)
+
+
+async def remove_tenant(opened: Opened, via: Via, on_notice: Notify) -> None:
+    """Delete the OpenStack resources that drills have created."""
+    from fournines.drills.clients.endpoints import is_cloud
+    from fournines.drills.clients.fixture_process import run_fixture
+    from fournines.drills.model.tenant import FixtureRequest
+    from fournines.lab.lab import Lab
+
+    if is_cloud(opened.cluster):
+        prefix = Lab(opened.cluster).inside() if is_lab(opened, via) else ()
+        await run_fixture(prefix, *_accounts(opened, opened.secrets(opened.store())),
+                          FixtureRequest(remove=True), on_notice)
+
+
+def _accounts(opened: Opened, secrets: Mapping[str, str]) -> tuple[KeystoneSettings, KeystoneSettings]:
+    """The drills' Keystone user, and the administrator."""
+    from fournines.drills.clients.endpoints import clients_of
+    from fournines.layers.api.records import ADMIN, ADMIN_PROJECT, ADMIN_SECRET
+
+    drills = clients_of(opened.cluster, opened.timers, secrets)("fixture").keystone
+    assert drills is not None   # the compute layer needs Keystone
+    return drills, replace(drills, user=ADMIN, project=ADMIN_PROJECT, password=secrets[ADMIN_SECRET])
+
+
+def _guest_image(on_notice: Notify) -> Path:
+    from fournines.lab.guest import ensure_guest_image
+
+    return ensure_guest_image(lambda event: on_notice(event.message))

@@ -11,12 +11,13 @@ from typing import TYPE_CHECKING, TypeAlias
 from fournines.api import signals
 from fournines.api.connection import Via, is_lab
 from fournines.api.context import Notify, Opened, ignore
-from fournines.api.drill_environment import may_here, place_of, refuse_if_nothing_is_allowed
+from fournines.api.drill_environment import may_here, place_of, refuse_if_nothing_is_allowed, remove_tenant
 from fournines.api.reporting import leave_series_report, write_report
 from fournines.errors import FourninesError, Refused
 
 if TYPE_CHECKING:
     from fournines.drills.analysis.result import Result
+    from fournines.drills.model.tenant import TenantOptions
     from fournines.drills.run.series import Planned, Series
     from fournines.report.drill.series_view import SeriesView
 
@@ -42,33 +43,43 @@ class Selection:
 def run_drill(opened: Opened, name: str, *, on: str = "", seed: int | None = None,
               watch_s: float | None = None, expect: Sequence[str] = (), runs: str | Path = RUNS,
               confirm: Confirm | bool = False, via: Via = Via.AUTO, ssh_config: Path | None = None,
-              on_notice: Notify = ignore) -> Result:
+              on_notice: Notify = ignore, during: str = "", tenant: TenantOptions | None = None) -> Result:
     """Inject one drill's fault while clients work, undo it, and evaluate what the clients saw.
 
-    ``on``, ``seed``, ``watch_s`` and ``expect`` are the options of ``fournines drill run``. The run and its
-    ``report.html`` go into a new folder below ``runs``. Real hosts need ``confirm=True``, and the cluster
-    file must allow the fault. ``on_notice`` gets progress messages.
+    ``on``, ``seed``, ``watch_s``, ``expect`` and ``during`` are the options of ``fournines drill run``.
+    ``tenant`` has its options for clouds with compute nodes. The run and its ``report.html`` go into a new
+    folder below ``runs``. Real hosts need ``confirm=True``, and the cluster file must allow the fault.
+    ``on_notice`` gets progress messages.
 
     ``result.verdict.truth`` is True if the recovery target was met, False if not, and None if unknown.
     """
-    (planned,) = select_drill(name, on=on, seed=seed, watch_s=watch_s, expect=expect).planned
-    _prepare([planned], opened, via, confirm, on_notice)
-    result = signals.run(_run(planned, opened, Path(runs), via, ssh_config, on_notice), _HEALED)
+    (planned,) = select_drill(name, on=on, seed=seed, watch_s=watch_s, expect=expect, during=during).planned
+    (planned,) = _prepare([planned], opened, via, confirm, on_notice)
+    result = signals.run(_run(planned, opened, Path(runs), via, ssh_config, on_notice, tenant), _HEALED)
     try_report(result.folder, on_notice)
     return result
 
 
 def run_series(opened: Opened, selection: Selection, *, runs: str | Path = RUNS,
                confirm: Confirm | bool = False, via: Via = Via.AUTO, ssh_config: Path | None = None,
-               on_notice: Notify = ignore) -> tuple[Series, SeriesView]:
+               on_notice: Notify = ignore, tenant: TenantOptions | None = None) -> tuple[Series, SeriesView]:
     """Run several drills and write their reports. Returns the series and its summary."""
-    _prepare(selection.planned, opened, via, confirm, on_notice)
-    series = signals.run(_run_series(selection, opened, Path(runs), via, ssh_config, on_notice), _HEALED)
+    selection = replace(selection, planned=_prepare(selection.planned, opened, via, confirm, on_notice))
+    series = signals.run(_run_series(selection, opened, Path(runs), via, ssh_config, on_notice, tenant),
+                         _HEALED)
     return series, leave_series_report(series)
 
 
+def clean_up(opened: Opened, *, via: Via = Via.AUTO, on_notice: Notify = ignore) -> None:
+    """Delete the instance, volume, network and other OpenStack resources that drills have created."""
+    from fournines.engine.lock import only_one
+
+    with only_one(opened.state, "drill cleanup"):
+        signals.run(remove_tenant(opened, via, on_notice), "run it again to delete the rest")
+
+
 def select_drill(name: str, *, times: int = 1, on: str = "", seed: int | None = None,
-                 watch_s: float | None = None, expect: Sequence[str] = ()) -> Selection:
+                 watch_s: float | None = None, expect: Sequence[str] = (), during: str = "") -> Selection:
     """One drill, ``times`` times with consecutive seeds."""
     from fournines.drills.analysis.expectation import parse
     from fournines.drills.catalog import DRILLS
@@ -76,7 +87,8 @@ def select_drill(name: str, *, times: int = 1, on: str = "", seed: int | None = 
 
     if name not in DRILLS:
         raise FourninesError(f"there is no drill {name}", hint=f"there are: {', '.join(DRILLS)}")
-    planned = repeated(DRILLS[name], times, _seed(seed), on, [parse(sentence) for sentence in expect])
+    planned = repeated(replace(DRILLS[name], during=during), times, _seed(seed), on,
+                       [parse(sentence) for sentence in expect])
     return Selection(f"{planned[0].name}, {times} times", f"{planned[0].name}-x{times}",
                      _watched(planned, watch_s))
 
@@ -130,13 +142,14 @@ def _watched(planned: Sequence[Planned], watch_s: float | None) -> Sequence[Plan
     """Replace each drill's observation time. An outage that lasts longer is recorded without an end."""
     if watch_s is None:
         return planned
-    return [replace(item, drill=replace(item.drill, observe_s=watch_s)) for item in planned]
+    return [replace(item, drill=replace(item.drill, observe_s=watch_s), keep_watch=True) for item in planned]
 
 
 def _prepare(planned: Sequence[Planned], opened: Opened, via: Via, confirm: Confirm | bool,
-             on_notice: Notify) -> None:
-    """Get confirmation for real hosts, or raise ``Refused``. Then announce the seeds."""
+             on_notice: Notify) -> Sequence[Planned]:
+    """Get confirmation for real hosts, announce the seeds, and adapt the drills' times to the cluster."""
     from fournines.drills.run.series import seeds
+    from fournines.drills.run.tenant import adapted
 
     if confirm is not True and not is_lab(opened, via):
         refuse_if_nothing_is_allowed(planned, opened)
@@ -148,14 +161,17 @@ def _prepare(planned: Sequence[Planned], opened: Opened, via: Via, confirm: Conf
                           hint="answer y, or give --yes; fournines lab up builds a lab of the same file")
     if used := seeds(planned):
         on_notice(f"seed {used}")
+    in_lab = is_lab(opened, via)
+    return [replace(item, drill=adapted(item.drill, opened.cluster, in_lab=in_lab,
+                                        keep_watch=item.keep_watch)) for item in planned]
 
 
 async def _run(planned: Planned, opened: Opened, runs: Path, via: Via, ssh_config: Path | None,
-               on_notice: Notify) -> Result:
+               on_notice: Notify, tenant: TenantOptions | None) -> Result:
     from fournines.drills.run import preflight, runner
     from fournines.engine.lock import only_one
 
-    async with place_of(opened, via, ssh_config) as place:
+    async with place_of(opened, via, ssh_config, tenant, on_notice) as place:
         with only_one(opened.state, f"drill {planned.name}"):
             await preflight.heal_left_behind(place, runs, on_notice)
             return await runner.run(planned.drill, place, runs, on_notice, named=planned.named,
@@ -163,11 +179,11 @@ async def _run(planned: Planned, opened: Opened, runs: Path, via: Via, ssh_confi
 
 
 async def _run_series(selection: Selection, opened: Opened, runs: Path, via: Via, ssh_config: Path | None,
-                      on_notice: Notify) -> Series:
+                      on_notice: Notify, tenant: TenantOptions | None) -> Series:
     from fournines.drills.run import preflight, series_runner
     from fournines.engine.lock import only_one
 
-    async with place_of(opened, via, ssh_config) as place:
+    async with place_of(opened, via, ssh_config, tenant, on_notice) as place:
         with only_one(opened.state, selection.title):
             await preflight.heal_left_behind(place, runs, on_notice)
             return await series_runner.run_series(selection.title, selection.planned, place, runs, on_notice,

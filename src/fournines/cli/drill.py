@@ -1,69 +1,82 @@
-"""``fournines drill``: break it on purpose, and measure what clients see."""
+"""``fournines drill``: inject a fault and measure what clients see."""
 
 from __future__ import annotations
 
 import io
 import json
-import secrets
 import sys
 from collections.abc import Sequence
 from contextlib import redirect_stderr, suppress
-from dataclasses import replace
+from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, TypeAlias
+from typing import Annotated, TypeAlias
 
 import typer
 
-from fournines.api import signals
-from fournines.api.connection import Via, is_lab
+from fournines.api import drilling
+from fournines.api.connection import Via
 from fournines.api.context import Opened, open_cluster
-from fournines.api.drill_environment import may_here, place_of, refuse_if_nothing_is_allowed
+from fournines.api.drilling import RUNS
 from fournines.cli.options import Json, MaybeFile, SshConfig, ViaOption, duration
+from fournines.drills.model.tenant import TenantOptions, TenantPath
 from fournines.errors import FourninesError, Interrupted, Refused
 
-if TYPE_CHECKING:
-    from fournines.drills.analysis.result import Result
-    from fournines.drills.run.series import Planned, Series
+app = typer.Typer(no_args_is_help=True, help="Inject a fault and measure what clients see.")
 
-app = typer.Typer(no_args_is_help=True, help="Break the cluster on purpose and measure what clients see.")
-
-RUNS = Path("runs")
 MOST_TIMES = 1000
 EXIT_CODES = {True: 0, False: 1, None: 2}
-_SEEDS = 1 << 16
-_HEALED = "nothing is left broken; start the drill again"
+_TENANT = "On a cloud with compute nodes"
 
 
 def who(incomplete: str) -> list[tuple[str, str]]:
-    """What a shell completes after ``--on``: roles, and the controllers of the default cluster, as it does
-    not tell which file was typed. It shows whatever is printed meanwhile, so nothing is."""
+    """Shell completions for ``--on``: the roles, and the controllers of the default cluster.
+
+    The shell does not pass the file that was typed. It would display any output, so none is printed.
+    """
     from fournines.drills.run.retarget import ROLES
 
     found = list(ROLES.items())
-    with suppress(FourninesError), redirect_stderr(io.StringIO()):   # without a cluster the roles are left
+    with suppress(FourninesError), redirect_stderr(io.StringIO()):   # without a cluster, only the roles
         cluster = open_cluster(None).cluster
         found += [(node.name, f"a controller of {cluster.name}") for node in cluster.controllers]
     return [(str(word), meaning) for word, meaning in found if word.startswith(incomplete)]
 
 
 RunsOption: TypeAlias = Annotated[Path, typer.Option("--runs", metavar="DIR", file_okay=False,
-                                                     help="Where the run's folder goes.")]
+                                                     help="The directory for run folders.")]
 YesOption: TypeAlias = Annotated[bool, typer.Option(
-    "--yes", help="Break real machines without asking. A lab is never asked about.")]
+    "--yes", help="Inject faults into real hosts without confirmation. A lab never needs it.")]
 OnOption: TypeAlias = Annotated[str, typer.Option(
-    "--on", metavar="WHO", autocompletion=who,
-    help="Hit another than the drill's target: a controller by its name, or writer, vip-holder, leader, one, "
-         "minority, majority or all.")]
+    "--on", metavar="TARGET", autocompletion=who,
+    help="Another target: a node's name, or writer, vip-holder, leader, gateway, one, minority, majority or "
+         "all.")]
 SeedOption: TypeAlias = Annotated[int | None, typer.Option(
-    "--seed", min=0, help="Decides where any of several is hit; without it a random one, which is told.")]
+    "--seed", min=0, help="Makes the choice of targets repeatable. By default it is random, and printed.")]
 WatchOption: TypeAlias = Annotated[str, typer.Option(
-    "--watch", metavar="TIME", help="How long to watch what a fault does, such as 90s; else each drill has "
-                                    "its own time.")]
+    "--watch", metavar="TIME", help="How long the fault lasts, such as 90s. Each drill has a default.")]
+_Server: TypeAlias = Annotated[str, typer.Option(
+    "--server", metavar="NAME", rich_help_panel=_TENANT,
+    help="Watch this existing instance at its floating IP, instead of creating one.")]
+_SshKey: TypeAlias = Annotated[Path | None, typer.Option(
+    "--ssh-key", metavar="FILE", rich_help_panel=_TENANT, help="The private key for --server.")]
+_SshUser: TypeAlias = Annotated[str, typer.Option(
+    "--ssh-user", metavar="USER", rich_help_panel=_TENANT,
+    help="The login name in the instance, with passwordless sudo. Default: guest.")]
+_Device: TypeAlias = Annotated[str, typer.Option(
+    "--volume-device", metavar="PATH", rich_help_panel=_TENANT,
+    help="A blank device in --server to write to, such as /dev/vdb. A device with data is refused.")]
+_Image: TypeAlias = Annotated[str, typer.Option(
+    "--image", metavar="NAME", rich_help_panel=_TENANT,
+    help="The Glance image for new instances. In a lab the default is the lab's guest image.")]
+_Flavor: TypeAlias = Annotated[str, typer.Option(
+    "--flavor", metavar="NAME", rich_help_panel=_TENANT, help="The flavor for --image.")]
+_Skip: TypeAlias = Annotated[list[TenantPath] | None, typer.Option(
+    "--skip", rich_help_panel=_TENANT, help="Leave out a client path. May be repeated.")]
 
 
 @app.command("list")
 def listing(as_json: Json = False) -> int:
-    """Show the drills that there are, whom `--on` can redirect them at, and the suites of them.
+    """List the drills, the targets for `--on`, and the suites.
 
     Example: `fournines drill list`
     """
@@ -84,57 +97,54 @@ def listing(as_json: Json = False) -> int:
 
 
 @app.command()
-def run(name: Annotated[str, typer.Argument(metavar="NAME", help="A drill, see `fournines drill list`.")],
-        file: MaybeFile = None, runs: RunsOption = RUNS,
-        on: OnOption = "",
-        seed: SeedOption = None,
+def run(name: Annotated[str, typer.Argument(metavar="NAME", help="A drill from `fournines drill list`.")],
+        file: MaybeFile = None, runs: RunsOption = RUNS, on: OnOption = "", seed: SeedOption = None,
         times: Annotated[int, typer.Option(
             "--times", metavar="N", min=1, max=MOST_TIMES,
-            help="Run it so often, with the seeds that follow the first, and sum up.")] = 1,
+            help="Run it N times with consecutive seeds, and print a summary.")] = 1,
         watch: WatchOption = "",
         expect: Annotated[list[str] | None, typer.Option(
-            "--expect", metavar="SENTENCE", help="Hold the run against this too, such as 'within 10s exactly "
-                                                 "one node holds the address'; may be repeated.")] = None,
-        yes: YesOption = False,
-        as_json: Json = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None) -> int:
-    """Break something while clients work, heal it, and say what they saw and whether the promise was kept.
+            "--expect", metavar="SENTENCE",
+            help="An extra check, such as 'within 10s every path is served again'. May be repeated.")] = None,
+        yes: YesOption = False, as_json: Json = False, via: ViaOption = Via.AUTO,
+        ssh_config: SshConfig = None,
+        during: Annotated[str, typer.Option(
+            "--during", metavar="COMMAND",
+            help="Run this shell command here once the fault is injected. The fault stays until it ends, "
+                 "for at most 30 minutes, and it must succeed.")] = "",
+        server: _Server = "", ssh_key: _SshKey = None, ssh_user: _SshUser = "", volume_device: _Device = "",
+        image: _Image = "", flavor: _Flavor = "", skip: _Skip = None) -> int:
+    """Inject a fault while clients work, undo it, and report whether the recovery target was met.
 
-    A page with everything about it, `report.html`, is left in the run's folder.
+    The run's folder gets a `report.html`. The fault is also undone after Ctrl-C. If the drill is killed, the
+    next drill undoes it.
 
-    It heals whatever happens, also after Ctrl-C; a drill that was killed is healed by the next one.
-    Exit code 0: the promise was kept; 1: broken, or an error; 2: unknown, as where the fault cannot be shown
-    to have taken effect.
+    Exit code 0: the target was met (kept). 1: it was missed (broken), or an error. 2: unknown, for example
+    if the fault had no visible effect or the lab host had no idle CPU.
 
-    On real machines it does only what the cluster file allows (`drills: {allow: [processes]}`), and asks
+    On real hosts it injects only what the cluster file allows (`drills: {allow: [processes]}`), and asks
     first.
 
-    `--on majority` and the like, which `drill list` explains, hit whoever that is when the drill begins.
-    Of more than one failure at once the promise says nothing: then every path has to be served again by
-    itself, and no acknowledged write may be lost.
+    The recovery target applies to single failures. With several (`--on majority`), every path must recover
+    unattended and no acknowledged write may be lost.
 
-    With `--times` the runs' folders lie in one of their own, whose page has median, 95th percentile and
-    worst, the flake rate, and what so many good runs show. Ctrl-C ends it after healing, and what was done is
-    summed up.
+    With `--times`, the summary has the median, the 95th percentile, the worst gap and the flake rate. Ctrl-C
+    undoes the fault and summarizes the completed runs.
 
     Examples: `fournines drill run power-off-vip-holder` · `fournines drill run kill-broker --times 20` ·
-    `fournines drill run kill-keystone --on all`
+    `fournines drill run kill-keystone --on all` ·
+    `fournines drill run power-off-active-gateway --server web --ssh-key web.key`
     """
-    from fournines.drills.analysis.expectation import parse
-    from fournines.drills.catalog import DRILLS
-    from fournines.drills.run.series import times as so_often
-
-    if name not in DRILLS:
-        raise FourninesError(f"there is no drill {name}", hint=f"there are: {', '.join(DRILLS)}")
-    chosen = secrets.randbelow(_SEEDS) if seed is None else seed
-    planned = _watched(so_often(DRILLS[name], times, chosen, on,
-                                [parse(sentence) for sentence in expect or ()]), watch)
+    watch_s = _watch_s(watch)
+    selection = drilling.select_drill(name, times=times, on=on, seed=seed, watch_s=watch_s,
+                                      expect=expect or (), during=during)
     opened = open_cluster(file)
-    _agree(planned, opened, via, yes)
+    tenant = TenantOptions(server, ssh_key, ssh_user, volume_device, image, flavor, frozenset(skip or ()))
     if times > 1:
-        title = f"{planned[0].name}, {times} times"
-        return _series(title, f"{planned[0].name}-x{times}", planned, opened, runs, via, ssh_config, as_json)
-    _tell_seeds(planned)
-    result = signals.run(_run(planned[0], opened, runs, via, ssh_config), _HEALED)
+        return _series(selection, opened, runs, yes, via, ssh_config, tenant, as_json)
+    result = drilling.run_drill(opened, name, on=on, seed=seed, watch_s=watch_s, expect=expect or (),
+                                runs=runs, confirm=yes or partial(_confirm, opened), via=via,
+                                ssh_config=ssh_config, on_notice=tell, during=during, tenant=tenant)
     if as_json:
         print(json.dumps(result.as_data(), indent=1))
     else:
@@ -142,95 +152,85 @@ def run(name: Annotated[str, typer.Argument(metavar="NAME", help="A drill, see `
         from fournines.report.drill.result_view import show_result
 
         show_result(screen(), result)
-    leave_report(result.folder)
     return EXIT_CODES[result.verdict.truth]
-
-
-def _watched(planned: Sequence[Planned], time: str) -> Sequence[Planned]:
-    """The drills, watched for ``time`` as it was typed; a fault that lasts longer than that shows no end."""
-    if not time:
-        return planned
-    observe_s = duration("--watch", time, "1h")
-    return [replace(item, drill=replace(item.drill, observe_s=observe_s)) for item in planned]
 
 
 @app.command()
 def suite(name: Annotated[str, typer.Argument(
-              metavar="SUITE", help="One of ours, see `fournines drill list`, or a YAML file.")],
+              metavar="SUITE", help="A suite from `fournines drill list`, or a YAML file.")],
           file: MaybeFile = None, runs: RunsOption = RUNS, seed: SeedOption = None, watch: WatchOption = "",
-          yes: YesOption = False,
-          as_json: Json = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None) -> int:
-    """Run a set of drills one after the other; leave one summary, one page and JUnit XML above their runs.
+          yes: YesOption = False, as_json: Json = False, via: ViaOption = Via.AUTO,
+          ssh_config: SshConfig = None, server: _Server = "", ssh_key: _SshKey = None,
+          ssh_user: _SshUser = "", volume_device: _Device = "", image: _Image = "", flavor: _Flavor = "",
+          skip: _Skip = None) -> int:
+    """Run a set of drills in turn, and write one summary as HTML and JUnit XML.
 
-    Between two drills the cluster has to become whole again; where it does not, the suite stops and says so.
-    A drill that cannot be done here counts as unknown, and the suite goes on. Exit codes as of `drill run`.
+    The suite stops if the cluster does not become healthy between two drills. A drill that cannot run here
+    counts as unknown, and the suite continues. The exit codes are those of `drill run`.
 
-    A file of one's own: `suite: nightly`, and below `drills:` a list of names, or of
-    `{drill: kill-keystone, on: ctl2, times: 3, seed: 7}`; `on` takes what `--on` of `drill run` takes.
+    A suite file has `suite: nightly` and, under `drills:`, a list of names or of entries such as
+    `{drill: kill-keystone, on: ctl2, times: 3, seed: 7}`. `on` takes the values of `drill run --on`.
 
     Examples: `fournines drill suite smoke` · `fournines drill suite nightly.yaml cluster.yaml`
     """
-    from fournines.drills.run.suites import SUITES, suite_of
+    from fournines.drills.run.suites import suite_of
 
-    found, opened = suite_of(name), open_cluster(file)
-    if name in SUITES:   # who wrote a list of his own wants to know what of it cannot be done
-        found, others = found.where(opened.cluster)
-        if others:
-            tell(f"left out, since the cluster has not what they break: {', '.join(others)}")
-    chosen = secrets.randbelow(_SEEDS) if seed is None else seed
-    planned = _watched(found.planned(chosen), watch)
-    if not planned:
-        raise Refused(f"no drill of the suite {found.name} breaks what the cluster has",
-                      hint="see 'fournines drill list' for others")
-    _agree(planned, opened, via, yes)
-    return _series(f"suite {found.name}", f"suite-{found.name}", planned, opened, runs, via, ssh_config,
-                   as_json)
+    suite_of(name)   # report a wrong suite even if there is no cluster file
+    opened = open_cluster(file)
+    selection = drilling.select_suite(opened, name, seed=seed, watch_s=_watch_s(watch), on_notice=tell)
+    tenant = TenantOptions(server, ssh_key, ssh_user, volume_device, image, flavor, frozenset(skip or ()))
+    return _series(selection, opened, runs, yes, via, ssh_config, tenant, as_json)
 
 
 @app.command("random")
-def at_random(count: Annotated[int, typer.Argument(metavar="N", min=1, max=MOST_TIMES, help="How many.")],
+def at_random(count: Annotated[int, typer.Argument(metavar="N", min=1, max=MOST_TIMES,
+                                                   help="The number of drills.")],
               file: MaybeFile = None, runs: RunsOption = RUNS, seed: SeedOption = None,
-              watch: WatchOption = "", yes: YesOption = False,
-              as_json: Json = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None) -> int:
-    """Run drills drawn at random from all that can be done here; the same seed draws the same ones.
+              watch: WatchOption = "", yes: YesOption = False, as_json: Json = False,
+              via: ViaOption = Via.AUTO, ssh_config: SshConfig = None, server: _Server = "",
+              ssh_key: _SshKey = None, ssh_user: _SshUser = "", volume_device: _Device = "",
+              image: _Image = "", flavor: _Flavor = "", skip: _Skip = None) -> int:
+    """Run drills drawn at random from all that can run here. The same seed draws the same drills.
 
     Example: `fournines drill random 100 --seed 7`
     """
-    from fournines.drills.run.suites import at_random as drawn
-
     opened = open_cluster(file)
-    chosen = secrets.randbelow(_SEEDS) if seed is None else seed
-    tell(f"seed {chosen}")
-    planned = _watched(drawn(count, chosen, may_here(opened, via), opened.cluster).planned(chosen), watch)
-    if not planned:
-        raise Refused("no drill can be done here",
-                      hint="list what is allowed under drills: in the cluster file")
-    _agree(planned, opened, via, yes)
-    return _series(f"{count} drills at random, seed {chosen}", f"random-{chosen}", planned, opened, runs, via,
-                   ssh_config, as_json)
+    selection = drilling.select_random(opened, count, seed=seed, watch_s=_watch_s(watch), via=via,
+                                       on_notice=tell)
+    tenant = TenantOptions(server, ssh_key, ssh_user, volume_device, image, flavor, frozenset(skip or ()))
+    return _series(selection, opened, runs, yes, via, ssh_config, tenant, as_json)
 
 
-def _agree(planned: Sequence[Planned], opened: Opened, via: Via, yes: bool) -> None:
-    """Ask before real machines are broken. Raises ``Refused`` where nobody agrees, or can be asked."""
-    if yes or is_lab(opened, via):
-        return
-    refuse_if_nothing_is_allowed(planned, opened)
-    names = ", ".join(dict.fromkeys(item.name for item in planned))
-    tell(f"This breaks REAL machines of {opened.cluster.name}: {names}.")
-    hint = "answer y, or give --yes; fournines lab up builds a lab of the same file"
+@app.command()
+def cleanup(file: MaybeFile = None, via: ViaOption = Via.AUTO) -> int:
+    """Delete the instance, volume, network, image and flavor that drills have created in a cloud.
+
+    They are named `fournines-drills`. The next drill creates them again.
+
+    Example: `fournines drill cleanup`
+    """
+    opened = open_cluster(file)
+    drilling.clean_up(opened, via=via, on_notice=tell)
+    print(f"{opened.cluster.name} has no resources of drills")
+    return 0
+
+
+def _watch_s(watch: str) -> float | None:
+    return duration("--watch", watch, "1h") if watch else None
+
+
+def _confirm(opened: Opened, names: Sequence[str]) -> bool:
+    tell(f"This injects faults into the REAL hosts of {opened.cluster.name}: {', '.join(names)}.")
     if not sys.stdin.isatty():
-        raise Refused("nobody can be asked whether real machines may be broken", hint=hint)
-    if not typer.confirm("Go on?", err=True):
-        raise Refused("not agreed to, so nothing was broken", hint=hint)
+        raise Refused("cannot ask for confirmation: stdin is not a terminal",
+                      hint="give --yes; fournines lab up builds a lab of the same file")
+    return typer.confirm("Continue?", err=True)
 
 
-def _series(title: str, folder: str, planned: Sequence[Planned], opened: Opened, runs: Path, via: Via,
-            ssh_config: Path | None, as_json: bool) -> int:
-    from fournines.api.reporting import leave_series_report
-
-    _tell_seeds(planned)
-    series = signals.run(_run_series(title, folder, planned, opened, runs, via, ssh_config), _HEALED)
-    view = leave_series_report(series)
+def _series(selection: drilling.Selection, opened: Opened, runs: Path, yes: bool, via: Via,
+            ssh_config: Path | None, tenant: TenantOptions, as_json: bool) -> int:
+    series, view = drilling.run_series(opened, selection, runs=runs, confirm=yes or partial(_confirm, opened),
+                                       via=via, ssh_config=ssh_config, on_notice=tell, tenant=tenant)
     if as_json:
         print(json.dumps(view.as_data(), indent=1))
     else:
@@ -242,46 +242,11 @@ def _series(title: str, folder: str, planned: Sequence[Planned], opened: Opened,
     return Interrupted.exit_code if series.interrupted else EXIT_CODES[series.verdict.truth]
 
 
-def _tell_seeds(planned: Sequence[Planned]) -> None:
-    from fournines.drills.run.series import seeds
-
-    if told := seeds(planned):
-        tell(f"seed {told}")
-
-
 def leave_report(folder: Path) -> None:
-    """A page that cannot be made takes nothing from the verdict, which is known and written down."""
-    from fournines.api.reporting import write_report
-    from fournines.drills.store.reader import read_run
-
-    try:
-        tell(f"report: {write_report(read_run(folder))}")
-    except FourninesError as problem:
-        tell(f"there is no report: {problem}; once that is repaired: fournines report {folder}")
-
-
-async def _run(planned: Planned, opened: Opened, runs: Path, via: Via, ssh_config: Path | None) -> Result:
-    from fournines.drills.run import preflight, runner
-    from fournines.engine.lock import only_one
-
-    async with place_of(opened, via, ssh_config) as place:
-        with only_one(opened.state, f"drill {planned.name}"):
-            await preflight.heal_left_behind(place, runs, tell)
-            return await runner.run(planned.drill, place, runs, tell, named=planned.named, seed=planned.seed,
-                                    expect=planned.expect)
-
-
-async def _run_series(title: str, folder: str, planned: Sequence[Planned], opened: Opened, runs: Path,
-                      via: Via, ssh_config: Path | None) -> Series:
-    from fournines.drills.run import preflight, series_runner
-    from fournines.engine.lock import only_one
-
-    async with place_of(opened, via, ssh_config) as place:
-        with only_one(opened.state, title):
-            await preflight.heal_left_behind(place, runs, tell)
-            return await series_runner.run_series(title, planned, place, runs, tell, name=folder)
+    """Write a run's HTML report and print its path."""
+    drilling.try_report(folder, tell)
 
 
 def tell(message: str) -> None:
-    """What is no part of the answer."""
+    """Print a progress message on stderr."""
     print(message, file=sys.stderr)

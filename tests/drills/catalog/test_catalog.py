@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -38,7 +39,9 @@ WATCHED = replace(ARBITRATED, layers={**ARBITRATED.layers, "membership": Members
     fencing=(FencingDevice("fence_watchdog", level=2),))})
 NEWEST = replace(CLUSTER, release="2025.1", distro="debian13", layers={**CLUSTER.layers, "api": ApiSpec(
     tuple(each.name for each in SERVICES if "2025.1" in each.releases))})
-EVERY = (CLUSTER, GUIDE, GROUPS, ARBITRATED, WATCHED, NEWEST)
+CLOUD = replace(NEWEST, layers={**NEWEST.layers, "ceph": SimpleNamespace(external=None),
+                                **dict.fromkeys(("ovn", "etcd", "compute"), ())})
+EVERY = (CLUSTER, GUIDE, GROUPS, ARBITRATED, WATCHED, NEWEST, CLOUD)
 TIMERS = derive(CLUSTER)
 UNDO = {Act.POWER_OFF: Act.POWER_ON, Act.FREEZE: Act.THAW, Act.THROTTLE: Act.UNTHROTTLE,
         Act.CUT: Act.PLUG_IN, Act.KILL: Act.START, Act.HANG: Act.CONTINUE, Act.STOP: Act.START,

@@ -33,7 +33,7 @@ def test_a_majority_is_more_than_half(target: Target, counts: list[int]) -> None
 def test_every_role_can_be_hit_by_what_runs_everywhere() -> None:
     for name in ("kill-keystone", "kill-broker", "power-off-vip-holder", "partition-halves",
                  "wrong-password-of-keystone"):
-        for role in ROLES:
+        for role in ROLES.keys() - {"gateway"}:   # it needs the ovn layer
             refuse_what_makes_no_sense(DRILLS[name], role, THREE)
 
 

@@ -226,3 +226,12 @@ async def test_probes_that_time_out_on_a_saturated_host_make_the_result_unknown(
         await run(BRIEF, replace(place, health=unhealthy, made_of={"ctl1": "nspawn"}), tmp_path)
     assert raised.value.exit_code == exit_code
     assert (host_cpu.OVERLOADED in raised.value.message) is not violated
+
+
+@pytest.mark.parametrize("status", [0, 3])
+async def test_the_fault_stays_until_the_command_ends(place: Place, machine: MadeUpMachine, tmp_path: Path,
+                                                      status: int) -> None:
+    command = f"sleep 1; test -e {machine.node.off} || exit 9; exit {status}"
+    result = await run(replace(BRIEF, during=command), place, tmp_path / "runs")
+    (verdict,) = [item for item in result.verdicts if command in item.question]
+    assert (verdict.truth, verdict.because) == (status == 0, f"its exit status was {status}")

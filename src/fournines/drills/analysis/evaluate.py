@@ -19,23 +19,28 @@ from fournines.drills.checkers.majorities import APART_S, View, one_majority
 from fournines.drills.checkers.owners import SILENCE_S, one_answers, one_owner, was_held
 from fournines.drills.checkers.register import register
 from fournines.drills.checkers.stalled import no_deaf_connection
+from fournines.drills.checkers.tenant import completed, stayed_open
 from fournines.drills.checkers.writers import MOST_CHANGES, one_writer
 from fournines.drills.checkers.writes import Writes, compare, kept
 from fournines.drills.faults.effects import Sight
 from fournines.drills.model.drill import Act
 from fournines.drills.model.groups import DATABASE
-from fournines.drills.model.operation import Operation, Outcome
+from fournines.drills.model.operation import OTHER_BYTES, Operation, Outcome
 from fournines.drills.model.schedule import Window
 from fournines.drills.model.settings import (
     AMQP,
     ARP,
     CACHE,
     CHECKED_ONLY,
+    CONNECTION,
+    DATA_PLANE,
     IMAGES,
     SQL_BANK,
     SQL_NEW,
     SQL_REGISTER,
     SQL_STANDING,
+    TASKS,
+    VOLUME,
     allowed_s,
     in_time_s,
 )
@@ -89,7 +94,7 @@ def judge(evidence: Evidence, *, recover_within_s: float, slow_s: float,
     store_of = _stores(evidence)
     verdicts, rows, findings = [effect], [], []
     for path in evidence.history.paths:
-        if path in CHECKED_ONLY:
+        if path in CHECKED_ONLY or path in TASKS:
             continue
         recovery, found = _recovery(evidence, path, store_of.get(path), recover_within_s, slow_s)
         bounds = foreseen.get(path)
@@ -104,10 +109,11 @@ def judge(evidence: Evidence, *, recover_within_s: float, slow_s: float,
         rows.append(replace(found, truth=recovery.truth))
     verdicts += _keeping(evidence, store_of)
     verdicts += _checked(evidence)
+    verdicts += _of_tenant(evidence)
     verdicts += [_if_kept(evidence, verdict) for verdict in (
         left_as_found(evidence.traces_before, evidence.traces_after),
         nothing_broke(evidence.traces_before, evidence.traces_after,
-                      [fault.unit for fault in evidence.faults if fault.unit]))]
+                      [fault.unit.partition("*")[0] for fault in evidence.faults if fault.unit]))]
     verdicts += _owners(evidence)
     verdicts += [saturation.of_timeouts(no_deaf_connection(path, evidence.history.pooled.get(path)), evidence)
                  for path in evidence.history.paths if path in POOLED]
@@ -174,7 +180,8 @@ def _held_back(evidence: Evidence) -> Verdict:
     window = Window(evidence.timeline.injected_s + SILENT_AFTER_S, evidence.timeline.healed_s)
     only_writes = bool(set(evidence.samples) - {*evidence.targets, *evidence.others})
     served = [item for item in evidence.history.operations if item.outcome is Outcome.OK
-              and (item.path in WRITING if only_writes else item.path not in CHECKED_ONLY)
+              and (item.path in WRITING if only_writes
+                   else item.path not in {*CHECKED_ONLY, *DATA_PLANE, *TASKS})
               and item.sent_s is not None and item.sent_s in window]
     what = "no write" if only_writes else "nothing"
     return Verdict(f"{what} is served before the fault is taken away", not served,
@@ -197,6 +204,9 @@ def _stores(evidence: Evidence) -> dict[str, Writes]:
                                                for node, books in evidence.bank.items()})
     if operations := history.of(AMQP):
         found[AMQP] = compare(operations, {"the consumer": history.received.get(AMQP, ())})
+    if operations := history.of(VOLUME):
+        read = history.received.get(VOLUME, ()) if history.drained.get(VOLUME) else None
+        found[VOLUME] = compare(operations, {"the volume": read})
     return found
 
 
@@ -231,6 +241,20 @@ def _checked(evidence: Evidence) -> list[Verdict]:
         found.append(images_kept(IMAGES, operations, history.images, evidence.timeline.healed_s))
     if operations := history.of(ARP):
         found.append(_seen_later(one_answers(evidence.address, operations), operations, evidence))
+    return found
+
+
+def _of_tenant(evidence: Evidence) -> list[Verdict]:
+    """Tasks must complete. After a single failure, the open connection must still be the same."""
+    history, injected_s, found = evidence.history, evidence.timeline.injected_s, []
+    for path in TASKS:
+        for task in history.of(path):
+            verdict = completed(path, task, injected_s)
+            window = Window(task.intended_s, task.done_s or evidence.timeline.ended_s)
+            may_be_a_timeout = verdict.truth is False and task.result != OTHER_BYTES
+            found.append(saturation.with_reason(verdict, evidence, window) if may_be_a_timeout else verdict)
+    if (operations := history.of(CONNECTION)) and not evidence.beyond:
+        found.append(stayed_open(CONNECTION, operations, injected_s))
     return found
 
 

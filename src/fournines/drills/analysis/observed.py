@@ -47,6 +47,7 @@ class Observed:
     steps: tuple[TakeoverStep, ...] = ()
     processors: tuple[Reading, ...] = ()
     actions: Actions = field(default_factory=dict)
+    during_status: int | None = None
 
     def as_data(self) -> dict[str, object]:
         """Plain data; digests of files are numbers in it, the same for the same."""
@@ -55,7 +56,7 @@ class Observed:
         changed = {node: traces for node, traces in after.items() if traces != before[node]}
         return {
             "targets": self.targets, "effect": asdict(self.effect), "whole_again": word(self.whole_again),
-            "convergence": self.convergence, "finished": self.finished,
+            "convergence": self.convergence, "finished": self.finished, "during_status": self.during_status,
             "redundancy": None if self.redundancy is None else self.redundancy.as_data(),
             "rows": _together(self.rows, list), "bank": _together(self.bank, asdict),
             "before": _together(before, asdict), "after": _together(changed, asdict),
@@ -76,7 +77,8 @@ def observed_from_data(data: Data) -> Observed:
         before=before, after={**before, **changed},
         steps=tuple(map(step_from_data, objects(data, "steps"))),
         processors=tuple(map(_reading, objects(data, "processors"))) if "processors" in data else (),
-        actions=_actions(object_(data, "actions")) if "actions" in data else {})
+        actions=_actions(object_(data, "actions")) if "actions" in data else {},
+        during_status=None if data.get("during_status") is None else int(number(data, "during_status")))
 
 
 def _numbered(everywhere: Everywhere, numbers: dict[str, str]) -> Everywhere:

@@ -97,7 +97,7 @@ def _fault(data: Data) -> Fault:
         Act(str(data["inject"])), Act(str(data["undo"])), _target(str(data["target"])),
         frozenset(Capability(str(each)) for each in items(data, "needs")), Effect(str(data["effect"])),
         unit=str(data.get("unit", "")), setting=str(data.get("setting", "")),
-        program=str(data.get("program", "")),
+        program=str(data.get("program", "")), role=str(data.get("role", CONTROLLER)),
         networks=tuple(map(str, items(data, "networks"))) if "networks" in data else (),
         direction=None if direction is None else Direction(str(direction)),
         peers=int(number(data, "peers")) if "peers" in data else 0,

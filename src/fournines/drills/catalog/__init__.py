@@ -8,6 +8,7 @@ from fournines.drills.catalog import (
     arbitrator,
     auxiliary,
     cascades,
+    cloud,
     links,
     machines,
     pacemaker,
@@ -20,5 +21,6 @@ from fournines.drills.model.drill import Drill
 FAMILIES: Mapping[str, tuple[Drill, ...]] = {
     "processes": processes.DRILLS, "attendants": auxiliary.DRILLS, "links": links.DRILLS,
     "machines": machines.DRILLS, "resources": resources.DRILLS, "pacemaker": pacemaker.DRILLS,
-    "arbitrator": arbitrator.DRILLS, "cascades": cascades.DRILLS, "rolling": rolling.DRILLS}
+    "arbitrator": arbitrator.DRILLS, "cascades": cascades.DRILLS, "rolling": rolling.DRILLS,
+    "cloud": cloud.DRILLS}
 DRILLS: Mapping[str, Drill] = {drill.name: drill for family in FAMILIES.values() for drill in family}

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from fournines.drills.faults.kinds import freeze, power_off, throttle
 from fournines.drills.model.drill import Drill, Target
 
@@ -26,6 +28,6 @@ DRILLS = (
     Drill("power-off-two",
           "the machine that holds the service address and another lose their power: of three the majority",
           power_off(Target.VIP_HOLDER), beside=power_off(Target.OTHER)),
-    Drill("power-off-all", "all controllers lose their power at once, and get it back",
-          power_off(Target.ALL)),
+    Drill("power-off-all", "all nodes except an arbitrator lose power at once",
+          replace(power_off(Target.ALL), role="")),
 )

@@ -4,9 +4,10 @@ lives on."""
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from fournines.cluster.timers.chains import ACTIVE_ACTIVE
+from fournines.cluster.topology import CONTROLLER
 from fournines.drills.faults.kinds import hang, kill, restart, stop, swallow
 from fournines.drills.model.drill import Drill, Fault, Target
 from fournines.layers.api.services import SERVICES
@@ -37,6 +38,7 @@ class Process:
     pattern: str = ""
     watched: bool = False
     vital: bool = False
+    role: str = CONTROLLER
 
     def drills(self) -> Iterator[Drill]:
         """Of every way to end."""
@@ -48,20 +50,21 @@ class Process:
 
     def _drill(self, verb: str, happens: str, fault: Callable[[Target, str], Fault], chain: str = "", *,
                lower_holds: bool = True, mended: bool = False) -> Drill:
-        return Drill(f"{verb}-{self.name}", f"{self.what} {happens}", fault(self.target, self.unit),
+        return Drill(f"{verb}-{self.name}", f"{self.what} {happens}",
+                     replace(fault(self.target, self.unit), role=self.role),
                      layer=self.layer, pattern=self.pattern, service=self.service, chain=chain,
                      lower_holds=lower_holds, mended=mended)
 
 
-def _api(name: str, what: str, unit: str, layer: str = "api", service: str = "") -> Process:
+def _api(name: str, what: str, unit: str, service: str = "") -> Process:
     """A service of OpenStack that is called: on every controller, or where Pacemaker runs all of them."""
-    return Process(name, f"{what} on one controller", Target.API, unit, layer, "API crash", "API hang",
+    return Process(name, f"{what} on one controller", Target.API, unit, "api", "API crash", "API hang",
                     service or name)
 
 
 def _of_service(service: ApiService) -> Iterator[Process]:
     """Its API, and its other units: neutron-rpc-server.service gives the drills ``*-neutron-rpc``."""
-    yield _api(service.name, service.title, service.unit, service.drill_layer)
+    yield _api(service.name, service.title, service.unit)
     for unit in service.companions:
         program = unit.removesuffix(".service")
         yield _api(program.removesuffix("-server"), program, unit, service=service.name)

@@ -8,7 +8,10 @@ from fournines.cluster.timers import Timers
 from fournines.cluster.timers.chains import ACTIVE_PASSIVE
 from fournines.cluster.topology import Cluster
 from fournines.drills.model.settings import (
+    CLOUD_LAB_LISTING_PERIOD_S,
+    CLOUD_LAB_PERIOD_S,
     GLANCE,
+    PERIOD_S,
     AmqpSettings,
     ClientSettings,
     KeystoneSettings,
@@ -32,6 +35,11 @@ def is_one(cluster: Cluster, layer: str) -> bool:
     return cluster.pattern(layer) == ACTIVE_PASSIVE
 
 
+def is_cloud(cluster: Cluster) -> bool:
+    """Whether tenants can run instances."""
+    return "compute" in cluster.layers
+
+
 def address_of(cluster: Cluster, layer: str) -> str:
     """Where its clients go: one that runs on one node at a time has its address there."""
     spec = cluster.spec(DatabaseSpec) if layer == "database" else cluster.spec(MessagingSpec)
@@ -46,7 +54,8 @@ def _urls(cluster: Cluster) -> dict[str, str]:
 
 
 def clients_of(cluster: Cluster, timers: Timers,
-               secrets: Mapping[str, str], *, arp: bool = False) -> Callable[[str], ClientSettings]:
+               secrets: Mapping[str, str], *, arp: bool = False,
+               low_rates: bool = False) -> Callable[[str], ClientSettings]:
     """The settings for a run's name: one path for everything that the cluster's layers serve. ``arp``: the
     clients are in the network of the VIP, and may ask who answers there."""
     host = str(cluster.service_vip.address)
@@ -73,9 +82,13 @@ def clients_of(cluster: Cluster, timers: Timers,
         # The clients derive Glance's listing from its URL, which they also need for uploads.
         listed = {path: service for service in chosen(cluster) if service.listing and service.name in urls
                   and (path := listing_path(service.title)) != GLANCE}
+        periods_s = dict(PERIOD_S)
+        if low_rates:
+            periods_s |= CLOUD_LAB_PERIOD_S
+            periods_s |= dict.fromkeys((GLANCE, *listed), CLOUD_LAB_LISTING_PERIOD_S)
         return ClientSettings(host, tcp_port, sql, amqp, keystone, urls.get("glance", ""),
                               {path: urls[each.name] + each.listing for path, each in listed.items()},
-                              cache_port, run, arp,
+                              cache_port, run, arp, periods_s=periods_s,
                               listing_headers={path: dict(each.headers) for path, each in listed.items()})
 
     return settings

@@ -2,8 +2,8 @@
 
     {"event": "invoke", "path", "op", "key", "value", "t_intended"}
     {"event": "ok" | "fail" | "unknown", ..., "t_sent", "t_done", "error", "result"?}
-    {"event": "received", "path", "value", "t_done"}        a consumer got it
-    {"event": "drained", "path", "empty"}                   its queue was seen empty, or never was
+    {"event": "received", "path", "value", "t_done"}        a consumer got it, or it was read from the volume
+    {"event": "drained", "path", "empty"}                   whether its queue or volume was read to the end
     {"event": "image", "path", "value", "copies", "state"}  what an upload has left, read when all was over
     {"event": "pooled", "path", "works", "broken", "silent"}    the idle connections of its pool in the end
 

@@ -21,8 +21,8 @@ from pathlib import Path
 from typing import NoReturn
 
 from fournines.drills.clients.history import completed, invoked
-from fournines.drills.clients.workloads.paths import workloads
-from fournines.drills.clients.workloads.workload import Reply, Workload
+from fournines.drills.clients.workloads.paths import tasks, workloads
+from fournines.drills.clients.workloads.workload import Emit, Reply, Workload
 from fournines.drills.model.operation import Operation, Outcome
 from fournines.drills.model.schedule import Grid, spread
 from fournines.drills.model.settings import ClientSettings, from_data
@@ -31,7 +31,8 @@ START_RETRY_S = 1.0
 AHEAD_OF_THE_CLUSTER = -15   # niceness: an instrument that waits for a processor measures itself
 OUTPUT_BUFFER = 1 << 20      # half a minute of events: a runner that is late must not hold the clients up
 LAST_PROBES_S = 15.0      # how long the last ones may take; longer than every client's timeouts together
-FINISH_TIMEOUT_S = 60.0
+FINISH_TIMEOUT_S = 240.0
+NO_TASKS: Mapping[Workload, asyncio.Event] = {}
 
 
 def emit(event: Mapping[str, object]) -> None:
@@ -41,7 +42,7 @@ def emit(event: Mapping[str, object]) -> None:
         data = data[os.write(1, data):]
 
 
-async def start(workload: Workload) -> None:
+async def start(workload: Workload, record: Emit | None = None) -> None:
     """Until it succeeds: the drill waits for all paths to serve, and says which it is waiting for."""
     while True:
         try:
@@ -49,14 +50,17 @@ async def start(workload: Workload) -> None:
                 await workload.start()
             return
         except Exception as problem:   # whatever it is: not serving yet
-            emit({"event": "waiting", "path": workload.path, "error": f"{type(problem).__name__}: {problem}"})
+            error = f"{type(problem).__name__}: {problem}"
+            (record or emit)({"event": "waiting", "path": workload.path, "error": error})
         await asyncio.sleep(START_RETRY_S)
 
 
-async def probe(workload: Workload, number: int, value: str, intended_s: float) -> None:
+async def probe(workload: Workload, number: int, value: str, intended_s: float,
+                record: Emit | None = None) -> None:
     """One operation, from its ``invoke`` to its end."""
     begun = Operation(workload.path, workload.op, number, value, intended_s, None, None, Outcome.UNKNOWN)
-    emit(invoked(begun))
+    record = record or emit
+    record(invoked(begun))
     try:
         answer = await workload.attempt(value)
     except asyncio.CancelledError:
@@ -66,11 +70,12 @@ async def probe(workload: Workload, number: int, value: str, intended_s: float) 
         answer = Reply(Outcome.UNKNOWN, None, "cancelled by the client library")
     except Exception as problem:   # a bug must be seen, and not look like an outage
         answer = Reply(Outcome.UNKNOWN, None, f"unexpected {type(problem).__name__}")
-    emit(completed(Operation(workload.path, workload.op, number, value, intended_s, answer.sent_s,
-                             time.monotonic(), answer.outcome, answer.error, answer.result)))
+    record(completed(Operation(workload.path, workload.op, number, value, intended_s, answer.sent_s,
+                               time.monotonic(), answer.outcome, answer.error, answer.result)))
 
 
-async def keep_asking(workload: Workload, grid: Grid, prefix: str, stop: asyncio.Event) -> None:
+async def keep_asking(workload: Workload, grid: Grid, prefix: str, stop: asyncio.Event,
+                      record: Emit | None = None) -> None:
     """A probe at each of its times, whatever became of those before; then wait for the last ones."""
     under_way: set[asyncio.Task[None]] = set()
     number = 0
@@ -81,7 +86,7 @@ async def keep_asking(workload: Workload, grid: Grid, prefix: str, stop: asyncio
                 await stop.wait()
         if stop.is_set():
             break
-        task = asyncio.create_task(probe(workload, number, f"{prefix}{number}", due_s))
+        task = asyncio.create_task(probe(workload, number, f"{prefix}{number}", due_s, record))
         under_way.add(task)
         task.add_done_callback(under_way.discard)
         number += 1
@@ -92,9 +97,16 @@ async def keep_asking(workload: Workload, grid: Grid, prefix: str, stop: asyncio
         await asyncio.gather(*late, return_exceptions=True)
 
 
-async def drive(paths: Sequence[Workload], stop: asyncio.Event) -> None:
-    """Start all, ask until told to stop, finish all."""
-    starting = [asyncio.create_task(start(workload)) for workload in paths]
+async def _run_once(workload: Workload, trigger: asyncio.Event) -> None:
+    await trigger.wait()
+    await probe(workload, 0, "task", time.monotonic())
+
+
+async def drive(paths: Sequence[Workload], stop: asyncio.Event,
+                triggers: Mapping[Workload, asyncio.Event] = NO_TASKS) -> None:
+    """Start every workload, probe until ``stop``, and finish them. Each task runs once, on its trigger."""
+    starting = [asyncio.create_task(start(workload)) for workload in (*paths, *triggers)]
+    once = [asyncio.create_task(_run_once(*task)) for task in triggers.items()]
     stopping = asyncio.create_task(stop.wait())
     while not stopping.done() and not all(task.done() for task in starting):
         await asyncio.wait([stopping, *(task for task in starting if not task.done())],
@@ -104,12 +116,12 @@ async def drive(paths: Sequence[Workload], stop: asyncio.Event) -> None:
         grids = spread(time.monotonic(), [workload.period_s for workload in paths])
         await asyncio.gather(*(keep_asking(workload, grid, f"{index}-", stop)
                                for index, (workload, grid) in enumerate(zip(paths, grids, strict=True))))
-    for task in (*starting, stopping):
+    for task in (*starting, *once, stopping):
         task.cancel()
-    await asyncio.gather(*starting, stopping, return_exceptions=True)
+    await asyncio.gather(*starting, *once, stopping, return_exceptions=True)
     with contextlib.suppress(TimeoutError):
         async with asyncio.timeout(FINISH_TIMEOUT_S):
-            await asyncio.gather(*(workload.finish() for workload in paths))
+            await asyncio.gather(*(workload.finish() for workload in (*paths, *triggers)))
     emit({"event": "finished"})
 
 
@@ -143,11 +155,15 @@ async def listen() -> tuple[ClientSettings, asyncio.StreamReader]:
     return from_data(json.loads(await reader.readline())), reader
 
 
-async def obey(reader: asyncio.StreamReader, stop: asyncio.Event) -> None:
+async def obey(reader: asyncio.StreamReader, stop: asyncio.Event,
+               triggers: Mapping[Workload, asyncio.Event] = NO_TASKS) -> None:
     """Stop when told to. The end of the input is that of the drill, perhaps killed: nobody wants anything."""
     while line := await reader.readline():
         if line.strip() == b"stop":
             stop.set()
+        for workload, trigger in triggers.items():
+            if line.decode().strip() == f"start {workload.path}":
+                trigger.set()
     os._exit(1)
 
 
@@ -157,6 +173,7 @@ async def main() -> None:
     if settings.ahead:
         _go_ahead()
     stop = asyncio.Event()
-    obeying = asyncio.create_task(obey(reader, stop))
-    await drive(workloads(settings, emit), stop)
+    triggers = {task: asyncio.Event() for task in tasks(settings)}
+    obeying = asyncio.create_task(obey(reader, stop, triggers))
+    await drive(workloads(settings, emit), stop, triggers)
     obeying.cancel()

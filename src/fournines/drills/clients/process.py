@@ -5,19 +5,23 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import json
+import math
 import sys
+import time
 from asyncio.subprocess import PIPE, Process
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-from fournines.drills.clients.history import HistoryWriter
-from fournines.drills.model.settings import ClientSettings
+from fournines.drills.clients.history import Event, HistoryWriter
+from fournines.drills.model.settings import TASKS, ClientSettings
 from fournines.errors import DrillError
 
 READY_TIMEOUT_S = 120.0
-STOP_TIMEOUT_S = 90.0     # longer than the clients' own limits together
+STOP_TIMEOUT_S = 270.0    # longer than the clients' own limits together
 KILL_GRACE_S = 2.0
+POLL_S, TELL_EVERY_S = 0.5, 30.0
+RECENT_S = 20.0   # a path that is still starting reports an error more often than this
 
 
 class Crowd:
@@ -30,33 +34,81 @@ class Crowd:
         self._stdin, self._stdout = process.stdin, process.stdout
         self._ready, self._finished = asyncio.Event(), asyncio.Event()
         self._waiting: dict[str, str] = {}
+        self._others_ready: list[asyncio.Event] = []
+        self._served_s: dict[str, float] = {}
+        self._failed_s: dict[str, float] = {}
+        self._started_tasks: set[str] = set()
+        self._running_tasks: set[str] = set()
         self._listening = asyncio.create_task(self._listen(), name="what the clients say")
 
     async def _listen(self) -> None:
         while line := await self._stdout.readline():
             if not line.endswith(b"\n"):
                 return   # torn: they were killed
-            event = json.loads(line)
-            match event["event"]:
-                case "ready":
-                    self._ready.set()
-                case "finished":
-                    self._finished.set()
-                case "waiting":
-                    self._waiting[event["path"]] = event["error"]
-                case _:
-                    self._record.write_line(line[:-1])
+            self.hear(json.loads(line))
+
+    def hear(self, event: Event) -> None:
+        """Take one event, from the process or from a client path that the runner drives itself."""
+        path = str(event.get("path"))
+        match event:
+            case {"event": "ready"}:
+                self._ready.set()
+            case {"event": "finished"}:
+                self._finished.set()
+            case {"event": "waiting"}:
+                self._waiting[path] = str(event["error"])
+                self._failed_s[path] = time.monotonic()
+            case _:
+                self._record.write(event)
+        match event:
+            case {"event": "ok" | "fail" | "unknown"} if path in TASKS:
+                self._running_tasks.discard(path)
+            case {"event": "ok", "t_intended": float(due_s)}:
+                self._served_s[path] = max(due_s, self._served_s.get(path, due_s))
+            case {"event": "invoke"} if path not in TASKS:
+                self._served_s.setdefault(path, -math.inf)
+
+    def also_wait_for(self) -> asyncio.Event:
+        """An event that must be set, too, before ``ready`` returns."""
+        self._others_ready.append(asyncio.Event())
+        return self._others_ready[-1]
+
+    def start_task(self, path: str) -> None:
+        """Start one of the clients' tasks, unless it has been started before."""
+        if path not in self._started_tasks:
+            self._started_tasks.add(path)
+            self._running_tasks.add(path)
+            self._stdin.write(f"start {path}\n".encode())
+
+    async def settled(self, timeout_s: float, progress: Callable[[str], None]) -> None:
+        """Wait until every task has ended and every path has had a success since now, or the timeout."""
+        since_s, told_s = time.monotonic(), time.monotonic()
+        while time.monotonic() < since_s + timeout_s and not self._listening.done():
+            unserved = [path for path, served_s in self._served_s.items() if served_s < since_s]
+            if not (pending := [*sorted(self._running_tasks), *unserved]):
+                return
+            if time.monotonic() > told_s + TELL_EVERY_S:
+                progress(f"waiting for: {'; '.join(pending)}")
+                told_s = time.monotonic()
+            await asyncio.sleep(POLL_S)
 
     async def ready(self, timeout_s: float = READY_TIMEOUT_S) -> None:
         """Every path has been served once. Raises ``DrillError`` with what each path still says."""
-        waiting = asyncio.create_task(self._ready.wait())
+        events = (self._ready, *self._others_ready)
+
+        async def all_set() -> None:
+            for event in events:
+                await event.wait()
+
+        waiting = asyncio.create_task(all_set())
         try:
             await asyncio.wait({waiting, self._listening}, timeout=timeout_s,
                                return_when=asyncio.FIRST_COMPLETED)
         finally:
             waiting.cancel()
-        if not self._ready.is_set():
-            said = "; ".join(f"{path}: {error}" for path, error in self._waiting.items())
+        if not all(event.is_set() for event in events):
+            said = "; ".join(f"{path}: {error}" for path, error in self._waiting.items()
+                             if self._failed_s[path] > time.monotonic() - RECENT_S)
             said = said or self._last_words()
             raise DrillError(f"the clients are not served: {said}",
                              hint="a drill needs a cluster that serves: see 'fournines verify'")

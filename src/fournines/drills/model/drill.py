@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 
+from fournines.cluster.topology import CONTROLLER, ROLES, Cluster
+
 
 class Act(StrEnum):
     """Something that can be done to a node. Those to a machine and its cables are verbs of
@@ -92,6 +94,10 @@ class Target(StrEnum):
     API = "api"                     # the node on which Pacemaker runs the APIs; any, where all do
     NETWORK = "network-controller"  # the node on which it runs Neutron's agents
     ARBITRATOR = "arbitrator"       # the node that runs nothing and votes
+    GATEWAY = "gateway"             # the gateway node with the most router gateway ports
+    NORTHBOUND_LEADER = "ovn-northbound-leader"
+    SOUTHBOUND_LEADER = "ovn-southbound-leader"
+    ETCD_LEADER = "etcd-leader"
     ONE = "one"                     # any controller, chosen by the seed
     OTHER = "other"                 # any that does not hold the service address, chosen by the seed; of a
                                     # fault beside the first, any that the first does not hit
@@ -179,6 +185,11 @@ class Fault:
     amount: int = 0
     setting: str = ""
     program: str = ""
+    role: str = CONTROLLER
+
+    def candidates(self, cluster: Cluster) -> tuple[str, ...]:
+        """The nodes that it can be injected on."""
+        return tuple(node.name for node in cluster.with_role(*((self.role,) if self.role else ROLES)))
 
 
 @dataclass(frozen=True, slots=True)
@@ -233,6 +244,7 @@ class Drill:
     rolling: bool = False
     blocks: bool = False
     mended: bool = False
+    during: str = ""
 
     def as_data(self) -> dict[str, object]:
         """What it does, as plain data for ``drill list --json``."""
@@ -242,6 +254,7 @@ class Drill:
                 "networks": list(fault.networks), "needs": sorted(self.needs), "layer": self.layer,
                 "pattern": self.pattern, "service": self.service, "predicted_by": self.chain,
                 "amount": fault.amount, "setting": fault.setting, "program": fault.program,
+                "role": fault.role,
                 "then_layer": self.then_layer, "then": _second(self.then), "beside": _second(self.beside),
                 "rolling": self.rolling, "blocks": self.blocks, "mended": self.mended}
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from fournines.cluster.topology import CONTROLLER
 from fournines.drills.model.drill import SILENCING, Drill
 
 
@@ -36,4 +37,5 @@ class Extent:
         majority, and do not know what the others do. One of two does: it fences, or has an arbitrator's vote.
         """
         return self.drill.blocks or (self.is_beyond and self.drill.fault.effect in SILENCING
+                                     and self.drill.fault.role in (CONTROLLER, "")
                                      and 2 * (self.controllers - self._hit) <= self.controllers)

@@ -15,9 +15,11 @@ from fournines.cluster.timers import Chain, Timers
 from fournines.cluster.topology import Cluster
 from fournines.drills.model.drill import Capability, Target
 from fournines.drills.model.settings import ClientSettings
+from fournines.drills.model.tenant import TenantSettings
 from fournines.drills.observe.liveness import LookAtWork, no_work
 from fournines.drills.observe.quorum_groups import Majorities
 from fournines.drills.observe.roles import Find
+from fournines.drills.observe.rpc import RpcSettings
 from fournines.engine.compile import Blueprint, exchange
 from fournines.engine.observe import consulted, observe
 from fournines.engine.verify import Checked, verify, verify_one
@@ -92,6 +94,10 @@ Recheck: TypeAlias = Callable[[Sequence[Invariant]], Awaitable[Health | None]]
 still does not hold. None where all do, which says nothing of any other."""
 
 
+PrepareTenant: TypeAlias = Callable[[Callable[[str], None]], Awaitable[TenantSettings]]
+"""Finds or creates the tenant's resources. Its argument takes progress messages."""
+
+
 async def no_recheck(wanting: Sequence[Invariant]) -> Health | None:
     """For a place that can only be looked at as a whole."""
     return None
@@ -134,6 +140,8 @@ class Place:
     mounts: Mapping[str, str] = field(default_factory=dict)
     orders: tuple[Precedence, ...] = ()
     recheck: Recheck = no_recheck
+    tenant: PrepareTenant | None = None
+    rpc: RpcSettings | None = None
 
     @property
     def has_pacemaker(self) -> bool:

@@ -8,15 +8,13 @@ from dataclasses import dataclass, replace
 
 from fournines.blueprint.predicate import holders
 from fournines.blueprint.requests import Failed, Run
-from fournines.blueprint.resources import RESOURCES
 from fournines.drills.model.drill import Target
 from fournines.drills.model.settings import ClientSettings
 from fournines.engine.compile import Blueprint
-from fournines.engine.observe import observe
+from fournines.engine.observe import consulted, observe
 from fournines.errors import Unreachable
 from fournines.layers.api.active_passive import resource
 from fournines.layers.api.services.keystone import SERVICE as KEYSTONE
-from fournines.layers.loadbalancer.health import HAPROXY, VIPS
 from fournines.layers.messaging.accounts import DRILL_VHOST
 from fournines.layers.messaging.health import BROKER
 from fournines.layers.network.artifacts import AGENTS
@@ -28,10 +26,11 @@ Find = Callable[[Target, ClientSettings], Awaitable[tuple[str, ...]]]
 SEATS: Mapping[Target, tuple[str, ...]] = {
     Target.DATABASE_WRITER: ("database writer", "database"), Target.CACHE_IN_USE: ("cache in use",),
     Target.QUEUE_LEADER: ("broker",), Target.API: (f"resource {resource(KEYSTONE)}",),
-    Target.NETWORK: (f"resource {AGENTS[0].resource}",)}
+    Target.NETWORK: (f"resource {AGENTS[0].resource}",), Target.GATEWAY: ("active gateway",),
+    Target.NORTHBOUND_LEADER: ("ovn northbound leader",),
+    Target.SOUTHBOUND_LEADER: ("ovn southbound leader",), Target.ETCD_LEADER: ("etcd leader",)}
 """By what the target is known: the first of these seats that the cluster has. Of many brokers the queue's
 leader is meant, who has no seat."""
-_SEAT_PROBES = (HAPROXY, VIPS, RESOURCES)   # three cheap questions to each controller, or one to Pacemaker
 _SHOW_LEADER = (   # answered from what the asked broker knows, in milliseconds; see messaging/node/status.erl
     "{{ok, Queue}} = rabbit_amqqueue:lookup(rabbit_misc:r(<<\"{vhost}\">>, queue, <<\"{queue}\">>)),"
     " io:put_chars(atom_to_list(element(2, amqqueue:get_pid(Queue)))).\n")   # erl_call takes whole lines only
@@ -51,7 +50,7 @@ def role(target: Target, address: str, unit: str, *, named: bool) -> Role:
     """The words for a target. A node that was named or drawn, or that Pacemaker chose, has no other role
     than running the unit."""
     if named or target.is_drawn or target in (Target.ALL, Target.NETWORK):
-        does, did = (f"runs {unit}", f"ran {unit}") if unit else ("is a controller", "was a controller")
+        does, did = (f"runs {unit}", f"ran {unit}") if unit else ("is running", "was running")
         return Role(f"which {does}", did, "the target")
     if target is Target.VIP_HOLDER:
         return Role(f"which holds {address}", f"held {address}", address)
@@ -71,7 +70,6 @@ def draw(candidates: Sequence[str], seed: int, count: int = 1) -> tuple[str, ...
 
 def finding(blueprint: Blueprint, nodes: Mapping[str, Node]) -> Find:
     """Asks the nodes for the holders of a seat, and the brokers for the leader of the drill's queue."""
-    probes = [probe for probe in blueprint.probes if probe.name in _SEAT_PROBES]
     seats = {seat.name: seat for seat in blueprint.seats}
     questions = {node: request for probe in blueprint.probes if probe.name == BROKER
                  for node, request in probe.requests.items() if isinstance(request, Run)}
@@ -83,7 +81,8 @@ def finding(blueprint: Blueprint, nodes: Mapping[str, Node]) -> Find:
             return await _leader(nodes, questions, queue)
         if seat is None:
             return ()
-        return holders(seat.holder, await observe(nodes, probes), seat.candidates)
+        needed = {pair for node in seat.candidates for pair in consulted([seat.holder], node, nodes)}
+        return holders(seat.holder, await observe(nodes, blueprint.probes, needed), seat.candidates)
 
     return find
 

@@ -10,7 +10,7 @@ from functools import partial
 from typing import TypeVar
 
 from fournines.blueprint.predicate import Judgement
-from fournines.blueprint.requests import Failed, Reply, Request, UnitFacts
+from fournines.blueprint.requests import Failed, Reply, Request, Run, UnitFacts
 from fournines.drills.faults import effects, node_requests
 from fournines.drills.faults.effects import Running, Sight
 from fournines.drills.faults.injection import Intervention
@@ -109,6 +109,17 @@ async def _answers_again(place: Place, node: str) -> None:
 
     with contextlib.suppress(GateTimeout):
         await wait_until(answers, f"{node} is back", UP_TIMEOUT_S)
+
+
+async def resolve_unit(place: Place, node: str, pattern: str) -> str:
+    """The first active unit on the node that matches a name such as ``ceph-osd@*.service``."""
+    if "*" not in pattern:
+        return pattern
+    listing = Run(("systemctl", "list-units", "--plain", "--no-legend", "--state=active", "--", pattern))
+    (reply,) = await _ask(place, node, (listing,), f"list the units {pattern}")
+    if not (names := str(reply["stdout"]).split() if isinstance(reply, dict) else []):
+        raise DrillError(f"{node}: no unit {pattern} is active", hint="choose another node with --on")
+    return names[0]
 
 
 async def unit_now(place: Place, node: str, unit: str, program: str) -> Running | str:

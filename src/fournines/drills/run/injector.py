@@ -16,7 +16,7 @@ from fournines.drills.faults.node_requests import LATE_S, TIMER_PREFIX, making_s
 from fournines.drills.model.drill import MENDED_BY_PACEMAKER, Act, Drill, Effect, Fault
 from fournines.drills.model.schedule import Deed
 from fournines.drills.observe.environment import Place
-from fournines.drills.run import actions
+from fournines.drills.run import actions, command
 from fournines.drills.store.writer import DURING, RunFolder
 from fournines.errors import Unreachable
 
@@ -64,6 +64,7 @@ class Striker:
     tell: Callable[[str], None]
     stamp: str
     deeds: list[Deed] = field(default_factory=list)
+    during_status: int | None = None
 
     async def strike(self, blows: Sequence[Blow], *, blocks: bool = False) -> tuple[Sight, float]:
         """Break, watch, heal whatever happens: what was seen of the faults, and when they were taken away.
@@ -76,7 +77,11 @@ class Striker:
         try:
             effect = await self._inject(blows, undos)
             self.tell(f"watching for {self.drill.observe_s:g} s what clients notice")
-            await asyncio.sleep(self.drill.observe_s)
+            end_s = time.monotonic() + self.drill.observe_s
+            if self.drill.during and self.during_status is None:
+                self.tell(f"the fault stays until this command ends: {self.drill.during}")
+                self.during_status = await command.run_command(self.drill.during)
+            await asyncio.sleep(end_s - time.monotonic())
             if blocks:
                 self.folder.write_health(DURING, await self.place.health())
             mended = self.drill.mended or (self.place.has_pacemaker and fault.effect in MENDED_BY_PACEMAKER)
@@ -102,7 +107,7 @@ class Striker:
 
     async def _inject(self, blows: Sequence[Blow], undos: Sequence[Intervention]) -> Sight:
         self.folder.arm(undos)
-        lasts_s = self.drill.observe_s + LATE_S + max(
+        lasts_s = max(self.drill.observe_s, command.LIMIT_S if self.drill.during else 0.0) + LATE_S + max(
             0.0 if actions.is_outside(blow.deed.act) else making_s(blow.deed) for blow in blows)
         await to_its_end(actions.at_once(actions.arm(self.place, undo, lasts_s) for undo in undos))
         for _, alike in groupby(blows, lambda blow: blow.fault):

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from fournines.blueprint.predicate import Judgement
 from fournines.cluster.topology import Cluster
+from fournines.drills.catalog.cloud import BUILT_IN_CEPH
 from fournines.drills.clients.endpoints import is_one
 from fournines.drills.model.drill import Drill
 from fournines.drills.observe.environment import Health, Place
@@ -15,6 +16,7 @@ from fournines.drills.run.retarget import refuse_what_makes_no_sense
 from fournines.drills.store.writer import RunFolder, armed, broken_by
 from fournines.engine.wait import wait_until
 from fournines.errors import Refused
+from fournines.layers.api.services import chosen
 from fournines.layers.api.spec import ApiSpec
 from fournines.layers.membership import watchdog
 
@@ -53,6 +55,10 @@ def why_not_of(drill: Drill, cluster: Cluster) -> str:
         return f"breaks what only an {drill.pattern} {drill.layer} has"
     if drill.service and drill.service not in _services(cluster):
         return f"breaks {drill.service}, which the cluster does not have"
+    units = [service.units for service in chosen(cluster) if service.name == drill.service] \
+        if "api" in cluster.layers else []
+    if units and drill.fault.unit not in units[0]:
+        return f"breaks {drill.fault.unit}, which the cluster's {drill.service} does not have"
     if drill.rolling and is_one(cluster, drill.layer):
         return f"goes from node to node, and the cluster has its {drill.layer} on one node at a time"
     return ""
@@ -62,6 +68,7 @@ def _services(cluster: Cluster) -> set[str]:
     """Those that not every cluster with their layer has."""
     api = cluster.spec(ApiSpec)
     return {*(api.services if api is not None else ()), *(("qdevice",) if cluster.arbitrated else ()),
+            *((BUILT_IN_CEPH,) if not getattr(cluster.layers.get("ceph"), "external", True) else ()),
             *(("qnetd",) if cluster.arbitrators else ()),
             *(("sbd",) if watchdog.entry(cluster) is not None else ()),
             *(("cache-guard",) if "loadbalancer" in cluster.layers else ()),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace
 
-from fournines.cluster.topology import Cluster
+from fournines.cluster.topology import CONTROLLER, GATEWAY, Cluster
 from fournines.drills.clients.endpoints import is_one
 from fournines.drills.model.drill import Act, Drill, Fault, Target
 from fournines.errors import Refused
@@ -14,10 +14,11 @@ ROLES: Mapping[str, str] = {
     Target.DATABASE_WRITER: "the controller whose database takes all writes",
     Target.VIP_HOLDER: "the one that holds the service address",
     Target.QUEUE_LEADER: "the one whose broker leads the publisher's queue",
+    Target.GATEWAY: "the gateway node with the most routers",
     Target.ONE: "any one", Target.MINORITY: "as many as may be away (one of three)",
     Target.MAJORITY: "as many as have to be there (two of three)", Target.ALL: "every controller"}
 """The words for whom a drill can be redirected at, and what each means. The seed draws where any will do."""
-_LAYERS = {Target.DATABASE_WRITER: "database", Target.QUEUE_LEADER: "messaging"}   # which have the role
+_LAYERS = {Target.DATABASE_WRITER: "database", Target.QUEUE_LEADER: "messaging", Target.GATEWAY: "ovn"}
 
 
 def target_of(drill: Drill, named: str) -> Target | None:
@@ -36,7 +37,7 @@ def redirected(drill: Drill, named: str, cluster: Cluster) -> Drill:
     target = target_of(drill, named)
     if target is None or target is drill.fault.target:
         return drill
-    single = target.how_many(len(cluster.controllers)) == 1
+    single = target.how_many(len(drill.fault.candidates(cluster))) == 1
     return replace(drill, name=name_of(drill, named), fault=replace(drill.fault, target=target),
                    chain=drill.chain if single else "", lower_holds=False)
 
@@ -45,17 +46,17 @@ def refuse_what_makes_no_sense(drill: Drill, named: str, cluster: Cluster) -> No
     """Raises ``Refused`` where the drill cannot be redirected so; says why, and what to write instead."""
     if not named or named == drill.fault.target:
         return
-    controllers = [node.name for node in cluster.controllers]
-    one_of_them = f"write the name of a controller ({', '.join(controllers)})"
+    controllers, kind = drill.fault.candidates(cluster), drill.fault.role or "node"
+    one_of_them = f"write the name of a {kind} ({', '.join(controllers)})"
     if drill.fault.target is Target.ARBITRATOR:
         raise Refused(f"{drill.name} breaks the arbitrator, which is no controller", hint="leave --on out")
     if named not in ROLES:
         if named not in controllers:
-            raise Refused(f"{named} is no controller of {cluster.name}",
+            raise Refused(f"{named} is no {kind} of {cluster.name}",
                           hint=f"{one_of_them}, or a role: {', '.join(ROLES)}")
         return
     if named in controllers:
-        raise Refused(f"{named} is a role, and the name of a controller of {cluster.name} too",
+        raise Refused(f"{named} is a role, and the name of a {kind} of {cluster.name} too",
                       hint="write another role, or leave --on out")
     if _moves(drill, cluster):
         raise Refused(f"{drill.name} breaks what runs on one node at a time in {cluster.name}, so it can hit "
@@ -63,11 +64,21 @@ def refuse_what_makes_no_sense(drill: Drill, named: str, cluster: Cluster) -> No
     layer = _LAYERS.get(Target(named), "")
     if layer and layer not in cluster.layers:
         raise Refused(f"nobody is {named} in {cluster.name}: it has no layer {layer}", hint=one_of_them)
+    if drill.fault.unit and (problem := _lacks_unit(drill.fault, Target(named))):
+        raise Refused(f"{drill.name} {problem}", hint=f"{one_of_them}, or --on one")
     count = Target(named).how_many(len(controllers))
     if not count:
-        raise Refused(f"{len(controllers)} controllers have no minority", hint="write --on one")
+        raise Refused(f"{len(controllers)} {kind}s have no minority", hint="write --on one")
     if Target(named).is_several and (why_not := _why_not_several(drill, count)):
         raise Refused(f"{drill.name} {why_not}, so it cannot hit {named}", hint=f"{one_of_them}, or --on one")
+
+
+def _lacks_unit(fault: Fault, target: Target) -> str:
+    """Why the holder of that role may not run the fault's unit. Empty if it does."""
+    holder = GATEWAY if target is Target.GATEWAY else CONTROLLER
+    if target.is_drawn or target is Target.ALL or holder == fault.role:
+        return ""
+    return f"needs a node with the role {fault.role}, and the {target.value} may not have it"
 
 
 def _moves(drill: Drill, cluster: Cluster) -> bool:

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Sequence
-from dataclasses import asdict
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import asdict, replace
 from pathlib import Path
 
 from fournines.drills.analysis.expectation import Expectation
@@ -13,7 +14,7 @@ from fournines.drills.analysis.observed import Observed
 from fournines.drills.analysis.prediction import predicted
 from fournines.drills.analysis.result import Result
 from fournines.drills.checkers.bank import Books
-from fournines.drills.clients.endpoints import is_one
+from fournines.drills.clients.endpoints import is_cloud, is_one
 from fournines.drills.clients.history import HistoryWriter
 from fournines.drills.clients.process import Crowd, crowd
 from fournines.drills.faults.effects import Running, Sight
@@ -22,6 +23,7 @@ from fournines.drills.model.drill import Drill, Fault, Target
 from fournines.drills.model.extent import Extent
 from fournines.drills.model.groups import DATABASE
 from fournines.drills.model.schedule import Timeline, Window
+from fournines.drills.model.settings import SERVER, TRANSFER
 from fournines.drills.observe.environment import Health, Place
 from fournines.drills.observe.host_cpu import (
     OVERLOADED,
@@ -44,6 +46,7 @@ from fournines.drills.run.postmortem import keep_console, keep_journals
 from fournines.drills.run.preflight import Progress, refuse_what_cannot_be, silently, wait_whole
 from fournines.drills.run.retarget import redirected, target_of
 from fournines.drills.run.signals import terminated_is_cancelled
+from fournines.drills.run.tenant import rpc_calls
 from fournines.drills.store.reevaluate import judged
 from fournines.drills.store.writer import OBSERVED, SPEC, TIMELINE, VERDICT, RunFolder
 from fournines.errors import DrillError, GateTimeout, Refused
@@ -52,6 +55,8 @@ BEFORE = "before.json"      # in a run's folder
 AGAIN_LOOKS = 15
 FRESH_S = 1.0               # how old a sample may be to say who holds the address now
 PATIENCE_S = 60.0           # a busy member looks slow for a moment, and what a drill broke still heals
+CLOUD_PATIENCE = 5          # times as long: a cloud has many more probes, and its daemons start slowly
+TRANSFER_LEAD_S = 10.0      # the large transfer begins this long before the fault
 TURN_TIMEOUT_S = 120.0      # until a cluster is whole again between two turns of a rolling drill
 SETTLE_S = 5.0              # clients go on after the undo, and after anything was missing: gaps have to end
 
@@ -94,6 +99,7 @@ class _Run:
         self._striker = Striker(place, drill, folder, progress, self._stamp)
         self._settings = place.clients(f"run_{self._stamp}_{time.monotonic_ns():x}")
         self._violated = False
+        self._patience = CLOUD_PATIENCE if is_cloud(place.cluster) else 1
 
     async def run(self, whole: Health | None) -> Result:
         with watching_processors(is_lab=bool(self._place.made_of)) as processors:
@@ -102,6 +108,8 @@ class _Run:
                     await self._begin_whole()
                 else:
                     self._folder.write_health(BEFORE, whole)
+                if self._place.tenant is not None:
+                    self._settings = replace(self._settings, tenant=await self._place.tenant(self._tell))
                 began_s = await self._experiment(processors)
             except (DrillError, Refused) as problem:
                 if self._starved(processors):
@@ -127,7 +135,7 @@ class _Run:
             self._folder.write_health(BEFORE, health)
 
         try:
-            await wait_whole(self._place, PATIENCE_S, self._tell, keep)
+            await wait_whole(self._place, PATIENCE_S * self._patience, self._tell, keep)
         except GateTimeout as timeout:
             raise Refused(
                 f"the cluster is not whole: {timeout.last_seen}",
@@ -144,8 +152,9 @@ class _Run:
                 if silent:
                     raise DrillError(f"no samples from {', '.join(silent)}",
                                      hint="a drill has to see every node before it breaks one")
-                async with crowd(self._place.client_prefix, self._settings, asked,
-                                 self._folder.clients_log) as clients:
+                async with (crowd(self._place.client_prefix, self._settings, asked,
+                                  self._folder.clients_log) as clients,
+                            rpc_calls(self._place, clients)):
                     return await self._break_and_heal(samples, clients, processors)
 
     async def _break_and_heal(self, samples: Sampling, clients: Crowd,
@@ -157,13 +166,17 @@ class _Run:
         traces_before = await self._traces(0.0)
         began_s = time.monotonic()
         self._tell(f"watching for {self._drill.baseline_s:g} s with nothing broken")
-        await asyncio.sleep(self._drill.baseline_s)
+        lead_s = min(TRANSFER_LEAD_S, self._drill.baseline_s)
+        await asyncio.sleep(self._drill.baseline_s - lead_s)
+        self._start_task(clients, TRANSFER)
+        await asyncio.sleep(lead_s)
         targets = self._checked(await self._find_patiently(samples), at_first, self._fault)
         blows = [await self._blow(name, self._fault, self._role.which) for name in targets]
         beside = await self._beside(samples, targets[0])
         extent = Extent(self._drill, len(targets), len(self._place.cluster.controllers))
         injected_s = time.monotonic()
-        effect, healed_s = await self._striker.strike([*beside, *blows], blocks=extent.blocks)
+        with self._creating_a_server(clients, extent):
+            effect, healed_s = await self._striker.strike([*beside, *blows], blocks=extent.blocks)
         if self._drill.then is not None:
             second, healed_s = await self._strike_again(self._drill.then, samples)
             effect = effect.then(second)
@@ -174,6 +187,9 @@ class _Run:
             effect = effect.then(second)
         self._tell(f"waiting up to {self._drill.converge_s:g} s until the cluster is whole again")
         converged = await converge(self._place, self._settings, work, healed_s, self._drill.converge_s)
+        if self._settings.tenant is not None and converged.truth:   # instances may still be booting
+            self._start_task(clients, SERVER)
+            await clients.settled(self._drill.converge_s, self._tell)
         await asyncio.sleep(max(healed_s, converged.missing_s or healed_s) + SETTLE_S - time.monotonic())
         timeline = Timeline(began_s, injected_s, healed_s, time.monotonic())
         self._tell("letting the last requests end, and reading back what was written")
@@ -194,8 +210,29 @@ class _Run:
         self._folder.write(OBSERVED, Observed(
             targets, effect, converged.truth, converged.because, finished, converged.redundancy(timeline),
             rows, bank, traces_before, traces_after, told.steps, tuple(processors),
-            told.actions).as_data(), indent=None)
+            told.actions, self._striker.during_status).as_data(), indent=None)
         return began_s
+
+    def _start_task(self, clients: Crowd, path: str) -> None:
+        tenant = self._settings.tenant
+        if tenant is not None and (tenant.transfer if path == TRANSFER else tenant.create_server):
+            clients.start_task(path)
+
+    @contextmanager
+    def _creating_a_server(self, clients: Crowd, extent: Extent) -> Iterator[None]:
+        """Start that task once the recovery target has passed, if a single fault is still present then.
+
+        Nova does not resume a build whose controller fails, so a build during a failover proves nothing.
+        """
+        drill = self._drill
+        timer = asyncio.get_running_loop().call_later(self._place.cluster.recovery.recover_within_s,
+                                                      self._start_task, clients, SERVER)
+        if extent.is_beyond or extent.blocks or drill.then is not None or drill.rolling:
+            timer.cancel()
+        try:
+            yield
+        finally:
+            timer.cancel()
 
     async def _traces(self, since_s: float) -> dict[str, Traces | None]:
         return await traces(self._place.nodes, self._place.configuration, since_s)
@@ -220,15 +257,17 @@ class _Run:
     async def _strike_in_turn(self, name: str, work: Work, healed_s: float) -> tuple[Sight, float]:
         """The same fault on the next controller, once nothing is missing of the one before."""
         self._tell("waiting until the cluster is whole, before the next")
-        converged = await converge(self._place, self._settings, work, healed_s, TURN_TIMEOUT_S)
+        converged = await converge(self._place, self._settings, work, healed_s,
+                                   TURN_TIMEOUT_S * self._patience)
         if not converged.truth:
             return Sight(False, f"{name} had no turn: {converged.because}"), healed_s
         return await self._striker.strike([await self._blow(name, self._fault, "in its turn")])
 
     async def _blow(self, node: str, fault: Fault, which: str = "") -> Blow:
         """The fault on the node. Raises ``DrillError`` where its unit does not serve there."""
-        deed = injection(fault, self._place.cluster, node)
-        return Blow(fault, deed, await self._serving_unit(fault, node), which)
+        resolved = replace(fault, unit=await actions.resolve_unit(self._place, node, fault.unit))
+        deed = injection(resolved, self._place.cluster, node)
+        return Blow(fault, deed, await self._serving_unit(resolved, node), which)
 
     async def _find_patiently(self, samples: Sampling, fault: Fault | None = None) -> tuple[str, ...]:
         """Retry while the role has no single holder: it may be moving, or a sample may be late."""
@@ -243,8 +282,8 @@ class _Run:
         """The nodes that are the target now; without ``fault``, of the drill's first one. ``hit`` is the node
         that this one is hit beside: it is no target, and the others are all but it."""
         holders = samples.holders(self._address, time.monotonic() - FRESH_S)
-        controllers = [node.name for node in self._place.cluster.controllers if node.name != hit]
-        others = tuple(name for name in controllers if hit or name not in holders)
+        candidates = [name for name in (fault or self._fault).candidates(self._place.cluster) if name != hit]
+        others = tuple(name for name in candidates if hit or name not in holders)
         match (fault or self._fault).target:
             case _ if self._named and fault is None:
                 return (self._named,)
@@ -253,13 +292,13 @@ class _Run:
             case Target.API if is_one(self._place.cluster, "api"):
                 return await self._place.find(Target.API, self._settings)
             case Target.ONE | Target.API:
-                return draw(controllers, self._seed)
+                return draw(candidates, self._seed)
             case Target.ARBITRATOR:
                 return tuple(node.name for node in self._place.cluster.arbitrators)
             case Target.OTHER:
                 return draw(others, self._seed)
             case Target.MINORITY | Target.MAJORITY | Target.ALL as several:
-                return draw(controllers, self._seed, several.how_many(len(controllers)))
+                return draw(candidates, self._seed, several.how_many(len(candidates)))
             case target:
                 return await self._place.find(target, self._settings)
 

@@ -30,6 +30,7 @@ class Planned:
     named: str = ""
     seed: int = 0
     expect: tuple[Expectation, ...] = ()
+    keep_watch: bool = False
 
     @property
     def name(self) -> str:

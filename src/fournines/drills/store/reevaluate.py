@@ -68,6 +68,9 @@ def _judged(path: Path, observed: Observed, *, complete: bool) -> Result:
                 evidence.targets if evidence.silences else (),
                 [item for item in verdicts if item.question.startswith((SQL_BANK, IMAGES))],
                 {name: record.sampling.samples(address) for name, address in _vips(record).items()})
+    if observed.during_status is not None:
+        verdicts.append(Verdict(f"`{drill.during}` succeeds during the fault", observed.during_status == 0,
+                                f"its exit status was {observed.during_status}"))
     verdicts += _expected(record.spec.expect, verdicts[0], seen)
     return Result(drill.name, evidence.target, promise_s, merge(drill.name, verdicts), tuple(verdicts),
                   tuple(rows), path, tuple(findings), observed.redundancy, observed.steps)

@@ -12,6 +12,7 @@ from rich.text import Text
 
 from fournines.drills.analysis.result import Result, Row
 from fournines.drills.model.drill import Drill
+from fournines.drills.model.settings import CONNECTION, TASKS
 from fournines.drills.observe.pacemaker_log import shown
 from fournines.drills.run.suites import Suite
 from fournines.report.cluster.tables import show_findings
@@ -23,6 +24,7 @@ _PROMISE = {True: ("kept", GOOD), False: ("broken", BAD), None: ("unknown", DOUB
 _COLUMNS = ("client path", "longest gap", "served again", "on return", "failed", "unknown", "slow",
             "acknowledged", "lost", "promise")
 _BESIDE_THE_GAP = 2
+_WITHOUT_A_ROW = (*TASKS, f"{CONNECTION} stays", "`")   # these checks are shown even if they pass
 
 
 def show_drills(console: Console, drills: Iterable[Drill]) -> None:
@@ -64,7 +66,7 @@ def show_result(console: Console, result: Result) -> None:
     if result.redundancy is not None:
         console.print(line((served_and_whole(result), STRONG)))
     for verdict in result.verdicts:
-        if verdict.truth is not True:
+        if verdict.truth is not True or verdict.question.startswith(_WITHOUT_A_ROW):
             word, style = _PROMISE[verdict.truth]
             console.print(line((f"{word}: ", style), f"{verdict.question}: {verdict.because}"))
     show_findings(console, result.findings)

@@ -16,21 +16,27 @@ from fournines.drills.model.settings import (
     AMQP,
     ARP,
     CACHE,
+    CONNECTION,
     GLANCE,
     IMAGES,
     KEYSTONE,
     LISTING_PERIOD_S,
     PERIOD_S,
+    PING,
+    SERVER,
     SQL_BANK,
     SQL_NEW,
     SQL_REGISTER,
     SQL_STANDING,
     TCP,
+    TRANSFER,
+    VOLUME,
     AmqpSettings,
     ClientSettings,
     KeystoneSettings,
     SqlSettings,
 )
+from fournines.drills.model.tenant import TenantSettings
 
 
 def workloads(settings: ClientSettings, emit: Emit) -> list[Workload]:
@@ -50,6 +56,34 @@ def workloads(settings: ClientSettings, emit: Emit) -> list[Workload]:
                                        CACHE, periods_s[CACHE]))
     if settings.arp:
         found.append(ArpWorkload(settings.host, ARP, periods_s[ARP]))
+    if settings.tenant is not None:
+        found += _of_instance(settings.tenant, settings.run, emit, periods_s)
+    return found
+
+
+def tasks(settings: ClientSettings) -> list[Workload]:
+    """The workloads that run once, when the runner starts them."""
+    tenant, keystone = settings.tenant, settings.keystone
+    if tenant is None or keystone is None:
+        return []
+    from fournines.drills.clients.workloads.servers import ServerWorkload
+    from fournines.drills.clients.workloads.transfer import TransferWorkload
+
+    found: list[Workload] = [ServerWorkload(keystone, tenant, SERVER)] if tenant.create_server else []
+    return [*found, TransferWorkload(keystone, settings.run, TRANSFER)] if tenant.transfer else found
+
+
+def _of_instance(tenant: TenantSettings, run: str, emit: Emit,
+                 periods_s: Mapping[str, float]) -> list[Workload]:
+    from fournines.drills.clients.workloads.instance import ConnectionWorkload, VolumeWorkload
+    from fournines.drills.clients.workloads.ping import PingWorkload
+
+    found: list[Workload] = []
+    if tenant.floating_ip:
+        found += [PingWorkload(tenant.address, PING, periods_s[PING]),
+                  ConnectionWorkload(tenant, CONNECTION, periods_s[CONNECTION])]
+    if tenant.device:
+        found.append(VolumeWorkload(tenant, run, emit, VOLUME, periods_s[VOLUME]))
     return found
 
 

@@ -1,0 +1,148 @@
+"""A small OpenStack API session: password login, catalog lookup, and polling that survives a failover."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import time
+from collections.abc import AsyncIterable, Mapping
+from typing import Any, TypeAlias
+
+import httpx
+
+from fournines.drills.clients.workloads.http import authenticate
+from fournines.drills.model.settings import KeystoneSettings
+
+Resource: TypeAlias = dict[str, Any]
+
+POLL_S = 3.0
+TIMEOUT = httpx.Timeout(120.0, connect=5.0)
+READ_ATTEMPTS = 5
+_TYPES = {"compute": ("compute",), "network": ("network",), "image": ("image",),
+          "volume": ("block-storage", "volumev3")}
+_VERSIONS = {"network": "/v2.0", "image": "/v2"}   # the other endpoints contain their version
+_NOVA_VERSION = {"OpenStack-API-Version": "compute 2.60"}
+
+
+class ApiError(Exception):
+    """An API refused a request, or a resource did not reach the expected state."""
+
+    def __init__(self, message: str, status: int = 0) -> None:
+        super().__init__(message)
+        self.status = status
+
+
+class Session:
+    """Requests as one user in one project, to the catalog's internal endpoints."""
+
+    def __init__(self, keystone: KeystoneSettings) -> None:
+        self._keystone = keystone
+        self.web = httpx.AsyncClient(timeout=TIMEOUT, trust_env=False)
+        self._token = ""
+        self._endpoints: dict[str, str] = {}
+
+    async def log_in(self) -> None:
+        """Raises httpx.HTTPError."""
+        response = await authenticate(self.web, self._keystone)
+        self._token = response.headers["X-Subject-Token"]
+        self._endpoints = {service["type"]: endpoint["url"].rstrip("/")
+                           for service in response.json()["token"].get("catalog", ())
+                           for endpoint in service["endpoints"] if endpoint["interface"] == "internal"}
+
+    def url(self, service: str, path: str) -> str:
+        """``service`` is compute, network, image or volume."""
+        for kind in _TYPES[service]:
+            if kind in self._endpoints:
+                return f"{self._endpoints[kind]}{_VERSIONS.get(service, '')}{path}"
+        raise ApiError(f"Keystone's catalog has no {service} service")
+
+    def headers(self, service: str) -> dict[str, str]:
+        """The token, and Nova's microversion."""
+        return {"X-Auth-Token": self._token, **(_NOVA_VERSION if service == "compute" else {})}
+
+    async def request(self, method: str, service: str, path: str, body: object = None,
+                      query: Mapping[str, str] | None = None) -> Resource:
+        """The response's JSON. Raises ``ApiError`` for an error status, and httpx.HTTPError."""
+        async def send() -> httpx.Response:
+            return await self.web.request(method, self.url(service, path), json=body, params=query,
+                                          headers=self.headers(service))
+
+        response = await send() if self._token else None
+        if response is None or response.status_code == 401:
+            await self.log_in()
+            response = await send()
+        return _content(response)
+
+    async def get(self, service: str, path: str, **query: str) -> Resource:
+        """Like ``request``, but retried after a connection error or a server error."""
+        for _ in range(READ_ATTEMPTS - 1):
+            try:
+                return await self.request("GET", service, path, query=query)
+            except (ApiError, httpx.HTTPError) as problem:
+                if not is_transient(problem):
+                    raise
+            await asyncio.sleep(POLL_S)
+        return await self.request("GET", service, path, query=query)
+
+    async def upload(self, image: str, content: AsyncIterable[bytes]) -> None:
+        """Store the data of a queued image."""
+        headers = {**self.headers("image"), "Content-Type": "application/octet-stream"}
+        _content(await self.web.put(self.url("image", f"/images/{image}/file"), content=content,
+                                    headers=headers))
+
+    async def delete(self, service: str, path: str) -> None:
+        """Delete a resource unless it is already gone."""
+        try:
+            await self.request("DELETE", service, path)
+        except ApiError as problem:
+            if problem.status != 404:
+                raise
+
+    async def wait_for(self, service: str, kind: str, identity: str, status: str,
+                       within_s: float) -> Resource:
+        """Poll a server or a volume until it has ``status``, or is gone if that is ``deleted``."""
+        end_s, seen = time.monotonic() + within_s, "no response"
+        while time.monotonic() < end_s:
+            try:
+                found: Resource = (await self.request("GET", service, f"/{kind}s/{identity}"))[kind]
+            except (ApiError, httpx.HTTPError) as problem:
+                if isinstance(problem, ApiError) and problem.status == 404 and status == "deleted":
+                    return {}
+                if not is_transient(problem):
+                    raise
+            else:
+                seen = str(found["status"]).lower()
+                if seen == status:
+                    return found
+                # A server that had failed keeps that status while it is deleted.
+                if seen.startswith("error") and status != "deleted":
+                    reason = found.get("fault", {}).get("message", f"see the {service} service's log")
+                    raise ApiError(f"the {kind} went into state {seen}: {reason}")
+            await asyncio.sleep(POLL_S)
+        raise ApiError(f"the {kind} was not {status} within {within_s:g} s: {seen}")
+
+    async def close(self) -> None:
+        await self.web.aclose()
+
+
+def is_transient(problem: Exception) -> bool:
+    """Whether a client would retry: there was no response, or a server error."""
+    if isinstance(problem, httpx.HTTPStatusError):
+        return problem.response.is_server_error
+    return problem.status >= 500 if isinstance(problem, ApiError) else True
+
+
+def describe(problem: Exception) -> str:
+    """One line. Some of httpx's errors have no text."""
+    return str(problem).partition("\n")[0] or type(problem).__name__
+
+
+def _content(response: httpx.Response) -> Resource:
+    if response.is_error:
+        request, text = response.request, " ".join(response.text.split())[:300]
+        raise ApiError(f"{request.method} {request.url.path}: status {response.status_code}: {text}",
+                       response.status_code)
+    with contextlib.suppress(ValueError):
+        found: Resource = response.json()
+        return found
+    return {}

@@ -1,0 +1,62 @@
+"""Creates a server, waits until it is active, and deletes it. A task: it runs once in a drill."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import time
+
+import httpx
+
+from fournines.drills.clients.fixture import CREATE_S, NAME, create_server
+from fournines.drills.clients.openstack import POLL_S, ApiError, Session, describe, is_transient
+from fournines.drills.clients.workloads.workload import Reply
+from fournines.drills.model.operation import Outcome
+from fournines.drills.model.settings import KeystoneSettings
+from fournines.drills.model.tenant import TenantSettings
+
+SERVER = f"{NAME}-temporary"
+
+
+class ServerWorkload:
+    """The request that creates the server is not retried. See ``workload.Workload``."""
+
+    op = "create and delete"
+    period_s = 0.0
+
+    def __init__(self, keystone: KeystoneSettings, tenant: TenantSettings, path: str) -> None:
+        self.path, self._tenant, self._api = path, tenant, Session(keystone)
+
+    async def start(self) -> None:
+        """Log in, and delete the server of a drill that was killed."""
+        await self._delete_leftovers()
+
+    async def attempt(self, value: str) -> Reply:
+        sent_s = time.monotonic()
+        try:
+            server = await create_server(self._api, SERVER, self._tenant)
+            active_s = time.monotonic() - sent_s
+            await self._delete(server)
+            await self._api.wait_for("compute", "server", server, "deleted", CREATE_S)
+        except (ApiError, httpx.HTTPError) as problem:
+            return Reply(Outcome.UNKNOWN, sent_s, describe(problem))
+        return Reply(Outcome.OK, sent_s, result=f"active after {active_s:.0f} s")
+
+    async def finish(self) -> None:
+        with contextlib.suppress(ApiError, httpx.HTTPError):   # the next drill tries again
+            await self._delete_leftovers()
+        await self._api.close()
+
+    async def _delete(self, server: str) -> None:
+        """Retried, because by now the fault may be undone and the VIP may be moving."""
+        while True:
+            try:
+                return await self._api.delete("compute", f"/servers/{server}")
+            except (ApiError, httpx.HTTPError) as problem:
+                if not is_transient(problem):
+                    raise
+            await asyncio.sleep(POLL_S)
+
+    async def _delete_leftovers(self) -> None:
+        for server in (await self._api.get("compute", "/servers", name=f"^{SERVER}$"))["servers"]:
+            await self._api.delete("compute", f"/servers/{server['id']}")

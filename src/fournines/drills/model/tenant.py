@@ -1,0 +1,80 @@
+"""The values that describe a drill's tenant: its options, its OpenStack resources and its client paths."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from enum import StrEnum
+from pathlib import Path
+
+
+class TenantPath(StrEnum):
+    """The client paths that only a cloud with compute nodes has, by their names in ``--skip``."""
+
+    RPC = "rpc"
+    SERVER = "server"
+    FLOATING_IP = "floating-ip"
+    VOLUME = "volume"
+    TRANSFER = "transfer"
+
+
+@dataclass(frozen=True, slots=True)
+class TenantOptions:
+    """The user's choices. With the defaults, a drill in a lab creates everything that it needs."""
+
+    server: str = ""
+    """The name or ID of an existing instance with a floating IP, in any project."""
+    ssh_key: Path | None = None
+    """The private key for ``server``, without a passphrase."""
+    ssh_user: str = ""
+    """The login name in the instance. Empty for the user of the lab's guest image."""
+    volume_device: str = ""
+    """A blank block device in ``server`` to write to, such as /dev/vdb."""
+    image: str = ""
+    """The name or ID of the Glance image for new instances. Empty for the lab's guest image."""
+    flavor: str = ""
+    """The name or ID of their flavor. Empty for a flavor that fits the lab's guest image."""
+    skip: frozenset[TenantPath] = frozenset()
+    """Client paths to leave out."""
+
+
+@dataclass(frozen=True, slots=True)
+class FixtureRequest:
+    """What the fixture process finds or creates."""
+
+    template: bool = False
+    """An image, a flavor and a network, from which servers can be created."""
+    instance: bool = False
+    """The drills' own instance, with a router and a floating IP."""
+    volume: bool = False
+    """A volume attached to that instance."""
+    server: str = ""
+    """An existing instance whose floating IP is looked up."""
+    image: str = ""
+    image_file: str = ""
+    """A raw image to upload, if ``image`` is empty."""
+    flavor: str = ""
+    public_key: str = ""
+    """The key that the drills' own instance admits, in OpenSSH's format."""
+    remove: bool = False
+    """Delete the drills' resources instead."""
+
+
+@dataclass(frozen=True, slots=True)
+class TenantSettings:
+    """What the tenant's client paths use. An empty value leaves its path out."""
+
+    image_id: str = ""
+    flavor_id: str = ""
+    network_id: str = ""
+    create_server: bool = False
+    address: str = ""
+    """The instance's floating IP."""
+    ssh_port: int = 22
+    user: str = ""
+    private_key: str = field(default="", repr=False)
+    floating_ip: bool = False
+    """Whether to ping ``address`` and keep a connection to it."""
+    device: str = ""
+    """The block device in the instance to write to."""
+    transfer: bool = False
+    """Whether to upload and download a large image."""

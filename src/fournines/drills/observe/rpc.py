@@ -1,0 +1,84 @@
+"""The RPC client path. The runner drives it, because only the runner can start a program on a node."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import asdict, dataclass, field
+from importlib import resources
+
+from fournines.drills.clients.line_service import LineService, Pipe
+from fournines.drills.clients.workloads.workload import Reply
+from fournines.drills.observe.node_rpc import READY
+from fournines.errors import Unreachable
+from fournines.nodes.channel import Channel, Door
+from fournines.nodes.pipe import send_program
+
+START_TIMEOUT_S = 90.0
+
+
+@dataclass(frozen=True, slots=True)
+class RpcSettings:
+    """The first input line of ``node_rpc.py``."""
+
+    config: str
+    """The file on the node with the broker's addresses and oslo.messaging's options."""
+    user: str
+    password: str = field(repr=False)
+    vhost: str
+    timeout_s: float = 10.0
+
+
+class RpcWorkload:
+    """One RPC call per probe, with client and server on the node behind ``door``. See ``Workload``."""
+
+    op = "call"
+
+    def __init__(self, door: Door, settings: RpcSettings, path: str, period_s: float) -> None:
+        self.path, self.period_s = path, period_s
+        self._door, self._settings = door, settings
+        self._lines = LineService(self._started, settings.timeout_s + 1.0)
+
+    async def start(self) -> None:
+        await self._lines.start()
+
+    async def attempt(self, value: str) -> Reply:
+        return await self._lines.request(value)
+
+    async def finish(self) -> None:
+        """Let the program delete its queues, then end it."""
+        try:
+            await self._lines.request("quit")
+        finally:
+            await self.close()
+
+    async def close(self) -> None:
+        """End the program now."""
+        await self._lines.close()
+
+    @asynccontextmanager
+    async def _started(self) -> AsyncIterator[Pipe]:
+        source = resources.files("fournines.drills.observe").joinpath("node_rpc.py").read_bytes()
+        try:
+            channel = await send_program(self._door, source, READY)
+        except Unreachable as problem:
+            raise OSError(problem.message) from None
+        try:
+            channel.writer.write(json.dumps(asdict(self._settings)).encode() + b"\n")
+            lines = _lines_of(channel)
+            async with asyncio.timeout(START_TIMEOUT_S):
+                if await anext(lines, b"") != b"ready":
+                    raise OSError(f"{self._door.name}: {await channel.ending()}")
+            yield channel.writer.write, lines
+        finally:
+            await channel.close()
+
+
+async def _lines_of(channel: Channel) -> AsyncIterator[bytes]:
+    pending = b""
+    while piece := await channel.reader.read(65536):
+        *lines, pending = (pending + piece).split(b"\n")
+        for line in filter(None, lines):
+            yield line
