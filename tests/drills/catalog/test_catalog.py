@@ -5,10 +5,10 @@ from __future__ import annotations
 import json
 from dataclasses import replace
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 
+from fournines.api.context import open_cluster
 from fournines.blueprint.requests import Run
 from fournines.cluster.file import load
 from fournines.cluster.timers import derive
@@ -21,13 +21,13 @@ from fournines.drills.faults.injection import Intervention, from_data, injection
 from fournines.drills.faults.kinds import unreach_fencing, wrong_fencing_password
 from fournines.drills.model.drill import SILENCING, Act, Drill, Effect, Target
 from fournines.drills.model.settings import AMQP, KEYSTONE, SQL_NEW, SQL_STANDING, TCP
+from fournines.drills.observe.roles import SEATS
 from fournines.drills.run import actions
 from fournines.drills.run.preflight import why_not_of
 from fournines.drills.run.retarget import ROLES
 from fournines.errors import Refused
 from fournines.layers import SPECS
-from fournines.layers.api.services import SERVICES
-from fournines.layers.api.spec import ApiSpec
+from fournines.layers.api.services import SERVICES, chosen
 from fournines.layers.membership.spec import FencingDevice, MembershipSpec
 from fournines.layers.storage.spec import StorageSpec
 
@@ -37,11 +37,8 @@ CLUSTER, GUIDE, GROUPS, ARBITRATED = (
     for name in ("three-controllers", "guide-two-node", "three-node-active-passive", "two-node-arbitrator"))
 WATCHED = replace(ARBITRATED, layers={**ARBITRATED.layers, "membership": MembershipSpec(
     fencing=(FencingDevice("fence_watchdog", level=2),))})
-NEWEST = replace(CLUSTER, release="2025.1", distro="debian13", layers={**CLUSTER.layers, "api": ApiSpec(
-    tuple(each.name for each in SERVICES if "2025.1" in each.releases))})
-CLOUD = replace(NEWEST, layers={**NEWEST.layers, "ceph": SimpleNamespace(external=None),
-                                **dict.fromkeys(("ovn", "etcd", "compute"), ())})
-EVERY = (CLUSTER, GUIDE, GROUPS, ARBITRATED, WATCHED, NEWEST, CLOUD)
+CLOUD = load(EXAMPLES / "cloud.yaml", SPECS)
+EVERY = (CLUSTER, GUIDE, GROUPS, ARBITRATED, WATCHED, CLOUD)
 TIMERS = derive(CLUSTER)
 UNDO = {Act.POWER_OFF: Act.POWER_ON, Act.FREEZE: Act.THAW, Act.THROTTLE: Act.UNTHROTTLE,
         Act.CUT: Act.PLUG_IN, Act.KILL: Act.START, Act.HANG: Act.CONTINUE, Act.STOP: Act.START,
@@ -247,3 +244,14 @@ def test_a_network_that_is_not_there_is_refused() -> None:
 def test_what_is_no_intervention_is_refused(data: dict[str, object]) -> None:
     with pytest.raises((ValueError, KeyError, TypeError)):
         from_data(data)
+
+
+def test_every_unit_and_role_of_the_cloud_has_a_drill() -> None:
+    drills = [drill for drill in DRILLS.values() if runs_in(drill, CLOUD)]
+    blueprint = open_cluster(EXAMPLES / "cloud.yaml").blueprint_with_placeholders()
+    units = {unit for service in chosen(CLOUD) for unit in service.units}
+    assert units <= {drill.fault.unit for drill in drills}
+    assert not runs_in(DRILLS["kill-neutron-rpc"], CLOUD)
+    seats = {seat.name for seat in blueprint.seats}
+    for target in {drill.fault.target for drill in FAMILIES["cloud"]} - {Target.ONE}:
+        assert SEATS[target][0] in seats

@@ -88,7 +88,7 @@ def test_a_draw_is_the_same_for_the_same_seed() -> None:
 def test_a_role_is_told_as_it_is() -> None:
     assert role(Target.VIP_HOLDER, "192.0.2.1", "x.service", named=False).was == "held 192.0.2.1"
     assert role(Target.VIP_HOLDER, "192.0.2.1", "x.service", named=True).was == "ran x.service"
-    assert role(Target.ONE, "192.0.2.1", "", named=False).which == "which is running"
+    assert role(Target.ONE, "192.0.2.1", "", named=False).which == "which is a controller"
     assert role(Target.DATABASE_WRITER, "", "", named=False).was == "was the database writer"
 
 

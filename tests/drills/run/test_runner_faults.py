@@ -169,7 +169,7 @@ async def test_a_named_node_is_hit_whoever_the_target_is(place: Place, machine: 
     elsewhere = replace(CUT, fault=replace(CUT.fault, target=Target.CACHE_IN_USE))
     result = await run(elsewhere, place, tmp_path, named="ctl1")
     assert result.target == "ctl1"
-    assert result.verdicts[0].question == "ctl1 was running and was hit"
+    assert result.verdicts[0].question == "ctl1 was a controller and was hit"
     with pytest.raises(Refused, match="ctl9 is no controller"):
         await run(elsewhere, place, tmp_path, named="ctl9")
 

@@ -9,19 +9,15 @@ import asyncssh
 import pytest
 
 from fournines.cluster.file import load
-from fournines.cluster.topology import COMPUTE, Recovery
 from fournines.drills.catalog import DRILLS
 from fournines.drills.model.tenant import TenantOptions, TenantPath
 from fournines.drills.run.retarget import refuse_what_makes_no_sense
 from fournines.drills.run.tenant import adapted, chosen_paths
 from fournines.errors import Refused
 from fournines.layers import SPECS
-from fournines.layers.api.spec import ApiSpec
 
-PLAIN = load(Path(__file__).parents[3] / "examples" / "three-controllers.yaml", SPECS)
-CLOUD = replace(PLAIN, recovery=Recovery(30.0),
-                layers={**PLAIN.layers, "compute": {}, "api": ApiSpec(("keystone", "glance", "cinder"))},
-                nodes=(*PLAIN.nodes, replace(PLAIN.nodes[0], name="cmp1", roles=(COMPUTE,))))
+PLAIN, CLOUD = (load(Path(__file__).parents[3] / "examples" / f"{name}.yaml", SPECS)
+                for name in ("three-controllers", "cloud"))
 
 
 def paths(options: TenantOptions, *, in_lab: bool = True) -> tuple[set[str], str]:
@@ -73,9 +69,9 @@ def test_on_a_cloud_the_fault_outlasts_the_recovery_target() -> None:
 
 
 def test_a_fault_is_injected_only_on_nodes_with_its_role() -> None:
-    assert DRILLS["kill-nova-compute"].fault.candidates(CLOUD) == ("cmp1",)
+    assert DRILLS["kill-nova-compute"].fault.candidates(CLOUD) == ("cmp1", "cmp2")
     assert DRILLS["kill-keystone"].fault.candidates(CLOUD) == ("ctl1", "ctl2", "ctl3")
-    assert DRILLS["power-off-all"].fault.candidates(CLOUD) == ("ctl1", "ctl2", "ctl3", "cmp1")
+    assert DRILLS["power-off-all"].fault.candidates(CLOUD) == ("ctl1", "ctl2", "ctl3", "cmp1", "cmp2")
     refuse_what_makes_no_sense(DRILLS["kill-nova-compute"], "cmp1", CLOUD)
     for drill, target in (("kill-keystone", "cmp1"), ("kill-nova-compute", "ctl1"),
                           ("kill-nova-compute", "vip-holder")):

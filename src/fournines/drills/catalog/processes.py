@@ -10,7 +10,7 @@ from fournines.cluster.timers.chains import ACTIVE_ACTIVE
 from fournines.cluster.topology import CONTROLLER
 from fournines.drills.faults.kinds import hang, kill, restart, stop, swallow
 from fournines.drills.model.drill import Drill, Fault, Target
-from fournines.layers.api.services import SERVICES
+from fournines.layers.api.services import SERVICES, VARIANTS
 from fournines.layers.api.services.service import ApiService
 from fournines.layers.api.settings import IDENTITY_PORT
 from fournines.layers.cache.artifacts import UNIT as MEMCACHED
@@ -80,7 +80,8 @@ _PROCESSES = (
              watched=True),
     Process("broker", "the broker that leads the publisher's queue", Target.QUEUE_LEADER, BROKER_UNIT,
              "messaging", "broker crash", "broker hang"),
-    *(process for service in SERVICES if service.port for process in _of_service(service)),
+    *dict.fromkeys(process for service in (*SERVICES, *VARIANTS) if service.port
+                   for process in _of_service(service)),
     Process("memcached-in-use", "the cache that everybody uses", Target.CACHE_IN_USE, MEMCACHED, "cache",
              "memcached crash", "memcached hang"),
 )

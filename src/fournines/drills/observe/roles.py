@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 
 from fournines.blueprint.predicate import holders
 from fournines.blueprint.requests import Failed, Run
+from fournines.cluster.topology import CONTROLLER
 from fournines.drills.model.drill import Target
 from fournines.drills.model.settings import ClientSettings
 from fournines.engine.compile import Blueprint
@@ -46,11 +47,12 @@ class Role:
     thing: str
 
 
-def role(target: Target, address: str, unit: str, *, named: bool) -> Role:
+def role(target: Target, address: str, unit: str, *, named: bool, node_role: str = CONTROLLER) -> Role:
     """The words for a target. A node that was named or drawn, or that Pacemaker chose, has no other role
     than running the unit."""
     if named or target.is_drawn or target in (Target.ALL, Target.NETWORK):
-        does, did = (f"runs {unit}", f"ran {unit}") if unit else ("is running", "was running")
+        kind = node_role if node_role == CONTROLLER else f"{node_role} node".strip()
+        does, did = (f"runs {unit}", f"ran {unit}") if unit else (f"is a {kind}", f"was a {kind}")
         return Role(f"which {does}", did, "the target")
     if target is Target.VIP_HOLDER:
         return Role(f"which holds {address}", f"held {address}", address)

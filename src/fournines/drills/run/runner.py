@@ -94,7 +94,8 @@ class _Run:
         self._fault, self._named, self._seed = drill.fault, named, seed
         self._address = str(place.cluster.service_vip.address)
         self._addresses = [str(vip.address) for vip in place.cluster.vips.values()]
-        self._role = role(drill.fault.target, self._address, drill.fault.unit, named=bool(named))
+        self._role = role(drill.fault.target, self._address, drill.fault.unit, named=bool(named),
+                          node_role=drill.fault.role)
         self._stamp = folder.name.split("-")[0].lower()
         self._striker = Striker(place, drill, folder, progress, self._stamp)
         self._settings = place.clients(f"run_{self._stamp}_{time.monotonic_ns():x}")

@@ -114,7 +114,8 @@ def _evidence(record: Record, drill: Drill, observed: Observed, said_meanwhile: 
     hit = extent.controllers if drill.rolling else extent.targets
     views, views_apart_s = _views(record, complete=complete)
     address, elsewhere = spec.address, record.elsewhere
-    was = role(drill.fault.target, address, drill.fault.unit, named=spec.named).was
+    was = role(drill.fault.target, address, drill.fault.unit, named=spec.named,
+               node_role=drill.fault.role).was
     is_holder = drill.fault.target is Target.VIP_HOLDER and not spec.named   # of which its samples tell
     who = "each" if len(targets) > 1 else "it"
     return Evidence(
