@@ -90,7 +90,8 @@ async def test_a_member_that_was_not_restarted_after_its_files_changed_is_found_
     world.nodes["ctl2"].files["/var/lib/fournines/started/store.service.json"] = FakeFile(b"{}", mode=0o600)
     plan = await world.plan(make_blueprint())
     assert [(action.step, action.reason) for action in plan.actions] == [
-        ("store: restart store.service", "ctl2: store.service was started with an older configuration")]
+        ("store: restart store.service",
+         "ctl2: store.service has not been started with the current configuration")]
 
 
 async def test_a_file_of_no_service_is_written_without_any_restart(world: World) -> None:

@@ -22,6 +22,9 @@ class Absent:
         return f"no answer ({self.reason})"
 
 
+_NOT_ASKED = Absent("not asked")
+
+
 @dataclass(frozen=True, slots=True)
 class Gone:
     """The node is unreachable, so nothing about it is known."""
@@ -65,7 +68,7 @@ class Snapshot:
         """The parsed value, ``Absent`` or ``Gone``. A probe that was not run on the node is ``Absent``."""
         if node in self.gone:
             return self.gone[node]
-        return self.values.get(node, {}).get(probe, Absent("not asked"))
+        return self.values.get(node, {}).get(probe, _NOT_ASKED)
 
     def known(self, probe: str) -> dict[str, object]:
         """The parsed values by node, without ``Absent`` and ``Gone``."""

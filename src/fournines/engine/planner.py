@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from functools import cache, partial
 
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.node_names import name_list
@@ -23,6 +24,7 @@ from fournines.findings import Finding, Severity
 
 Contents = Mapping[tuple[str, str], bytes]
 """The current content of files, by (node, path)."""
+_Diff = Callable[[str, WriteFile], str]
 _NAMED = 3   # how many steps an error about an unreachable node lists
 
 
@@ -32,10 +34,17 @@ def make_plan(blueprint: Blueprint, snapshot: Snapshot, mask: Mask, old: Content
     ``mask`` hides secrets in all text. ``old`` has the current content of files, for diffs. To learn which
     files to read, plan without it and call ``contents_to_read``.
     """
+    mask = cache(mask)   # many nodes have the same text
+    masked = cache(partial(masked_diff, mask=mask))
+
+    def diff_of(node: str, request: WriteFile) -> str:
+        before = (old or {}).get((node, request.path))
+        return "" if before is None else masked(request.path, before, request.content)
+
     decided = {step.name: decide(step, snapshot) for step in blueprint.steps}
     waves = []
     for names in graph.levels(blueprint.needs):
-        steps = [_planned(blueprint, blueprint.step(name), decided[name], snapshot, mask, old or {})
+        steps = [_planned(blueprint, blueprint.step(name), decided[name], snapshot, mask, diff_of)
                  for name in names]
         if acting := tuple(step for step in steps if step.actions):
             waves.append(Wave(acting))
@@ -56,7 +65,7 @@ def contents_to_read(plan: Plan) -> tuple[tuple[str, str], ...]:
 
 
 def _planned(blueprint: Blueprint, step: Step, decisions: Sequence[Decision], snapshot: Snapshot, mask: Mask,
-             old: Contents) -> PlannedStep:
+             diff_of: _Diff) -> PlannedStep:
     actions = []
     gate = f"{step.until.holds} (within {step.until.timeout_s:g} s)" if step.until else ""
     for decision in decisions:
@@ -67,7 +76,7 @@ def _planned(blueprint: Blueprint, step: Step, decisions: Sequence[Decision], sn
         actions.append(Action(
             step.name, node, mask(decision.because),
             tuple(mask(request.describe()) for request in requests if not _is_bookkeeping(request)),
-            changes=_changes(blueprint, requests, snapshot, node, mask, old),
+            changes=_changes(blueprint, requests, snapshot, node, diff_of),
             guard=mask(guard_now(step.only_if, snapshot, node)) if step.only_if else "",
             gate=gate))
     if step.on is not On.ROLLING or not any(action.node in blueprint.computes for action in actions):
@@ -94,17 +103,15 @@ def _is_bookkeeping(request: Request) -> bool:
     return isinstance(request, WriteFile | RemoveFile) and request.path.startswith(STAMPS)
 
 
-def _changes(blueprint: Blueprint, requests: Sequence[Request], snapshot: Snapshot, node: str, mask: Mask,
-             old: Contents) -> tuple[FileChange, ...]:
+def _changes(blueprint: Blueprint, requests: Sequence[Request], snapshot: Snapshot, node: str,
+             diff_of: _Diff) -> tuple[FileChange, ...]:
     wanted: dict[str, NodeFile] = {item.path: item for item in blueprint.files[node]}
     changes = []
     for request in requests:
         if not isinstance(request, WriteFile | MakeDirectory) or _is_bookkeeping(request):
             continue
         secret = request.path in wanted and wanted[request.path].secret
-        diff = ""
-        if isinstance(request, WriteFile) and not secret and (node, request.path) in old:
-            diff = masked_diff(request.path, old[node, request.path], request.content, mask)
+        diff = diff_of(node, request) if isinstance(request, WriteFile) and not secret else ""
         seen = file_state(snapshot, node, request.path)
         changes.append(FileChange(request.path, drift(request, snapshot, node), diff, secret,
                                   rewrites=isinstance(request, WriteFile) and seen is not None

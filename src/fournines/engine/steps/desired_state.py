@@ -135,22 +135,22 @@ def probes(paths: Mapping[str, Iterable[str]], packages: Mapping[str, Iterable[s
     )
 
 
-def _table(snapshot: Snapshot, node: str, probe: str) -> Mapping[str, object] | Absent | Gone:
+def _table(snapshot: Snapshot, node: str, probe: str) -> dict[str, object] | Absent | Gone:
     value = snapshot.value(node, probe)
-    return value if isinstance(value, Mapping | Absent | Gone) else Absent("unreadable")
+    return value if isinstance(value, dict | Absent | Gone) else Absent("unreadable")
 
 
 def file_state(snapshot: Snapshot, node: str, path: str) -> PathState | None:
     """The observed state of a path, or None if it is missing or unknown."""
     table = _table(snapshot, node, FILES)
-    state = table.get(path) if isinstance(table, Mapping) else None
+    state = table.get(path) if isinstance(table, dict) else None
     return state if isinstance(state, PathState) else None
 
 
 def missing_packages(snapshot: Snapshot, node: str, names: Iterable[str]) -> tuple[str, ...]:
     """The packages that are not known to be installed."""
     table = _table(snapshot, node, PACKAGES)
-    return tuple(name for name in names if not isinstance(table, Mapping) or table.get(name) is None)
+    return tuple(name for name in names if not isinstance(table, dict) or table.get(name) is None)
 
 
 @dataclass(frozen=True, slots=True)
@@ -162,7 +162,7 @@ class FilesAsWanted:
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
         table = _table(snapshot, node, FILES)
-        if not isinstance(table, Mapping):
+        if not isinstance(table, dict):
             return Judgement(None, f"{node}: files: {table}", ((node, FILES, str(table)),))
         states = [(want, file_state(snapshot, node, want.path)) for want in self.wanted.get(node, ())]
         seen = tuple((node, want.path, str(state)) for want, state in states)
@@ -187,8 +187,9 @@ class StartedWith:
         judgement = FilesAsWanted({node: (self.stamps[node],)}).judge(snapshot, node)
         if judgement.truth is None:
             return judgement
-        because = "the current configuration" if judgement.truth else "an older configuration"
-        return Judgement(judgement.truth, f"{node}: {self.unit} was started with {because}",
+        verb = "was" if judgement.truth else "has not been"
+        return Judgement(judgement.truth,
+                         f"{node}: {self.unit} {verb} started with the current configuration",
                          judgement.consulted)
 
     def __str__(self) -> str:
@@ -204,7 +205,7 @@ class PackagesInstalled:
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
         table = _table(snapshot, node, PACKAGES)
-        if not isinstance(table, Mapping):
+        if not isinstance(table, dict):
             return Judgement(None, f"{node}: packages: {table}", ((node, PACKAGES, str(table)),))
         missing = missing_packages(snapshot, node, self.names.get(node, ()))
         seen = ((node, PACKAGES, f"missing: {' '.join(missing)}" if missing else "all installed"),)
@@ -218,7 +219,7 @@ class PackagesInstalled:
 def _unit(snapshot: Snapshot, node: str, unit: str) -> UnitState | Judgement:
     """The observed state of a unit, or an unknown judgement."""
     table = _table(snapshot, node, UNITS)
-    state = table.get(unit) if isinstance(table, Mapping) else table
+    state = table.get(unit) if isinstance(table, dict) else table
     if isinstance(state, UnitState):
         return state
     because = str(state) if state is not None else "no answer (not asked)"
