@@ -1,12 +1,13 @@
 #!/usr/bin/python3
-"""Empties this node's memcached when the load balancer has turned to another.
+"""Flush this node's memcached when the load balancer has switched to another.
 
     cache_guard.py ADDRESS VIP PORT
 
-One that hung or was cut off is not told what is changed or deleted meanwhile. Were it used again as it is,
-after the next loss, Keystone would find a role in it that has been taken away. While the VIP does not answer
-nothing is known, and nothing is done: the one in use would be emptied at every move of the address.
-Source: memcached's doc/protocol.txt. Shipped as /usr/lib/fournines/cache_guard.py; standard library only.
+An instance that hung or was cut off misses invalidations. If it became active again, Keystone could find a
+revoked role in it. While the VIP does not respond nothing is flushed, or every VIP failover would empty the
+active instance.
+
+Source: memcached's doc/protocol.txt. Installed as /usr/lib/fournines/cache_guard.py. Standard library only.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ POLL_S = ANSWER_S = 0.5
 
 
 def ask(host: str, port: int, command: str) -> dict[str, str]:
-    """The lines ``STAT name value`` of the answer. Raises OSError unless it is complete."""
+    """The ``STAT name value`` lines of the response. Raises OSError if it is incomplete."""
     told = {}
     with socket.create_connection((host, port), ANSWER_S) as connection:
         connection.sendall(f"{command}\r\n".encode())
@@ -34,8 +35,8 @@ def ask(host: str, port: int, command: str) -> dict[str, str]:
 
 
 class Guard:
-    """Of the memcached at ``address``. It asks the VIP only about one that has been written to since it was
-    emptied, and that nobody has read since the last look."""
+    """Watches the memcached at ``address``. It queries the VIP only if the instance has been written since
+    its last flush and not read since the last poll."""
 
     def __init__(self, address: str, vip: str, port: int) -> None:
         self._address, self._vip, self._port = address, vip, port
@@ -43,8 +44,8 @@ class Guard:
         self._emptied_at: tuple[str, str] | None = None
 
     def look(self) -> str:
-        """The address of the memcached in use, if this one has been emptied for it now. Raises OSError."""
-        # Forgotten if this look fails: one that wakes from a hang answers who asked it long ago.
+        """Poll once. Returns the active instance's address if this one was flushed. Raises OSError."""
+        # Reset if this poll fails, because an instance that wakes from a hang serves old requests.
         reads_before, self._reads = self._reads, None
         stats = ask(self._address, self._port, "stats")
         self._reads = stats["cmd_get"]
@@ -62,7 +63,7 @@ class Guard:
 
 
 def main(arguments: list[str]) -> int:
-    """Watches until it is ended. That a memcached does not answer is for the load balancer to find."""
+    """Poll forever. An unresponsive memcached is the load balancer's concern."""
     address, vip, port = arguments
     guard = Guard(address, vip, int(port))
     while True:
@@ -71,7 +72,7 @@ def main(arguments: list[str]) -> int:
         except OSError:
             in_use = ""
         if in_use:
-            print(f"emptied this memcached: the one at {in_use} is in use", flush=True)
+            print(f"flushed this memcached: the one at {in_use} is in use", flush=True)
         time.sleep(POLL_S)
 
 

@@ -1,1 +1,1 @@
-"""The script that runs on the nodes: standard library only, shipped to /usr/lib/fournines/."""
+"""Scripts that run on the nodes, shipped to /usr/lib/fournines/. Standard library only."""

@@ -1,13 +1,13 @@
 #!/usr/bin/python3
-"""Restarts this node's glusterd when the process that serves its copy of the images has died.
+"""The brick watchdog: restarts glusterd when this node's brick process has died.
 
     copy_guard.py VOLUME
 
-glusterd starts a brick once, and never again while it runs itself: one that crashed, or was killed for want
-of memory, stays away, and with the next loss no image could be read. systemd does not notice, for glusterd is
-the unit's main process. A brick that an operator ends by ``gluster volume stop`` or ``reset-brick`` leaves no
-file with its number, and is left alone.
-Shipped as /usr/lib/fournines/copy_guard.py; standard library only.
+glusterd starts a brick only once. One that crashes or is OOM-killed stays down, and the next failure makes
+all images unreadable. systemd does not notice, because glusterd is the unit's main process. A brick that an
+operator stops with ``gluster volume stop`` or ``reset-brick`` leaves no PID file, and is ignored.
+
+Installed as /usr/lib/fournines/copy_guard.py. Standard library only.
 """
 
 from __future__ import annotations
@@ -20,13 +20,13 @@ from pathlib import Path
 UNIT, BRICK = "glusterd.service", "glusterfsd"
 DAEMON, BRICKS = Path("/run/glusterd.pid"), Path("/run/gluster/vols")
 POLL_S = 2.0
-AGAIN_S = 60.0   # a brick on a broken disk dies as often as it is started
+AGAIN_S = 60.0   # a brick on a broken disk dies after every start
 RESTART_TIMEOUT_S = 700
 
 
 def has_died(daemon: Path, brick: Path) -> bool:
-    """Whether a brick that the glusterd of now has started is gone; both are files with a process's number.
-    One of an earlier glusterd is none: this one starts its own as soon as it has reached a peer."""
+    """Whether a brick that the running glusterd started is gone. Both arguments are PID files. An older brick
+    does not count, because glusterd starts its own once it has reached a peer."""
     try:
         number = brick.read_text(encoding="ascii").strip()
         if not number.isdigit() or brick.stat().st_mtime_ns <= daemon.stat().st_mtime_ns:
@@ -40,7 +40,7 @@ def has_died(daemon: Path, brick: Path) -> bool:
 
 
 def main(arguments: list[str]) -> int:
-    """Watches until it is ended. Seen once may be the moment in which glusterd ends it."""
+    """Poll forever. A brick must be dead twice, because glusterd may just be stopping it."""
     (volume,) = arguments
     was_dead = False
     while True:

@@ -1,12 +1,12 @@
 #!/usr/bin/python3
-"""The replicated directory of images on one node: its mount, and what this node alone can know of it.
+"""Manage and report this node's mount of the images volume.
 
-    images_volume.py prepare   before the mount: clear away a dead one, close the directory below it
-    images_volume.py ready     after the mount: wait until it is there, give it to Glance
-    images_volume.py facts     what is known here, as one JSON object
-    images_volume.py reached N before the volume is made: wait until glusterd here has reached all N members
+    images_volume.py prepare    before mounting: remove a dead mount, make the mount point read-only
+    images_volume.py ready      after mounting: wait for the mount, and give it to Glance
+    images_volume.py facts      print the local state as a JSON object
+    images_volume.py reached N  wait until glusterd is connected to all N members
 
-Shipped as /usr/lib/fournines/images_volume.py; standard library only.
+Installed as /usr/lib/fournines/images_volume.py. Standard library only.
 """
 
 from __future__ import annotations
@@ -38,18 +38,17 @@ def is_mounted(path: str, mountinfo: str) -> bool:
 
 
 def pending(names: Sequence[str]) -> int:
-    """How many files wait to be healed, from the names in a brick's index: the link that is always there, and
-    one more name for each file. Pure."""
+    """The number of files that need healing. A brick's index has one name per file, and a base link."""
     return sum(not name.startswith("xattrop-") for name in names)
 
 
 def connected(private: Sequence[str]) -> int:
-    """To how many copies the client is connected, from what its ``.meta`` directory says of each. Pure."""
+    """The number of connected bricks, from the client's ``.meta`` directory."""
     return sum(bool(re.search(r"^connected = 1$", text, re.MULTILINE)) for text in private)
 
 
 def facts(volume: str, mount: str, brick: str) -> dict[str, object]:
-    """What is known here. ``options`` are those that were set; ``copies`` counts copies within reach."""
+    """The local state. ``options`` are those that were set, and ``copies`` counts connected bricks."""
     info = GLUSTERD / "vols" / volume / "info"
     known = stored(info.read_text(encoding="utf-8")) if info.exists() else {}
     peers = [stored(path.read_text(encoding="utf-8")) for path in sorted((GLUSTERD / "peers").glob("*"))]
@@ -66,13 +65,13 @@ def facts(volume: str, mount: str, brick: str) -> dict[str, object]:
 
 
 def in_reach(listed: str) -> int:
-    """How many members are connected, this one included, of what ``gluster pool list`` prints. Pure."""
+    """The number of connected members, this one included, from ``gluster pool list``."""
     return sum(line.split()[-1:] == ["Connected"] for line in listed.splitlines()[1:])
 
 
 def reached(members: int) -> None:
-    """Members know of one another before they have connected, and a volume is refused until all have."""
-    import subprocess  # here: see ``prepare``
+    """Wait for the connections. Peers are listed earlier, but creating a volume fails until then."""
+    import subprocess  # imported late, see ``prepare``
 
     deadline = time.monotonic() + REACHED_WITHIN_S
     while True:
@@ -81,14 +80,15 @@ def reached(members: int) -> None:
         if in_reach(listed) >= members:
             return
         if time.monotonic() > deadline:
-            raise SystemExit(f"after {REACHED_WITHIN_S:g} s not {members} members are in reach:\n{listed}")
+            raise SystemExit(f"fewer than {members} members are connected after {REACHED_WITHIN_S:g} "
+                             f"s:\n{listed}")
         time.sleep(0.2)
 
 
 def prepare(mount: str) -> None:
-    """A client that died leaves a mount that answers nobody. The directory below is closed, so that nobody
-    writes images to this node alone while nothing is mounted."""
-    import subprocess  # here: every plan asks for the facts, which do without
+    """Remove the mount of a dead client. Make the mount point read-only, so that no image is written to this
+    node alone while nothing is mounted."""
+    import subprocess  # imported late: facts, which every plan runs, does not need it
 
     while is_mounted(mount, Path("/proc/self/mountinfo").read_text(encoding="utf-8")):
         subprocess.run(["umount", "--lazy", mount], check=True, timeout=30)
@@ -98,7 +98,7 @@ def prepare(mount: str) -> None:
 
 
 def ready(mount: str, owner: str) -> None:
-    """Wait for the mount, whose root then belongs to ``owner``: on all nodes, since it is one volume."""
+    """Wait for the mount, and give the volume's root to ``owner``."""
     deadline = time.monotonic() + MOUNTED_WITHIN_S
     while not is_mounted(mount, Path("/proc/self/mountinfo").read_text(encoding="utf-8")):
         if time.monotonic() > deadline:
@@ -123,7 +123,7 @@ def main(arguments: Sequence[str]) -> None:
         case ["reached", count]:
             reached(int(count))
         case _:
-            raise SystemExit("say prepare, ready, facts or reached N")
+            raise SystemExit("usage: prepare | ready | facts | reached N")
 
 
 if __name__ == "__main__":

@@ -1,12 +1,10 @@
--- Keeps all sessions of a backend with the member that its stick table points to, where that has one entry
--- for everybody.
+-- Keeps all sessions of a backend on the server in its single-entry stick table.
 --
--- Who is marked down loses its sessions by itself. But the entry also changes while both members are up: a
--- HAProxy that had the address as well, and could not reach this one, says on its return whom it chose last.
--- New sessions go there from then on; those of before would stay for as long as their pools keep them, and
--- two databases take the writes.
+-- A server that is marked down loses its sessions anyway. But the entry can also change while both servers are
+-- up: a HAProxy that held the VIP during a partition shares its own choice when it returns. New sessions go
+-- there, while pooled ones would stay on the old server, and two databases would take writes.
 --
--- HAProxy loads it (lua-load). Shipped as /usr/lib/fournines/one_member.lua.
+-- HAProxy loads it with lua-load. Installed as /usr/lib/fournines/one_member.lua.
 
 local PAUSE_S = 1
 local KEY = "1"   -- stick on int(1)
@@ -34,8 +32,8 @@ core.register_task(function()
         for name, backend in pairs(core.backends) do
             local entry = backend.stktable and backend.stktable:lookup(KEY)
             local member = entry and entry.server_key
-            -- Two looks that say the same: an entry that changes to and fro must not end sessions each time.
-            -- A choice that found no room in the table is not in it: then the entry's member is down.
+            -- Two polls must agree, so that a flapping entry does not close sessions each time.
+            -- If a full table could not record a new choice, the entry's server is down.
             if member and member == before[name] and is_up(backend.servers[member]) then
                 gather(backend, name, member)
             end

@@ -1,11 +1,11 @@
 #!/usr/bin/python3
-"""Addresses around Keepalived's life, run by its unit.
+"""Prepare for Keepalived and clean up after it. Run by its unit.
 
-    vip_addresses.py prepare NETWORK=ADDRESS ...   note which interface has this node's address in each
-    vip_addresses.py release VIP ...               take VIPs away from whichever interface has them
+    vip_addresses.py prepare NETWORK=ADDRESS ...   record the interface that has each address
+    vip_addresses.py release VIP ...               remove the VIPs from all interfaces
 
-A Keepalived that was killed leaves its VIPs behind, and another node takes them within a second: two holders,
-until somebody removes them here. Shipped as /usr/lib/fournines/vip_addresses.py.
+A killed Keepalived leaves its VIPs behind, and another node takes them within a second. Without the release
+there would be two holders. Installed as /usr/lib/fournines/vip_addresses.py.
 """
 
 from __future__ import annotations
@@ -18,12 +18,12 @@ from pathlib import Path
 
 INTERFACES = Path("/run/fournines/interfaces")
 STATES = Path("/run/fournines/vrrp")
-WITNESS_NOTES = Path("/run/fournines/witness")   # Keepalived tracks no file whose folder is missing
+WITNESS_NOTES = Path("/run/fournines/witness")   # Keepalived cannot track a file in a missing directory
 IP_TIMEOUT_S = 5
 
 
 def interfaces_by_address() -> dict[str, list[tuple[str, int]]]:
-    """IPv4 address -> (interface, prefix length) of each that has it."""
+    """The interfaces and prefix lengths of each IPv4 address."""
     said = subprocess.run(["ip", "-j", "-4", "address", "show"], check=True, capture_output=True,
                           timeout=IP_TIMEOUT_S).stdout
     found: dict[str, list[tuple[str, int]]] = {}
@@ -34,7 +34,7 @@ def interfaces_by_address() -> dict[str, list[tuple[str, int]]]:
 
 
 def prepare(networks: dict[str, str]) -> int:
-    """Write the lines that keepalived.conf includes; 1 while an address is not there yet."""
+    """Write the lines that keepalived.conf includes. Returns 1 if an address is not up yet."""
     known = interfaces_by_address()
     missing = [f"{address} ({network})" for network, address in networks.items() if address not in known]
     if missing:
@@ -52,7 +52,7 @@ def prepare(networks: dict[str, str]) -> int:
 
 
 def release(vips: list[str]) -> int:
-    """Remove the VIPs, and what Keepalived last said of itself; 1 where one could not be removed."""
+    """Remove the VIPs and the recorded VRRP states. Returns 1 if a VIP could not be removed."""
     shutil.rmtree(STATES, ignore_errors=True)
     STATES.mkdir(parents=True)
     known = interfaces_by_address()

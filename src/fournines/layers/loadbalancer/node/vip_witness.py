@@ -1,14 +1,14 @@
 #!/usr/bin/python3
-"""Keeps a second node from having a VIP: tells the other controllers whose VRRP adverts arrive here.
+"""The VRRP quorum daemon: prevents two holders of a VIP by reporting which adverts arrive at each node.
 
     vip_witness.py SETTINGS.json
 
-Keepalived takes an address after three adverts that it did not hear, and keeps it whoever hears its own. Half
-an advert sooner, this makes it stand aside (``track_file``) where that would make two owners: a holder that
-no majority hears, a backup that hears no majority, a backup whose peers still hear the holder. It elects
-nobody and adds no address. A peer that has said farewell, or nothing for long, is no reason for anything:
-without witnesses VRRP is as it always is. Decision 78.
-Shipped as /usr/lib/fournines/vip_witness.py; standard library only.
+Keepalived takes a VIP after three missed adverts, and keeps it even if no peer hears its own. Half an advert
+earlier, this daemon puts it into FAULT (``track_file``) on a holder that no majority hears, on a backup that
+hears no majority, and on a backup whose peers still hear the holder. It elects no node and adds no address. A
+peer daemon that has shut down or is long silent is ignored, which leaves plain VRRP.
+
+Installed as /usr/lib/fournines/vip_witness.py. Standard library only.
 """
 
 from __future__ import annotations
@@ -30,34 +30,35 @@ from typing import Any, NoReturn
 
 FOLDER = Path("/run/fournines/witness")
 VRRP, ADVERT_V3 = 112, 0x31   # RFC 5798: the IP protocol; version and type
-# In adverts. A cut may come one advert after the last that passed, and must be known when its lease ends.
+# In advert intervals. A cut may come one interval after the last advert, and must be detected when that
+# advert's lease ends.
 REPORT_EVERY, SILENT_AFTER = 0.5, 1.25
-LONGEST_LEASE_S = 3 * 40.95   # an advert can tell of no longer interval
-PRIORITY = 19                 # behind Keepalived
-AT_ONCE = 64                  # packets of one socket, so that a flood does not keep this from deciding
+LONGEST_LEASE_S = 3 * 40.95   # the longest interval that an advert can carry
+PRIORITY = 19                 # just below Keepalived's
+AT_ONCE = 64                  # packets per socket and round, so that a flood cannot delay decisions
 NEVER = -math.inf
 
 
 @dataclass
 class Stance:
-    """Whether this node stands aside from one VIP, by what it has heard. Pure; moments are of one monotonic
-    clock. ``peers``: address in the VIP's network -> name, of the others that can hold it."""
+    """Decides whether this node must yield one VIP. No I/O, and all times are monotonic."""
 
     name: str
     address: str
     router_id: int
     peers: Mapping[str, str]
+    """The names of the other possible holders, by their address in the VIP's network."""
     node: str
     advert_s: float
-    leases: dict[str, float] = field(default_factory=dict)    # whose advert came -> until when it counts
-    vouched: dict[str, float] = field(default_factory=dict)   # peer -> until when one of ours counts there
-    elsewhere_s: float = NEVER                                # until when another's counts at some peer
+    leases: dict[str, float] = field(default_factory=dict)    # sender -> expiry of its last advert
+    vouched: dict[str, float] = field(default_factory=dict)   # peer -> expiry of our last advert there
+    elsewhere_s: float = NEVER                                # expiry of another node's advert at any peer
     confirmed: bool = False
-    aside: str = ""   # why
+    aside: str = ""   # the reason for yielding, or empty
     aside_since_s: float = NEVER
 
     def told(self, peer: str, left_s: Mapping[str, float], now_s: float) -> None:
-        """A peer's report: for how much longer the last advert of each node counts there."""
+        """Record a peer's report: the remaining lease of each node's last advert there."""
         for holder, lasts_s in left_s.items():
             if holder == self.node:
                 self.vouched[peer] = max(self.vouched.get(peer, NEVER), now_s + lasts_s)
@@ -65,10 +66,10 @@ class Stance:
                 self.elsewhere_s = max(self.elsewhere_s, now_s + lasts_s)
 
     def decide(self, heard: Mapping[str, float], now_s: float, *, holds: bool, informed: bool) -> None:
-        """``heard``: peer that counts -> when it last reported. Who is not ``informed`` has just begun, or
-        stood still itself, and takes nobody's silence for a reason."""
+        """``heard`` has the time of each live peer's last report. A daemon is not ``informed`` just after it
+        started or stalled, and then does not yield."""
         voters = {peer: heard[peer] for peer in self.peers.values() if peer in heard}
-        # Where adverts never pass (a firewall), every holder would let go in turn, and nobody serve.
+        # If adverts never pass (a firewall), every holder would yield in turn, and none would serve.
         self.confirmed = self.confirmed and holds and bool(voters)
         reason = self._as_holder(voters, now_s) if holds else self._as_backup(voters, now_s)
         if reason and informed and not self.aside:
@@ -86,9 +87,10 @@ class Stance:
     def _as_backup(self, voters: Mapping[str, float], now_s: float) -> str:
         if any(until_s > now_s for until_s in self.leases.values()):
             return ""
-        # The last advert of a dead holder ends at about the same moment everywhere; a later one does not.
+        # A dead holder's last advert expires at about the same time everywhere. A later expiry means that it
+        # is alive.
         if self.elsewhere_s > now_s + self.advert_s / 2:
-            return "others hear a holder that it does not"
+            return "peers hear a holder that this node does not"
         silent = [peer for peer, at_s in voters.items() if now_s - at_s > SILENT_AFTER * self.advert_s]
         return f"{' and '.join(silent)} are not heard" if self._no_majority_without(silent) else ""
 
@@ -97,7 +99,7 @@ class Stance:
 
 
 def advert_of(packet: bytes) -> tuple[int, float] | None:
-    """Router id and interval in seconds, from an IP packet; None where it has no advert of VRRPv3."""
+    """The router id and the interval in seconds from an IP packet, or None if it is no VRRPv3 advert."""
     body = packet[(packet[0] & 0xF) * 4:]
     if len(body) < 8 or body[0] != ADVERT_V3:
         return None
@@ -105,7 +107,7 @@ def advert_of(packet: bytes) -> tuple[int, float] | None:
 
 
 def report_of(datagram: bytes) -> dict[str, dict[str, float]] | None:
-    """VIP -> node -> seconds; empty for a farewell, None for what is no report."""
+    """Remaining leases by VIP and node. Empty for a shutdown notice, and None if it is invalid."""
     try:
         return {vip: {node: float(left_s) for node, left_s in leases.items() if 0 < left_s < LONGEST_LEASE_S}
                 for vip, leases in json.loads(datagram).items()}
@@ -114,7 +116,8 @@ def report_of(datagram: bytes) -> dict[str, dict[str, float]] | None:
 
 
 def has(address: str) -> bool:
-    """A node may bind any address (ip_nonlocal_bind), but has a way only from its own. Nothing is sent."""
+    """Whether the node has the address. Any address can be bound (ip_nonlocal_bind), but only a local one can
+    be connected from. Nothing is sent."""
     with suppress(OSError), socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
         probe.bind((address, 0))
         probe.connect((address, 9))
@@ -123,7 +126,8 @@ def has(address: str) -> bool:
 
 
 def remove(address: str) -> None:
-    """From whichever interface has it. By rtnetlink(7): a busy node starts no process in half an advert."""
+    """Remove the address from all interfaces. This uses rtnetlink(7), because a busy node cannot start a
+    process within half an advert."""
     rtm_deladdr, request, ifa_local = 21, 1, 2
     with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE) as kernel:
         for index, _ in socket.if_nameindex():
@@ -133,14 +137,14 @@ def remove(address: str) -> None:
 
 
 def bound(kind: int, protocol: int, address: str, port: int) -> socket.socket:
-    """One that never blocks."""
+    """A bound, non-blocking socket."""
     made = socket.socket(socket.AF_INET, kind | socket.SOCK_NONBLOCK, protocol)
     made.bind((address, port))
     return made
 
 
 def waiting(link: socket.socket) -> Iterator[tuple[bytes, str]]:
-    """What has come, and from which address."""
+    """The pending packets with their senders."""
     for _ in range(AT_ONCE):
         try:
             content, (sender, _port) = link.recvfrom(65535)
@@ -150,7 +154,7 @@ def waiting(link: socket.socket) -> Iterator[tuple[bytes, str]]:
 
 
 class Witness:
-    """The sockets and files around the stances; ``settings`` as the layer's witness.py writes them."""
+    """The daemon's sockets and files. The layer's witness.py renders ``settings``."""
 
     def __init__(self, settings: Mapping[str, Any]) -> None:
         self._port, self._advert_s = settings["port"], settings["advert_s"]
@@ -166,7 +170,7 @@ class Witness:
         self._noted: dict[str, str] = {}
 
     def watch(self) -> NoReturn:
-        """It listens for a lease before it says anything: that it has heard nobody would count."""
+        """The main loop. It listens for one lease before its first report, because an empty report counts."""
         lease_s, period_s = self._lease_adverts * self._advert_s, REPORT_EVERY * self._advert_s
         due_s = report_s = alive_s = time.monotonic()
         speaks_s = informed_s = due_s + lease_s
@@ -197,11 +201,12 @@ class Witness:
         datagram = json.dumps(leases).encode()
         for link, peers in self._links.items():
             for address in peers:
-                with suppress(OSError):   # a link that is down; the peer learns of it by the silence
+                with suppress(OSError):   # the link is down, which the peer detects from the silence
                     link.sendto(datagram, (address, self._port))
 
     def _hear_adverts(self, tap: socket.socket, now_s: float) -> int:
-        """How many. Each counts by its own interval, as for Keepalived: nodes differ while that changes."""
+        """Returns the number of adverts. Each uses its own interval, which differs between nodes during a
+        rolling change."""
         count = 0
         for packet, sender in waiting(tap):
             router_id, interval_s = advert_of(packet) or (None, 0.0)
@@ -227,14 +232,14 @@ class Witness:
             before, holds = stance.aside, has(stance.address)
             stance.decide(heard, now_s, holds=holds, informed=informed)
             self._note(f"{stance.name}.aside", "1" if stance.aside else "0")
-            if stance.aside and holds:   # a Keepalived that hangs reads no file
+            if stance.aside and holds:   # a hung Keepalived would not read the file
                 for address in (stance.address, *self._followers.get(stance.name, ())):
                     remove(address)
             if stance.aside != before:
-                what = f"stands aside: {stance.aside}" if stance.aside else "takes part again"
+                what = f"yields the VIP: {stance.aside}" if stance.aside else "may hold the VIP again"
                 news.append(f"{stance.name}: {stance.node} {what}")
         self._note("unheard", " ".join(sorted(self._peers - heard.keys())))
-        if news:   # last: the journal may make it wait
+        if news:   # last, because the journal may block
             print(*news, sep="\n", flush=True)
 
     def _note(self, name: str, line: str) -> None:
@@ -246,27 +251,27 @@ class Witness:
 
 
 def tell_systemd() -> None:
-    """That this runs, and does not hang: sd_notify(3). Nobody waits for a systemd that is busy."""
+    """Report readiness and feed the watchdog (sd_notify(3)), without blocking."""
     with suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK) as link:
         link.sendto(b"READY=1\nWATCHDOG=1", os.environ.get("NOTIFY_SOCKET", ""))
 
 
 def main(arguments: list[str]) -> int:
-    """Until SIGTERM."""
+    """Run until SIGTERM."""
     if len(arguments) != 1:
         print(__doc__, file=sys.stderr)
         return 2
     witness = Witness(json.loads(Path(arguments[0]).read_bytes()))
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
-    try:   # only now: the start of Python is nothing that others should wait for
+    try:   # only now: Python's start-up needs no real-time priority
         os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(PRIORITY))
     except PermissionError:
-        print("real-time scheduling is refused: on a busy node this may be late", flush=True)
+        print("real-time scheduling was refused: decisions may be late on a busy node", flush=True)
     try:
         witness.watch()
     finally:
         witness.report({})
-        os.sched_setscheduler(0, os.SCHED_OTHER, os.sched_param(0))   # nor is its end
+        os.sched_setscheduler(0, os.SCHED_OTHER, os.sched_param(0))   # nor does its exit
 
 
 if __name__ == "__main__":

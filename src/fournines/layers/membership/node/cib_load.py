@@ -1,13 +1,12 @@
 #!/usr/bin/python3
-"""Compares Pacemaker's configuration with the wanted one, previews the change, and makes it in one piece.
+"""Compare Pacemaker's configuration with the desired one, preview the change, and load it atomically.
 
-Usage: cib_load.py compare|load early|load whole, with {"early": XML, "whole": XML} on standard input; or
-cib_load.py release, which only takes out what counts on a watchdog.
+Usage: cib_load.py compare|load early|load whole, with {"early": XML, "whole": XML} on standard input.
+cib_load.py release only removes the watchdog settings.
 
-Ours are the cluster's properties, defaults, resources, constraints and fencing levels. Left alone are what
-Pacemaker writes itself, nodes with their attributes (a standby), the constraints by which DRBD keeps a peer
-with old data from being promoted, and that a resource is not managed, or in maintenance. The change is a
-patch that applies only to the version that was read.
+It manages properties, defaults, resources, constraints and fencing levels. It keeps what Pacemaker writes
+itself, node attributes such as standby, DRBD's fencing constraints, and the unmanaged or maintenance state of
+resources. The change is a patch that applies only to the version that was read.
 """
 
 import copy
@@ -25,12 +24,12 @@ from xml.etree.ElementTree import Element, SubElement
 OWN_PROPERTIES = {"have-watchdog", "dc-version", "cluster-infrastructure", "cluster-name", "last-lrm-refresh",
                   "maintenance-mode"}
 SETS = ("meta_attributes", "instance_attributes", "utilization")
-# By these an operator keeps Pacemaker from a resource, a group or a clone: whoever ended that for him would
-# start a database on files that are half restored.
+# An operator sets these to keep Pacemaker away from a resource. Removing them could start a database on
+# half-restored files.
 HANDS_OFF = ("is-managed", "maintenance")
 FOREIGN_CONSTRAINTS = ("drbd-fence-by-handler-",)
 SECTIONS = ("crm_config", "resources", "constraints", "fencing-topology", "rsc_defaults", "op_defaults")
-CHANGED_MEANWHILE = ("Update was older", "Application of an update diff failed")   # as cibadmin says it
+CHANGED_MEANWHILE = ("Update was older", "Application of an update diff failed")   # cibadmin's messages
 ATTEMPTS, PAUSE_S = 20, 0.5
 
 
@@ -45,7 +44,7 @@ def main() -> int:
 
 
 def compare(wanted: dict[str, Element]) -> dict[str, object]:
-    """What differs from each of the wanted ones, and what Pacemaker would do about the whole."""
+    """The differences from each desired configuration, and a preview for the complete one."""
     now = query()
     found = {name: differences(now, want) for name, want in wanted.items()}
     actions = preview(merged(now, wanted["whole"])) if found["whole"] else []
@@ -53,14 +52,14 @@ def compare(wanted: dict[str, Element]) -> dict[str, object]:
 
 
 def digest(cib: Element) -> str:
-    """Of all of its configuration, ours or not, in whichever way the XML is written."""
+    """A hash of the entire configuration, independent of XML formatting."""
     text = "".join(ElementTree.tostring(each, encoding="unicode") for each in cib.iterfind("configuration"))
     return hashlib.sha256(ElementTree.canonicalize(text, strip_text=True).encode()).hexdigest()[:12]
 
 
 def load(wanted: dict[str, Element], which: str) -> int:
-    """Bring the wanted configuration in force; nothing where it is. Where anything that only the whole has is
-    there already, ``early`` is the whole: services that run are not taken away to be brought back."""
+    """Load the desired configuration if it differs. If any service of ``whole`` is already configured,
+    ``early`` loads ``whole``, so that running services are not removed."""
     late = set(resources_of(wanted["whole"])) - set(resources_of(wanted["early"]))
 
     def changed(now: Element) -> Element | None:
@@ -71,22 +70,22 @@ def load(wanted: dict[str, Element], which: str) -> int:
 
 
 def release() -> int:
-    """Before sbd goes: no lost member may be taken for reset by a watchdog that it no longer has. A Pacemaker
-    that does not run counts on nothing, and would not go on without sbd if the others still did."""
+    """Remove the watchdog settings before sbd stops, so that no lost member is assumed to be reset. A stopped
+    Pacemaker needs no change, and would refuse to run without sbd if the others still relied on it."""
     if subprocess.run(["systemctl", "is-active", "--quiet", "pacemaker.service"]).returncode:
         return 0
     return bring(without_watchdog)
 
 
 def bring(changed: Callable[[Element], Element | None]) -> int:
-    """In force what this makes of what is; None where that is right."""
+    """Apply ``changed`` to the running configuration. It returns None if there is nothing to do."""
     for _attempt in range(ATTEMPTS):
         now = query()
         want = changed(now)
         if want is None:
             return 0
         if now.get("have-quorum") != "1" or not now.get("dc-uuid"):
-            print("this node is in no quorate cluster with an elected controller", file=sys.stderr)
+            print("this node has no quorum, or no DC is elected", file=sys.stderr)
             return 1
         problem = replace(now, want)
         if not problem:
@@ -94,13 +93,13 @@ def bring(changed: Callable[[Element], Element | None]) -> int:
         if not any(words in problem for words in CHANGED_MEANWHILE):
             print(problem, file=sys.stderr)
             return 1
-        time.sleep(PAUSE_S)   # somebody else has changed it meanwhile: look again
-    print(f"the configuration was changed by others {ATTEMPTS} times meanwhile", file=sys.stderr)
+        time.sleep(PAUSE_S)   # a concurrent change: read it again
+    print(f"the configuration was changed concurrently {ATTEMPTS} times", file=sys.stderr)
     return 1
 
 
 def read(text: str) -> Element:
-    """Of root's own tools and of whoever sent this script: nobody's to distrust."""
+    """Parse trusted XML: it comes from root's tools or from the operator."""
     return ElementTree.fromstring(text)  # noqa: S314
 
 
@@ -112,7 +111,7 @@ def query() -> Element:
 
 
 def replace(now: Element, want: Element) -> str:
-    """Check and apply; empty, or what went wrong."""
+    """Validate and apply. Returns the error, or an empty string."""
     problem = objection(want)
     if problem:
         return problem
@@ -129,8 +128,8 @@ def replace(now: Element, want: Element) -> str:
 
 
 def objection(want: Element) -> str:
-    """What Pacemaker has against the configuration, whatever runs now: that something still runs which it no
-    longer has would be a warning, and nothing could ever be taken out."""
+    """Pacemaker's objection to the configuration, or empty. The status is left out, because a removed
+    resource that still runs would cause a warning and could never be removed."""
     judged = copy.deepcopy(want)
     for name in ("configuration/nodes", "status"):
         for part in judged.findall(name):
@@ -149,7 +148,7 @@ def preview(want: Element) -> list[str]:
 
 
 def asked(tool: str, cib: Element, *options: str) -> subprocess.CompletedProcess[str]:
-    """What one of Pacemaker's tools says of a configuration that is not in force."""
+    """Run one of Pacemaker's tools on a configuration that is not loaded."""
     with tempfile.NamedTemporaryFile("w", suffix=".xml") as file:
         file.write(ElementTree.tostring(cib, encoding="unicode"))
         file.flush()
@@ -173,7 +172,7 @@ def resources_of(cib: Element) -> list[str]:
 
 
 def differences(now: Element, want: Element) -> list[str]:
-    """In words: what is missing, what is too many, what is otherwise."""
+    """The new, left-over and changed parts, in words."""
     have, wish = canonical(now), canonical(want)
     changes = [f"{name} is new" for name in wish if name not in have]
     changes += [f"{name} is left over" for name in have if name not in wish]
@@ -182,8 +181,7 @@ def differences(now: Element, want: Element) -> list[str]:
 
 
 def canonical(cib: Element) -> dict[str, object]:
-    """Every part that is ours, by name, in a form that does not depend on order or on ids that only XML
-    needs."""
+    """Every managed part by name, independent of order and of ids that only XML needs."""
     parts: dict[str, object] = {}
     for name in ("crm_config", "rsc_defaults", "op_defaults"):
         for pair in section(cib, name).iter("nvpair"):
@@ -201,7 +199,7 @@ def foreign(element: Element) -> bool:
 
 
 def reduced(element: Element) -> list[object]:
-    """Ids of sets, pairs and operations say nothing; the order of a group's members does."""
+    """Ignores the ids of sets, pairs and operations. Keeps the order of a group's members."""
     named = element.tag in ("primitive", "group", "clone", "bundle")
     attributes = sorted((name, value) for name, value in element.items() if named or name != "id")
     children = [reduced(each) for each in element if not says_nothing(each)]
@@ -209,8 +207,8 @@ def reduced(element: Element) -> list[object]:
 
 
 def says_nothing(part: Element) -> bool:
-    """Of what is wanted: an operator's word that is left alone, or a set with nothing else in it, as
-    crm_resource leaves behind."""
+    """Whether the comparison ignores a part: an operator's setting that is kept, or a set that has nothing
+    else, as crm_resource leaves behind."""
     return all(map(says_nothing, part)) if part.tag in SETS else part.get("name") in HANDS_OFF
 
 
@@ -225,7 +223,7 @@ def without_watchdog(now: Element) -> Element | None:
 
 
 def following(now: Element) -> Element:
-    """The next version of what is in force, or the patch would be none."""
+    """A copy with the next epoch, which a patch requires."""
     result = copy.deepcopy(now)
     result.set("epoch", str(int(now.get("epoch", "0")) + 1))
     result.set("num_updates", "0")
@@ -233,7 +231,7 @@ def following(now: Element) -> Element:
 
 
 def merged(now: Element, want: Element) -> Element:
-    """What is in force, with our sections replaced."""
+    """The running configuration with the managed sections replaced."""
     result = following(now)
     configuration = result.find("configuration")
     assert configuration is not None
@@ -258,7 +256,7 @@ def merged(now: Element, want: Element) -> Element:
 
 
 def keep_hands_off(old: Element, new: Element) -> None:
-    """What Pacemaker is not to touch now it does not touch afterwards, in whatever group it is then."""
+    """Keep resources unmanaged or in maintenance, even if they move to another group."""
     told = {each.get("id"): [pair for pair in each.iterfind("meta_attributes/nvpair")
                              if pair.get("name") in HANDS_OFF] for each in old.iter()}
     for each in list(new.iter()):

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
-"""Tells a Pacemaker that never ran how long it waits for others before it elects its controller.
+"""Set dc-deadtime before Pacemaker's first start, when it would otherwise wait 20 s to elect a DC.
 
-Usage: cib_seed.py 5s. What it finds when it first starts is a configuration with that and nothing else; it
-would wait for 20 s. Where there is a configuration, nothing is done. Pacemaker's own tools write it.
+Usage: cib_seed.py 5s. It creates an otherwise empty configuration with Pacemaker's own tools, and does
+nothing if one exists.
 """
 
 import os

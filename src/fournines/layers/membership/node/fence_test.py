@@ -1,8 +1,8 @@
 #!/usr/bin/python3
-"""Asks every fencing device for the power of its node, as Pacemaker will, and keeps when each last answered.
+"""Query the power status through every fencing device, and record each success.
 
 Usage: fence_test.py test (with {"devices": [{"name", "node", "agent", "digest", "parameters"}], "timeout_s"}
-on standard input) or fence_test.py report. A device that is against this very node is left to the others.
+on standard input) or fence_test.py report. Devices that target this node are tested by the other nodes.
 """
 
 import json
@@ -38,7 +38,7 @@ def main() -> int:
 
 
 def ask(device: dict[str, Any], timeout_s: float) -> str:
-    """Empty, or why the device fails the test. Parameters go by standard input: others may read an argv."""
+    """Why the device fails the test, or empty. Parameters go to standard input, because argv is public."""
     lines = "".join(f"{name}={value}\n" for name, value in device["parameters"].items())
     what = f"{device['name']} ({device['agent']} against {device['node']})"
     try:

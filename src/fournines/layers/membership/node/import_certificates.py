@@ -1,9 +1,9 @@
 #!/usr/bin/python3
-"""Puts key and certificates into the database in which Corosync's quorum device looks for them (NSS).
+"""Import a key and certificates into the NSS database of Corosync's quorum device.
 
-Usage: import_certificates.py arbitrator|member FILE, a PEM file of private key, certificate and the
-certificate of the authority. The database is made anew beside the old one and takes its place whole; a note
-in it says of which file it was made.
+Usage: import_certificates.py arbitrator|member FILE, where FILE is a PEM bundle of private key, certificate
+and CA certificate. A new database is built beside the old one and replaces it. A marker file in it holds the
+bundle's hash.
 """
 
 import grp
@@ -20,7 +20,7 @@ from pathlib import Path
 NOTE = "fournines"
 AUTHORITY = "QNet CA"
 BLOCK = re.compile(r"-----BEGIN ([A-Z ]+)-----\n.*?\n-----END \1-----\n", re.DOTALL)
-# Where each looks, what its own certificate is called there, what the authority is trusted for, who reads it.
+# By role: the database, the certificate's nickname, the CA's trust flags, and the group that reads it.
 PLACES = {
     "arbitrator": (Path("/etc/corosync/qnetd/nssdb"), "QNetd Cert", "CT,,", "coroqnetd"),
     "member": (Path("/etc/corosync/qdevice/net/nssdb"), "Cluster Cert", "CT,c,c", "root"),
@@ -47,23 +47,23 @@ def main() -> int:
 
 
 def foreign(place: Path) -> str:
-    """Empty, or who would lose their arbitrator: qnetd keeps what it has signed for others beside its key."""
+    """An error if this qnetd already serves other clusters, whose certificates it keeps beside its key."""
     others = sorted(path.stem.removeprefix("cluster-") for path in place.glob("cluster-*.crt"))
     if not others or (place / NOTE).exists():
         return ""
-    return (f"{place} holds certificates for {', '.join(others)}: leave it as it is, and write its address "
-            "as arbitrator of layer membership instead of a node")
+    return (f"{place} holds certificates for {', '.join(others)}: keep this qnetd, and set its address as "
+            "arbitrator of layer membership instead of listing it as a node")
 
 
 def make(database: Path, content: str, name: str, trust: str) -> str:
-    """A new database; empty, or what is wrong with the certificates."""
+    """Create a database. Returns the error, or an empty string."""
     blocks = [(found[1], found[0]) for found in BLOCK.finditer(content)]
     keys = [text for kind, text in blocks if kind.endswith("PRIVATE KEY")]
     certificates = [text for kind, text in blocks if kind == "CERTIFICATE"]
     roots = [text for text in certificates if signed_by_itself(text)]
     if len(keys) != 1 or len(roots) != 1 or len(certificates) < 2:
-        return (f"{len(keys)} private keys, {len(certificates)} certificates, {len(roots)} of them of an "
-                "authority: there have to be a key, its certificate, and that of the authority")
+        return (f"found {len(keys)} private keys and {len(certificates)} certificates, {len(roots)} of them "
+                "self-signed: expected a key, its certificate and the CA's certificate")
     database.mkdir()
     inside, outside = database / "pwdfile.txt", database.parent / "password"
     inside.write_text("\n")
@@ -91,7 +91,7 @@ def signed_by_itself(certificate: str) -> bool:
 
 
 def give(database: Path, group: int) -> None:
-    """To root; its group may read it."""
+    """Make it root's, and readable by the group."""
     for path in (database, *database.iterdir()):
         os.chown(path, 0, group)
         path.chmod(0o750 if path.is_dir() else 0o640)

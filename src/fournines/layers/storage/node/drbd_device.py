@@ -1,17 +1,17 @@
 #!/usr/bin/python3
-"""DRBD's devices on this node: tells about them, and makes them where nothing is that could be lost.
+"""Report on this node's DRBD devices, and create them where no data can be lost.
 
-    drbd_device.py facts            a JSON object: each device by name, see ``facts_of``
-    drbd_device.py create NAME      writes DRBD's metadata to a blank disk, or behind a file system to adopt
-    drbd_device.py attach NAME      attaches a new disk to the running device
-    drbd_device.py up NAME          attaches and connects it
-    drbd_device.py adjust NAME      puts its configuration in force while it is in use
-    drbd_device.py equal NAME       takes both sides for equal, which they are by ``zeroed``; once ever
-    drbd_device.py first NAME       makes this node's side the one that the other is filled from; once ever
-    drbd_device.py format NAME      makes its file system, if the device is blank from end to end
-    drbd_device.py split NAME keep|discard     after split brain: this side's data stay, or are replaced
+    drbd_device.py facts         print a JSON object of the devices by name, see ``facts_of``
+    drbd_device.py create NAME   write metadata to a blank disk, or behind a file system to adopt
+    drbd_device.py attach NAME   attach a new disk to the running device
+    drbd_device.py up NAME       attach and connect
+    drbd_device.py adjust NAME   apply the configuration to the running device
+    drbd_device.py equal NAME    declare two new, zeroed replicas in sync
+    drbd_device.py first NAME    make this replica the source of the first synchronisation
+    drbd_device.py format NAME   make the file system, if the whole device is blank
+    drbd_device.py split NAME keep|discard   keep or replace this replica's data after a split-brain
 
-Every refusal says what was found. Shipped as /usr/lib/fournines/drbd_device.py; standard library only.
+Every refusal says what was found. Installed as /usr/lib/fournines/drbd_device.py. Standard library only.
 """
 
 from __future__ import annotations
@@ -41,11 +41,11 @@ from fournines.layers.node.disk_content import (
 SETTINGS = "/etc/fournines/storage.json"
 STATE = "/proc/drbd"
 JUST_CREATED = "0000000000000004"   # UUID_JUST_CREATED of DRBD: metadata that has never been in use
-ZEROED = Path("/var/lib/fournines/zeroed")   # by name, the id of metadata made on a disk of nothing but zeros
-READ_S = 30.0         # in which a disk is read to its end; one that takes longer is copied instead
+ZEROED = Path("/var/lib/fournines/zeroed")   # by name, the id of metadata created on an all-zero disk
+READ_S = 30.0         # a disk that cannot be read in this time is synchronised instead
 ID_AT, CURRENT_AT, ID_SIZE = 40, 8, 8   # device_uuid and uuid[UI_CURRENT] in struct md_on_disk_84
 SECTOR = 512
-# On the way to a connection: DRBD 8.4 User's Guide, connection states.
+# Transient states before a connection: DRBD 8.4 User's Guide, connection states.
 _CONNECTING = ("Unconnected", "Timeout", "BrokenPipe", "NetworkFailure", "ProtocolError", "TearDown",
                "WFConnection", "WFReportParams")
 _SETTING = re.compile(r'^[ \t]*([a-z0-9-]+)[ \t]+"?([^;"{\n]*)"?;', re.MULTILINE)
@@ -53,12 +53,12 @@ _OUT_OF_SYNC = re.compile(r" oos:(\d+)")
 _LINE = re.compile(r"^ *(\d+): cs:(\S+)(?: ro:([^/ ]+)/(\S+) ds:([^/ ]+)/(\S+))?")
 
 
-# --------------------------------------------------------------------------------------- what the kernel says
+# Kernel state
 
 
 def states(text: str) -> dict[int, dict[str, str]]:
-    """Minor -> connection, role, peer_role, disk, peer_disk, in DRBD's own words, and out_of_sync in KiB:
-    what the other side has not got, or not yet. From /proc/drbd of 8.4."""
+    """Parse /proc/drbd of 8.4. By minor: connection, role, peer_role, disk, peer_disk, and out_of_sync in
+    KiB."""
     found: dict[int, dict[str, str]] = {}
     state: dict[str, str] = {}
     for line in text.splitlines():
@@ -85,20 +85,18 @@ def settings(text: str) -> dict[str, str]:
 
 
 def kernel_state() -> dict[int, dict[str, str]]:
-    """Of every device that the kernel has; empty while its module is not loaded."""
+    """The state of every device. Empty while the module is not loaded."""
     try:
         return states(Path(STATE).read_text())
     except FileNotFoundError:
         return {}
 
 
-# --------------------------------------------------------------------------------------------------- the acts
+# Commands
 
 
 def facts_of(name: str, minor: int, disk: str, kernel: dict[int, dict[str, str]]) -> dict[str, object]:
-    """``holds`` of its disk, ``used`` (its metadata were ever in use), ``zeroed`` (the disk was, when they
-    were made: yes or no while they are new, else empty), its generations, its file system, and what the
-    kernel says, with the settings in force; ``connection`` is empty where it is not up."""
+    """The facts of one device. ``Device`` in the storage layer's health.py describes the fields."""
     state = kernel.get(minor, {})
     facts: dict[str, object] = {
         "holds": "", "used": False, "zeroed": "", "generations": [], "filesystem": "", "settings": {},
@@ -170,8 +168,8 @@ def create(name: str, disk: str, *, adopt: bool = False) -> None:
 
 
 def metadata_id(disk: str) -> str:
-    """The random number of its internal metadata, which lie in the last whole block (``drbdmeta dump-md`` has
-    it as device-uuid, and refuses while DRBD has the disk)."""
+    """The random device-uuid of the internal metadata, in the last full block. ``drbdmeta dump-md`` would
+    refuse while DRBD has the disk."""
     return _superblock(disk)[ID_AT:ID_AT + ID_SIZE].hex()
 
 
@@ -186,20 +184,20 @@ def _superblock(disk: str) -> bytes:
 
 
 def was_zeroed(name: str, disk: str) -> bool:
-    """When its metadata were made, and those are still the same."""
+    """Whether the disk was all zeros when its current metadata were created."""
     note = ZEROED / name
     return note.exists() and note.read_text() == metadata_id(disk)
 
 
 def up(name: str) -> None:
-    """Attached and connected, as its configuration says."""
+    """Attach and connect the device."""
     tool("modprobe", "drbd")
     tool("drbdadm", "adjust", name)
 
 
 def adjust(name: str, facts: dict[str, object]) -> None:
-    """Never where the two sides were parted: they would talk again, and each may have data of its own. Nor
-    where a disk was detached: it would be attached again, and may have failed."""
+    """Apply the configuration. Refused for a StandAlone device, which would reconnect after a split-brain,
+    and for a diskless one, which would attach a disk that may have failed."""
     if facts["connection"] in ("", "StandAlone") or facts["disk"] == "Diskless":
         raise Refused(f"{name} is {facts['connection'] or 'not up'}, its disk {facts['disk'] or 'unknown'}: "
                       "nothing was changed")
@@ -214,7 +212,7 @@ def attach(name: str, facts: dict[str, object]) -> None:
 
 
 def once_connected(look: Callable[[], dict[str, object]], within_s: float = 30.0) -> dict[str, object]:
-    """What is told once the two talk, or at the end of that time: busy nodes lose each other for a moment."""
+    """The facts once the replicas are connected, or at the timeout. Busy nodes disconnect briefly."""
     deadline = time.monotonic() + within_s
     while (facts := look())["connection"] in _CONNECTING and time.monotonic() < deadline:
         time.sleep(0.2)
@@ -222,34 +220,33 @@ def once_connected(look: Callable[[], dict[str, object]], within_s: float = 30.0
 
 
 def refuse_unless_new(name: str, facts: dict[str, object]) -> None:
-    """Neither side was ever in use, by both sides' own words: the other is asked by DRBD itself, which shows
-    a side with data as anything but Inconsistent."""
+    """Refuse unless neither replica was ever used. DRBD shows a peer with data as anything but Inconsistent.
+    """
     wanted = {"used": False, "connection": "Connected", "disk": "Inconsistent", "peer_disk": "Inconsistent"}
     wrong = [f"{key} is {facts[key]}" for key, value in wanted.items() if facts[key] != value]
     if wrong:
-        raise Refused(f"{name} is not new on both sides: {', '.join(wrong)}")
+        raise Refused(f"{name} is not new on both nodes: {', '.join(wrong)}")
 
 
 def equal(name: str, facts: dict[str, object]) -> None:
-    """Both are up to date at once, and nothing has to be copied. Who asks has seen that the other side was
-    zeroed, too."""
+    """Mark both replicas UpToDate without a resync. The caller has checked that the peer is zeroed too."""
     refuse_unless_new(name, facts)
     if facts["zeroed"] != "yes":
-        raise Refused(f"{name} may hold something here that the other side does not: nothing was changed")
-    print(f"{name} is new on both sides and holds nothing but zeros")
+        raise Refused(f"{name} may hold data here that the peer lacks: nothing was changed")
+    print(f"{name} is new on both nodes and holds only zeros")
     tool("drbdadm", "new-current-uuid", "--clear-bitmap", f"{name}/0")
 
 
 def first(name: str, facts: dict[str, object]) -> None:
-    """For the data of this side to be copied to the other."""
+    """Start the first synchronisation from this replica."""
     refuse_unless_new(name, facts)
-    print(f"{name} is new on both sides: the other is filled from this one")
+    print(f"{name} is new on both nodes: synchronising from this one")
     tool("drbdadm", "primary", "--force", name)
     tool("drbdadm", "secondary", name)
 
 
 def format_device(name: str, device: str, kind: str) -> None:
-    """A file system, on a device that is proven to be blank at this moment."""
+    """Make a file system, after checking again that the device is blank."""
     tool("drbdadm", "primary", name)
     try:
         make_file_system(device, kind)
@@ -258,7 +255,7 @@ def format_device(name: str, device: str, kind: str) -> None:
 
 
 def until_closed(name: str, within_s: float = 10.0) -> None:
-    """Secondary again; udev looks at a device that was just written, and holds it for a moment."""
+    """Demote, with retries, because udev briefly holds a device that was just written."""
     deadline = time.monotonic() + within_s
     while True:
         try:
@@ -272,10 +269,10 @@ def until_closed(name: str, within_s: float = 10.0) -> None:
 
 
 def split(name: str, facts: dict[str, object], choice: str) -> None:
-    """One end of a resolution. A side whose data are discarded must not be in use, and asks the other for
-    all blocks that differ; it can only be made to while the two do not talk."""
+    """One side of a split-brain resolution. The discarded replica must be Secondary and disconnected, and
+    then resyncs from its peer."""
     if choice == "keep" and facts["connection"] not in ("", "StandAlone"):
-        return   # it has waited for the other side, and may be talking to it already
+        return   # it has been waiting for the peer, and may already be connected
     if facts["connection"] not in ("StandAlone", *_CONNECTING):
         raise Refused(f"{name} is not split: it is {facts['connection'] or 'not up'}")
     if choice == "discard":
@@ -288,7 +285,7 @@ def split(name: str, facts: dict[str, object], choice: str) -> None:
 
 
 def main(arguments: Sequence[str]) -> None:
-    """One of the verbs above."""
+    """Run one command."""
     settings = json.loads(Path(SETTINGS).read_text(encoding="utf-8"))
     devices = {each["name"]: each for each in settings["devices"]}
     if list(arguments) == ["facts"]:
@@ -297,7 +294,8 @@ def main(arguments: Sequence[str]) -> None:
                           for name, each in devices.items()}))
         return
     if len(arguments) < 2 or arguments[1] not in devices:
-        raise SystemExit("say facts, or create, attach, up, adjust, equal, first, format or split and one of "
+        raise SystemExit("usage: facts, or create, attach, up, adjust, equal, first, format or split with "
+                         "one of "
                          + ", ".join(devices))
     name, device = arguments[1], devices[arguments[1]]
 
@@ -324,7 +322,7 @@ def main(arguments: Sequence[str]) -> None:
             case "split":
                 split(name, facts, arguments[2])
             case other:
-                raise SystemExit(f"there is no {other}")
+                raise SystemExit(f"unknown command {other}")
     except Refused as refusal:
         raise SystemExit(str(refusal)) from None
 

@@ -1,15 +1,16 @@
 #!/usr/bin/python3
-"""DRBD's fence-peer handler: whether the lost side of a volume can no longer write, nor be promoted.
+"""DRBD's fence-peer handler: makes sure that the lost peer can neither write nor be promoted.
 
-The kernel calls it, through drbdadm, while writes stand still or a promotion waits. It ends when Pacemaker
-knows the other node to be off, or on and well; then a constraint keeps the other side from being promoted
-until crm-unfence-peer.sh takes it away. What it answers is drbd.conf(5)'s: 4 for barred from promotion, 7 for
-fenced, 5 for a side here that is too old to go on with, 1 for neither known.
+The kernel calls it through drbdadm while writes or a promotion are blocked. It waits until Pacemaker knows
+that the peer is off or healthy, and then adds a constraint against the peer's promotion, which
+crm-unfence-peer.sh later removes. Exit codes follow drbd.conf(5): 4 peer banned, 7 peer fenced, 5 local data
+outdated, 1 unknown.
 
-The constraint is the one of drbd-utils' crm-fence-peer.sh. What differs: nothing is assumed after 90 s about
-a node that nobody knows to be off; a fenced node that boots, whose Corosync is there and whose Pacemaker is
-not yet, is taken for what it is; and it starts three processes instead of a hundred.
-Shipped as /usr/lib/fournines/fence_peer.py; standard library only.
+The constraint is that of drbd-utils' crm-fence-peer.sh. Unlike that script, it assumes nothing after 90 s
+about a node in an unknown state, it recognises a fenced node that is booting (Corosync up, Pacemaker not
+yet), and it starts three processes instead of a hundred.
+
+Installed as /usr/lib/fournines/fence_peer.py. Standard library only.
 """
 
 import json
@@ -28,19 +29,19 @@ from xml.etree.ElementTree import Element
 SETTINGS = Path("/etc/fournines/storage.json")
 STATE = Path("/proc/drbd")
 UNKNOWN, BARRED, TOO_OLD, FENCED = 1, 4, 5, 7
-GIVE_UP_S = 86400.0   # by then somebody has seen it: writes stand still, which is what is safe
+GIVE_UP_S = 86400.0   # blocked writes are safe, and an operator will have noticed by then
 LOOK_AGAIN_S, TELL_AGAIN_S, TOOL_S = 1.0, 30.0, 5.0
 _STATE = re.compile(r"^ *(\d+): cs:\S+ ro:\S+ ds:([^/ ]+)/(\S+)", re.MULTILINE)
 
 
 @dataclass
 class World:
-    """What the decision is made from; the tests bring their own."""
+    """The handler's inputs and actions. Tests replace them."""
 
-    cib: Callable[[], Element | None]                   # None without quorum and an elected controller
-    answers: Callable[[], bool]                         # whether the other node's Pacemaker does
-    disks: Callable[[], tuple[str, str]]                # ours and the other's, in DRBD's words
-    place: Callable[[str], bool]                        # the constraint; False where one of its name is there
+    cib: Callable[[], Element | None]                   # None without quorum and a DC
+    answers: Callable[[], bool]                         # whether the peer's Pacemaker responds
+    disks: Callable[[], tuple[str, str]]                # the local and the peer's disk state
+    place: Callable[[str], bool]                        # add the constraint; False if it exists
     remove: Callable[[str], None]
     tell: Callable[[str], None]
     now: Callable[[], float] = time.monotonic
@@ -58,7 +59,7 @@ def main() -> int:
 
 
 def fence(world: World, volume: str, clone: str, peer: str, here: str) -> int:
-    """The handler's answer."""
+    """The handler's exit code."""
     name, end = constraint_name(volume, clone), world.now() + GIVE_UP_S
     while found := settled(world, peer, end):
         state, configuration = found
@@ -69,35 +70,35 @@ def fence(world: World, volume: str, clone: str, peer: str, here: str) -> int:
             return answer
         if allowed == here or world.place(constraint(name, volume, clone, here)):
             return placed(world, name, peer, state)
-        world.sleep(LOOK_AGAIN_S)   # somebody was quicker, or the controller is being elected
-    world.tell(f"{peer} is not known to be off: nothing is written here until it is back")
+        world.sleep(LOOK_AGAIN_S)   # the peer was faster, or a DC is being elected
+    world.tell(f"{peer} is not known to be off: writes stay blocked until it returns")
     return UNKNOWN
 
 
 def refusal(state: int, own: str, other: str, allowed: str | None, here: str) -> tuple[int, str] | None:
-    """Why the other side is not to be barred, with the answer; None where it is."""
+    """The exit code and the reason if the peer must not be banned, else None."""
     if other == "UpToDate":
-        return UNKNOWN, "the other side is connected again and up to date"
+        return UNKNOWN, "the peer is connected again and up to date"
     if own != "UpToDate" and (own, state) != ("Consistent", BARRED):
-        return TOO_OLD, f"the side here is {own}, and may lack what was written on the other"
+        return TOO_OLD, f"the local replica is {own}, and may lack writes of the peer"
     if allowed is not None and allowed != here:
-        return UNKNOWN, f"{allowed or 'an unknown node'} alone may be promoted already"
+        return UNKNOWN, f"promotion is already restricted to {allowed or 'an unknown node'}"
     return None
 
 
 def placed(world: World, name: str, peer: str, state: int) -> int:
-    """The answer, now that the constraint is there; taken back where the other side is there again too."""
+    """The exit code once the constraint exists. The constraint is removed if the peer is back."""
     if world.disks()[1] == "UpToDate":
         world.remove(name)
-        world.tell(f"{peer} is connected again and up to date: {name} is taken away")
+        world.tell(f"{peer} is connected again and up to date: removed {name}")
         return UNKNOWN
-    world.tell(f"{peer} is {'fenced' if state == FENCED else 'there, and barred'}, see {name}")
+    world.tell(f"{peer} is {'fenced' if state == FENCED else 'online, and banned from promotion'}, see "
+               f"{name}")
     return state
 
 
 def settled(world: World, peer: str, end: float) -> tuple[int, Element] | None:
-    """FENCED or BARRED, as soon as one of them is known of the other node, and the configuration in which it
-    was seen."""
+    """Wait until the peer is FENCED or BARRED. Returns that state and the CIB that showed it."""
     told = world.now()
     while True:
         configuration = world.cib()
@@ -108,14 +109,17 @@ def settled(world: World, peer: str, end: float) -> tuple[int, Element] | None:
             return None
         if world.now() >= told + TELL_AGAIN_S:
             told = world.now()
-            world.tell(f"waits until {peer} is known to be off, or answers: {said_of(configuration, peer)}")
+            world.tell(f"waiting until {peer} is known to be off, or responds: "
+                       f"{said_of(configuration, peer)}")
         world.sleep(LOOK_AGAIN_S)
 
 
 def state_of(configuration: Element, peer: str) -> int:
-    """What Pacemaker knows of a node. Expected down and not online: it was fenced, or has stopped in good
-    order; that Corosync is back there makes no difference (see determine_online_status_fencing of
-    Pacemaker's lib/pengine/unpack.c). UNKNOWN also where it will be fenced, or was never seen."""
+    """Pacemaker's view of the peer.
+
+    Expected down and not online means fenced or stopped gracefully, even if its Corosync is back
+    (determine_online_status_fencing in Pacemaker's lib/pengine/unpack.c). A node that is about to be fenced,
+    or was never seen, is UNKNOWN."""
     node = node_state(configuration, peer)
     if node is None or node.get("in_ccm") is None:
         return UNKNOWN
@@ -126,7 +130,7 @@ def state_of(configuration: Element, peer: str) -> int:
 
 
 def is_set(word: str) -> bool:
-    """true or online; from Pacemaker 2.1.7 on the time since when, or 0."""
+    """true or online. Since Pacemaker 2.1.7 the value is a timestamp, or 0."""
     return word in ("true", "online") or (word.isdigit() and int(word) > 0)
 
 
@@ -137,9 +141,9 @@ def node_state(configuration: Element, peer: str) -> Element | None:
 
 def said_of(configuration: Element | None, peer: str) -> str:
     if configuration is None:
-        return "no quorum, or no elected controller"
+        return "no quorum, or no DC"
     node = node_state(configuration, peer)
-    return "Pacemaker knows nothing of it" if node is None else ", ".join(
+    return "Pacemaker has no state for it" if node is None else ", ".join(
         f"{name} {node.get(name, 'unknown')}" for name in ("in_ccm", "crmd", "join", "expected"))
 
 
@@ -148,8 +152,8 @@ def constraint_name(volume: str, clone: str) -> str:
 
 
 def constraint(name: str, volume: str, clone: str, here: str) -> str:
-    """Nowhere but here; the names, and the role's old one, are crm-fence-peer.sh's, whose other half takes it
-    away."""
+    """Allow promotion only here. The ids and the old role name are those of crm-fence-peer.sh, so that
+    crm-unfence-peer.sh removes it."""
     ids = f"drbd-fence-by-handler-{volume}"
     return (f'<rsc_location rsc="{clone}" id="{name}">'
             f'<rule role="Master" score="-INFINITY" id="{ids}-rule-{clone}">'
@@ -158,7 +162,7 @@ def constraint(name: str, volume: str, clone: str, here: str) -> str:
 
 
 def allowed_by(configuration: Element, name: str) -> str | None:
-    """The node that the constraint lets be promoted; None where there is none."""
+    """The only node that the constraint allows to be promoted, or None without a constraint."""
     found = next((each for each in configuration.iterfind("configuration/constraints/rsc_location")
                   if each.get("id") == name), None)
     if found is None:
@@ -167,18 +171,18 @@ def allowed_by(configuration: Element, name: str) -> str | None:
     return "" if expression is None else expression.get("value", "")
 
 
-# ------------------------------------------------------------------------------------------------- the world
+# Commands and files
 
 
 def disks(text: str, minor: int) -> tuple[str, str]:
-    """Ours and the other's. From /proc/drbd: drbdadm would ask the kernel, which waits for this handler."""
+    """The local and the peer's disk state from /proc/drbd. drbdadm would block on this handler."""
     return next(((own, other) for number, own, other in _STATE.findall(text) if int(number) == minor),
                 ("Unconfigured", "DUnknown"))
 
 
 def cib() -> Element | None:
-    """This node's copy. Asked of the elected controller, a look would hang while there is none; where there
-    is one with quorum, it has told every member what it knows."""
+    """The local copy of the CIB. A query to the DC would hang during an election, and a DC with quorum keeps
+    every copy current."""
     try:
         found = ElementTree.fromstring(tool("cibadmin", "--query", "--local"))  # noqa: S314 - root's own tool
     except (subprocess.SubprocessError, ElementTree.ParseError):
