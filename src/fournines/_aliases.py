@@ -25,6 +25,7 @@ MODULES = {
     "cli.rotating": "api.rotation",
     "cli.stopping": "api.signals",
     # cluster
+    "cluster.member_rules": "cluster.rules.membership",
     # distros
     # drills
     "drills.acting": "drills.run.actions",

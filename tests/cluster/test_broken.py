@@ -34,7 +34,7 @@ def test_ten_mistakes_are_ten_findings() -> None:
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_every_finding_says_what_to_write_instead(name: str) -> None:
+def test_every_finding_has_a_remedy(name: str) -> None:
     for line in (BROKEN / f"{name}.findings").read_text().splitlines():
         place, what, instead = line.split(": ", 2)
         file, row, column = place.split(":")

@@ -1,4 +1,4 @@
-"""Certificates of an arbitrator and its members: whom they name, and who vouches for them."""
+"""The certificates of an arbitrator and its members: their subjects and their CA."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ def made() -> QuorumCertificates:
 
 
 def parts(bundle: str) -> tuple[bytes, x509.Certificate, x509.Certificate]:
-    """The public half of the key, the certificate, the authority's."""
+    """The public key, the certificate and the CA's certificate."""
     own, authority = x509.load_pem_x509_certificates(bundle[bundle.index("-----BEGIN CERT"):].encode())
     key = load_pem_private_key(bundle.encode(), None).public_key()
     return key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo), own, authority
@@ -30,7 +30,7 @@ def test_each_is_named_as_the_other_side_expects(made: QuorumCertificates, role:
     assert own.not_valid_after_utc - own.not_valid_before_utc > LIFETIME
 
 
-def test_one_authority_vouches_for_both_and_its_key_is_nowhere(made: QuorumCertificates) -> None:
+def test_one_ca_signs_both_and_its_key_is_discarded(made: QuorumCertificates) -> None:
     first, second = (parts(bundle)[2] for bundle in (made.arbitrator, made.member))
     assert first == second
     for bundle in (made.arbitrator, made.member):
@@ -39,6 +39,6 @@ def test_one_authority_vouches_for_both_and_its_key_is_nowhere(made: QuorumCerti
             Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
 
 
-def test_what_is_kept_is_read_again(made: QuorumCertificates) -> None:
+def test_certificates_survive_a_json_round_trip(made: QuorumCertificates) -> None:
     assert QuorumCertificates.from_json(made.as_json()) == made
     assert "-----BEGIN" not in "".join(made.lines)

@@ -46,7 +46,7 @@ def test_json_gives_back_the_same_keys(keys: list[str]) -> None:
 
 
 @pytest.mark.parametrize("keys", [(), (key(0),), (key(0), "short"), (key(0), "ü" * 44)])
-def test_what_is_not_a_repository_is_refused(keys: tuple[str, ...]) -> None:
+def test_invalid_key_lists_are_refused(keys: tuple[str, ...]) -> None:
     with pytest.raises(ValueError, match="Fernet key"):
         FernetKeys(keys)
 

@@ -70,7 +70,7 @@ def everything(tmp_path: Path, specs: Mapping[str, type]) -> Cluster:
 
 def test_the_example_is_a_cluster(three_controllers: Path, specs: Mapping[str, type]) -> None:
     cluster = load(three_controllers, specs)
-    assert (cluster.name, cluster.release, cluster.distro) == ("demo", "zed", "debian12")
+    assert (cluster.name, cluster.release, cluster.distro) == ("demo", "2025.1", "debian13")
     assert cluster.recovery == Recovery(5.0, "never")
     assert [node.name for node in cluster.controllers] == ["ctl1", "ctl2", "ctl3"]
     assert cluster.service_vip == Vip("internal", IPv4Address("192.168.42.101"), "management")
@@ -78,14 +78,14 @@ def test_the_example_is_a_cluster(three_controllers: Path, specs: Mapping[str, t
     assert str(cluster.node("ctl3").replication) == "10.0.42.13"
 
 
-def test_layers_are_their_own_settings(everything: Cluster, specs: Mapping[str, type]) -> None:
+def test_layers_become_their_spec_classes(everything: Cluster, specs: Mapping[str, type]) -> None:
     assert list(everything.layers) == ["host", "database", "loadbalancer", "api"]
     assert everything.layers["database"] == specs["database"](buffer_pool_mib=128)
     assert everything.layers["api"] == specs["api"](services=("glance",))
     assert everything.spec(specs["database"]) is everything.layers["database"]
 
 
-def test_what_is_left_out_has_its_default(tmp_path: Path, specs: Mapping[str, type]) -> None:
+def test_omitted_settings_get_their_defaults(tmp_path: Path, specs: Mapping[str, type]) -> None:
     text = EVERYTHING.replace("distro: debian12\n", "").split("overrides:")[0] + "overrides:\n"
     cluster = load(written(tmp_path, text), specs)
     assert cluster.distro == "debian12"
@@ -94,7 +94,7 @@ def test_what_is_left_out_has_its_default(tmp_path: Path, specs: Mapping[str, ty
     assert cluster.node("ctl2").reach == Reach()
 
 
-def test_everything_a_file_can_say(everything: Cluster) -> None:
+def test_a_file_with_every_setting_is_loaded(everything: Cluster) -> None:
     assert everything.recovery.recover_within_s == 30.0
     assert everything.networks["storage-a"].cidr == IPv4Network("10.1.0.0/16")
     assert everything.networks["storage-a"].switch == "1"

@@ -1,4 +1,4 @@
-"""No form in which a secret is written leaves the mask."""
+"""Secrets are masked in every encoding."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ FORMS: dict[str, Callable[[str], str]] = {
 
 @pytest.mark.parametrize("form", FORMS)
 @given(secrets=st.lists(SECRETS, min_size=1, max_size=3), before=ANY_TEXT, after=ANY_TEXT)
-def test_no_form_stays(form: str, secrets: list[str], before: str, after: str) -> None:
+def test_every_encoding_is_masked(form: str, secrets: list[str], before: str, after: str) -> None:
     written = FORMS[form](secrets[0])
     masked = Mask(secrets)(f"{before}{written}{after}")
     assert written not in masked
@@ -45,12 +45,12 @@ def test_within_longer_base64_nothing_of_it_can_be_decoded(secret: str, before: 
 
 
 @given(text=st.text(max_size=60))
-def test_other_text_is_left_alone(text: str) -> None:
+def test_other_text_is_unchanged(text: str) -> None:
     assert Mask(["correct-horse-battery"])(text) == text
     assert Mask([])(text) == text
 
 
-def test_the_mask_does_not_tell_the_length() -> None:
+def test_the_mask_hides_the_length() -> None:
     assert Mask(["a" * 20, "b" * 40])(f"{'a' * 20} {'b' * 40}") == f"{MASK} {MASK}"
 
 

@@ -1,4 +1,4 @@
-"""Values are read as people write them, and what is refused says what to write."""
+"""Single values are parsed, and a refusal has a remedy."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def test_durations_have_units(text: str, seconds: float) -> None:
     (None, "such as 5s"),
     ("nan", "such as 5s"), ("\u0665s", "such as 5s"), ([], "such as 5s"),
 ])
-def test_other_durations_are_told_what_to_write(value: object, instead: str) -> None:
+def test_invalid_durations_get_a_remedy(value: object, instead: str) -> None:
     with pytest.raises(Wrong) as refused:
         parse_duration(value)
     assert instead in refused.value.instead
@@ -43,7 +43,7 @@ def test_other_durations_are_told_what_to_write(value: object, instead: str) -> 
                                    parse_login_host])
 @given(value=st.none() | st.booleans() | st.integers() | st.floats() | st.text() | st.lists(st.integers())
        | st.dictionaries(st.text(), st.text()))
-def test_nothing_but_wrong_comes_out(parse: Callable[[object], object], value: object) -> None:
+def test_parsers_raise_only_wrong(parse: Callable[[object], object], value: object) -> None:
     refused = None
     try:
         parse(value)
@@ -58,8 +58,8 @@ def test_an_address_comes_back_as_written(text: str) -> None:
 
 
 @pytest.mark.parametrize("text", ["127.0.0.1", "0.0.0.0", "224.0.0.18", "255.255.255.255"])  # noqa: S104
-def test_an_address_belongs_to_one_machine(text: str) -> None:
-    with pytest.raises(Wrong, match="no machine can have"):
+def test_only_unicast_addresses_are_accepted(text: str) -> None:
+    with pytest.raises(Wrong, match="a reserved address"):
         parse_address(text)
 
 
@@ -75,5 +75,5 @@ def test_a_label_fits_a_host_name(label: str) -> None:
         parse_label(label)
 
 
-def test_long_text_is_shown_short() -> None:
+def test_long_text_is_shortened() -> None:
     assert len(shown("x" * 5000)) < 70

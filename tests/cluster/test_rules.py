@@ -1,4 +1,4 @@
-"""Advice: what is allowed and yet costs the promise."""
+"""Warnings about valid files with a single point of failure."""
 
 from __future__ import annotations
 
@@ -69,8 +69,8 @@ layers:
     (("r1", "r3"), ["2 of 3 nodes are on rack r1: when it fails, no majority is left"]),
     (("r1", "r2", "r3", "r4"), ["arbitrator arbiter is on rack r1 with node1: when it fails, both votes are "
                                 "lost at once"])])
-def test_an_arbitrator_is_not_lost_with_a_voter(racks: tuple[str, ...], said: list[str],
-                                                tmp_path: Path) -> None:
+def test_an_arbitrator_must_not_share_a_domain_with_a_member(
+        racks: tuple[str, ...], said: list[str], tmp_path: Path) -> None:
     nodes = "\n".join(f"  - {{name: node{number}, management: 192.168.42.{number}, rack: {rack}}}"
                       for number, rack in enumerate(racks, 1))
     file = tmp_path / "cluster.yaml"

@@ -10,6 +10,7 @@ from jsonschema import Draft202012Validator
 
 from fournines.cluster.document import Data, read_document
 from fournines.cluster.schema import DIALECT, schema
+from fournines.layers import SPECS
 
 from .conftest import DeviceSettings, VolumeSettings
 
@@ -47,8 +48,8 @@ def test_it_is_a_valid_schema(described: dict[str, object]) -> None:
 
 
 @pytest.mark.parametrize("path", EXAMPLES, ids=lambda path: path.stem)
-def test_examples_satisfy_it(described: dict[str, object], path: Path) -> None:
-    assert [error.message for error in Draft202012Validator(described).iter_errors(read(path))] == []
+def test_examples_satisfy_it(path: Path) -> None:
+    assert [error.message for error in Draft202012Validator(schema(SPECS)).iter_errors(read(path))] == []
 
 
 @pytest.mark.parametrize("path", BROKEN, ids=lambda path: path.stem)

@@ -1,4 +1,4 @@
-"""The store makes each secret once, keeps it to itself, and is never replaced unread."""
+"""The store creates each secret once, encrypts it, and never overwrites a file that it cannot read."""
 
 from __future__ import annotations
 
@@ -115,7 +115,7 @@ def test_rotated_keys_are_masked_too(store: SecretStore) -> None:
     assert store.mask(staged) == "********"
 
 
-def test_the_repr_tells_nothing(store: SecretStore) -> None:
+def test_the_repr_has_no_secret(store: SecretStore) -> None:
     made = store.ensure(NEEDS)
     assert not any(value in repr(store) for value in made.values())
 
@@ -142,8 +142,8 @@ def test_a_lost_identity_is_not_replaced_by_a_new_one(store: SecretStore, path: 
 
 @pytest.mark.parametrize("damage", [lambda sealed: sealed[:40], lambda sealed: b"", lambda sealed: b"x" * 300,
                                     lambda sealed: sealed[:-1] + bytes([sealed[-1] ^ 1])])
-def test_a_damaged_store_is_refused_and_left(store: SecretStore, path: Path, identity: IdentityFile,
-                                             damage: object) -> None:
+def test_a_damaged_store_is_refused_and_not_changed(
+        store: SecretStore, path: Path, identity: IdentityFile, damage: object) -> None:
     store.ensure(NEEDS[:1])
     assert callable(damage)
     damaged = damage(path.read_bytes())
@@ -180,8 +180,8 @@ def test_an_identity_that_others_can_read_is_refused(store: SecretStore, path: P
 
 
 @pytest.mark.parametrize("content", [b"", b"# only a comment\n", b"AGE-SECRET-KEY-1NOPE\n", b"\xff\xfe\x00"])
-def test_what_is_not_an_identity_is_refused_without_quoting_it(path: Path, identity: IdentityFile,
-                                                               content: bytes) -> None:
+def test_an_invalid_identity_is_refused_without_quoting_it(
+        path: Path, identity: IdentityFile, content: bytes) -> None:
     identity.path.parent.mkdir()
     identity.path.write_bytes(content)
     identity.path.chmod(0o600)
@@ -207,15 +207,15 @@ def test_a_need_of_another_kind_is_refused(store: SecretStore) -> None:
         store.ensure([SecretNeed("database.root", SecretKind.FERNET_KEYS)])
 
 
-def test_a_directory_that_cannot_be_made_is_said(tmp_path: Path, identity: IdentityFile) -> None:
+def test_a_directory_that_cannot_be_created_is_reported(tmp_path: Path, identity: IdentityFile) -> None:
     (tmp_path / "demo").write_text("a file where the directory should be")
     store = open_store(tmp_path / "demo" / "secrets.age", identity)
     with pytest.raises(SecretsError, match="cannot be used"):
         store.ensure(NEEDS)
 
 
-def test_a_run_that_holds_the_store_is_waited_for_only_so_long(store: SecretStore, path: Path,
-                                                               monkeypatch: pytest.MonkeyPatch) -> None:
+def test_waiting_for_the_lock_times_out(
+        store: SecretStore, path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(secrets, "_LOCK_TIMEOUT_S", 0.1)
     path.parent.mkdir(parents=True)
     held = os.open(path.parent, os.O_RDONLY)
@@ -228,8 +228,8 @@ def test_a_run_that_holds_the_store_is_waited_for_only_so_long(store: SecretStor
     assert store.ensure(NEEDS)
 
 
-def test_what_is_given_is_kept_until_it_is_given_anew(store: SecretStore, path: Path,
-                                                      identity: IdentityFile) -> None:
+def test_a_given_secret_is_kept_until_it_is_given_again(
+        store: SecretStore, path: Path, identity: IdentityFile) -> None:
     needs = (SecretNeed("fencing.bmc", SecretKind.GIVEN),)
     with pytest.raises(SecretsError) as refused:
         store.ensure(needs)

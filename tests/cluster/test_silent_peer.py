@@ -1,4 +1,4 @@
-"""How long the kernel clings to a peer that says nothing any more, asked of the kernel that runs here."""
+"""Measures how long the running kernel keeps a connection to a silent peer."""
 
 from __future__ import annotations
 
@@ -32,11 +32,11 @@ with (socket.create_server(("127.0.0.1", 0)) as listener,
 
 @pytest.mark.tool("ip", "iproute2")
 @pytest.mark.parametrize("retries2", [1, 2])
-def test_the_kernel_gives_up_when_we_say(tool: str, retries2: int) -> None:
+def test_the_kernel_drops_the_connection_when_the_formula_predicts(tool: str, retries2: int) -> None:
     if subprocess.run([*APART, "true"], check=False).returncode != 0:
         pytest.skip("needs user namespaces")
     done = subprocess.run([*APART, sys.executable, "-c", DROPPED, str(retries2)], capture_output=True,
                           text=True, timeout=60, check=False)
     assert done.returncode == 0, done.stderr
-    # One retransmission more or less would be twice or half of it, and this computer may be late.
+    # One retransmission more or less would double or halve it, and the host may be slow.
     assert silent_peer_s(retries2) / 2 < float(done.stdout) < 2 * silent_peer_s(retries2)

@@ -1,4 +1,4 @@
-"""Timers: what the derivation gives, keeps and refuses."""
+"""The derivation of timers, and the overrides that it accepts and refuses."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def refusal(wrong: Cluster) -> list[str]:
     return [str(finding) for finding in caught.value.findings]
 
 
-def test_the_default_promise_gives_the_values_that_were_measured() -> None:
+def test_a_5s_target_gives_the_measured_values() -> None:
     timers = derive(cluster(5))
     assert timers.ms("vrrp.advert_int") == 250
     assert [timers.ms(f"galera.{name}") for name in (
@@ -66,7 +66,8 @@ def test_the_default_promise_gives_the_values_that_were_measured() -> None:
 
 
 @pytest.mark.parametrize("promise", [5, 30])
-def test_explained_as_recorded(promise: int, as_recorded: Callable[[Path, str], None]) -> None:
+def test_the_explanation_matches_the_golden_file(
+        promise: int, as_recorded: Callable[[Path, str], None]) -> None:
     timers = derive(cluster(promise))
     lines = [f"{row.name} = {row.value}\n    {row.formula}\n    {row.because}\n    [{row.source}]"
              for row in explain(timers)]
@@ -76,7 +77,7 @@ def test_explained_as_recorded(promise: int, as_recorded: Callable[[Path, str], 
 
 @given(PROMISES)
 @settings(max_examples=300, deadline=None)
-def test_every_single_failure_ends_within_the_promise(promise: float) -> None:
+def test_every_single_failure_ends_within_the_target(promise: float) -> None:
     timers = derive(cluster(promise))
     assert {chain.name: chain.upper_s for chain in timers.chains if chain.upper_s > promise} == {}
     assert all(chain.lower_s <= chain.upper_s for chain in timers.chains)
@@ -85,7 +86,7 @@ def test_every_single_failure_ends_within_the_promise(promise: float) -> None:
 
 @given(PROMISES, PROMISES)
 @settings(max_examples=300, deadline=None)
-def test_a_longer_promise_never_shortens_a_timer_or_a_chain(one: float, other: float) -> None:
+def test_a_longer_target_never_shortens_a_timer_or_a_chain(one: float, other: float) -> None:
     short, long = derive(cluster(min(one, other))), derive(cluster(max(one, other)))
     spans = ("tcp.keepalive_probes", "tcp.sql_keepalive_probes")   # fewer probes span the same time
     assert [name for name in NAMES if long[name].value < short[name].value and name not in spans] == []
@@ -96,7 +97,8 @@ def test_a_longer_promise_never_shortens_a_timer_or_a_chain(one: float, other: f
 @given(PROMISES)
 @settings(max_examples=200, deadline=None)
 def test_half_a_second_without_cpu_is_no_failure(promise: float) -> None:
-    """But of Keepalived alone, whose witness has to act half an advert before the peers."""
+    """Except for a Keepalived that stalls alone: the quorum daemon must act half an advert before the peers.
+    """
     assert [stall for stall in tolerated_stalls(derive(cluster(promise)))
             if stall.seconds < (0.375 if stall.process == "keepalived alone" else 0.5)] == []
 
@@ -108,13 +110,13 @@ def test_a_member_of_galera_stalls_no_longer_than_its_peers_keep_their_links() -
 
 @given(PROMISES)
 @settings(max_examples=200, deadline=None)
-def test_a_syn_that_was_lost_is_sent_again_before_the_database_is_given_up(promise: float) -> None:
+def test_a_lost_syn_is_retransmitted_before_the_sql_connect_times_out(promise: float) -> None:
     assert derive(cluster(promise)).seconds("oslo.db.connect_timeout") > FIRST_SYN_S
 
 
 @given(PROMISES)
 @settings(max_examples=200, deadline=None)
-def test_values_are_what_the_components_can_be_told(promise: float) -> None:
+def test_values_have_the_granularity_of_their_components(promise: float) -> None:
     timers = derive(cluster(promise))
     whole = ("rabbitmq.net_ticktime", "rabbitmq.heartbeat", "tcp.keepalive_time", "tcp.keepalive_interval",
              "vrrp.check_interval", "vrrp.check_timeout", "images.ping_timeout", "oslo.db.connect_timeout",
@@ -128,7 +130,7 @@ def test_values_are_what_the_components_can_be_told(promise: float) -> None:
 
 @given(PROMISES)
 @settings(max_examples=200, deadline=None)
-def test_who_asks_the_cache_waits_until_the_balancer_has_left_a_hung_one(promise: float) -> None:
+def test_cache_clients_wait_until_haproxy_has_left_a_hung_memcached(promise: float) -> None:
     timers = derive(cluster(promise))
     assert timers.seconds("oslo.cache.socket_timeout") > marked_down(timers, "cache", "hung").upper_s
 
@@ -149,7 +151,7 @@ def test_the_broker_drops_consumers_of_a_lost_node_within_the_target(promise: fl
     assert 3 * derive(cluster(promise)).seconds("oslo.messaging.heartbeat_timeout") <= promise
 
 
-def test_a_relaxed_promise_ends_at_the_vendors_defaults() -> None:
+def test_a_long_target_gives_the_vendors_defaults() -> None:
     timers = derive(cluster(600))
     assert timers.seconds("galera.suspect_timeout") == 5
     assert timers.seconds("galera.inactive_timeout") == 10
@@ -160,7 +162,7 @@ def test_a_relaxed_promise_ends_at_the_vendors_defaults() -> None:
     assert timers.seconds("images.heal_interval") == 600
 
 
-def test_a_promise_out_of_reach_names_the_limit_and_the_smallest_one() -> None:
+def test_an_impossible_target_names_the_limit_and_the_smallest_target() -> None:
     with pytest.raises(ClusterFileError) as caught:
         derive(cluster(2))
     (finding,) = caught.value.findings
@@ -169,7 +171,7 @@ def test_a_promise_out_of_reach_names_the_limit_and_the_smallest_one() -> None:
     assert "rabbitmq.net_ticktime" in finding.detail
 
 
-def test_the_smallest_promise_is_kept_and_depends_on_the_layers() -> None:
+def test_the_smallest_target_is_met_and_depends_on_the_layers() -> None:
     assert smallest_promise_s(cluster(0.5)) == 3.4
     database = cluster(0.5, layers=("database",))
     least = smallest_promise_s(database)
@@ -192,10 +194,10 @@ def test_an_override_is_marked_and_followed_by_what_depends_on_it() -> None:
     assert not timers["galera.keepalive_period"].overridden
 
 
-def test_an_override_that_breaks_the_promise_warns_with_chain_and_excess() -> None:
+def test_an_override_that_misses_the_target_warns_with_chain_and_excess() -> None:
     timers = derive(cluster(5, galera__suspect_timeout="4s"))
-    assert ("galera.suspect_timeout breaks the promise: after replication cut: SQL standing connection up to "
-            "6 s may pass, 1 s more than recover_within 5 s"
+    assert ("galera.suspect_timeout misses the recovery target: recovery after replication cut: SQL standing "
+            "connection may take 6 s, 1 s more than recover_within 5 s"
             ) in [item.summary for item in timers.warnings]
     assert {item.where for item in timers.warnings} == {"overrides.galera.suspect_timeout"}
 
@@ -205,8 +207,8 @@ def test_an_override_that_breaks_the_promise_warns_with_chain_and_excess() -> No
     ({"zzz": "2s"}, "is not a timer: fournines render --explain lists them all"),
     ({"galera.suspect_timeout": "2"}, "write 2s for seconds"),
     ({"haproxy.api.fall": "3s"}, "is a count: write a whole number without a unit"),
-    ({"rabbitmq.net_ticktime": "2500ms"}, "is 2500ms, but is kept in whole seconds: write 2s"),
-    ({"vrrp.advert_int": "255ms"}, "is kept in multiples of 10 ms: write 0.25s"),
+    ({"rabbitmq.net_ticktime": "2500ms"}, "is 2500ms, but takes only whole seconds: write 2s"),
+    ({"vrrp.advert_int": "255ms"}, "takes only multiples of 10 ms: write 0.25s"),
     ({"tcp.keepalive_time": "0s"}, "write at least 1s"),
     ({"images.heal_interval": "4s"}, "write at least 5s"),
     ({"galera.keepalive_period": "1s"}, "has to be at most 0.33 x galera.suspect_timeout"),
@@ -236,17 +238,17 @@ def test_an_unusable_override_is_refused(overrides: dict[str, str], said: str) -
     ({"galera.silence": "1500ms"}, "should be below galera.suspect_timeout"),
     ({"pacemaker.write_within": "60s"}, "should be below pacemaker.operation_timeout"),
 ])
-def test_what_components_take_and_others_ship_is_a_warning(overrides: dict[str, str], said: str) -> None:
+def test_an_override_that_only_works_badly_is_a_warning(overrides: dict[str, str], said: str) -> None:
     warnings = derive(replace(cluster(), overrides=overrides)).warnings
     assert any(said in warning.summary for warning in warnings), warnings
 
 
-def test_all_problems_are_told_at_once() -> None:
+def test_all_problems_are_reported_at_once() -> None:
     three = {"nonsense": "1s", "tcp.retries2": "x", "vrrp.first_priority": "300"}
     assert len(refusal(replace(cluster(1), overrides=three))) == 4
 
 
-def test_overrides_may_keep_a_promise_that_the_floors_do_not() -> None:
+def test_overrides_may_meet_a_target_that_the_floors_do_not() -> None:
     assert refusal(cluster(3.2, layers=("messaging",)))
     tight = derive(cluster(3.2, layers=("messaging",), rabbitmq__net_ticktime="1s"))
     assert tight.warnings == ()
@@ -271,7 +273,7 @@ def test_a_duration_is_not_a_count() -> None:
 
 
 def test_two_members_need_no_time_to_agree() -> None:
-    """More of them have to be of one mind; 1.2 of the token is what Corosync takes itself."""
+    """More members need 1.2 times the token timeout, which is Corosync's default."""
     layers = ("host", "membership")
     assert [derive(cluster(30, controllers=count, layers=layers)).ms("corosync.consensus")
             for count in (2, 3)] == [600, 3600]
@@ -289,9 +291,9 @@ def test_less_than_the_token_is_enough_for_two_and_too_little_for_three() -> Non
 
 
 @given(PROMISES.filter(lambda promise: promise >= 20), st.sampled_from((2, 3)))
-def test_drbd_knows_of_a_lost_side_no_later_than_corosync(promise: float, controllers: int) -> None:
-    """A promotion is refused while DRBD still holds a connection to a primary. It asks after one to two
-    intervals of whole seconds: below 30 s two may be too long, by less than its fencing takes."""
+def test_drbd_detects_a_lost_peer_no_later_than_corosync(promise: float, controllers: int) -> None:
+    """DRBD refuses a promotion while it is connected to a primary. It pings after one to two intervals of
+    whole seconds. Below a 30 s target two may be too long, but by less than fencing takes."""
     timers = derive(cluster(promise, controllers=controllers, layers=("host", "membership", "storage")))
     interval_s, answer_s = timers.seconds("drbd.ping_interval"), timers.seconds("drbd.ping_timeout")
     corosync_s = timers.seconds("corosync.token") + timers.seconds("corosync.consensus")
@@ -308,8 +310,7 @@ def arbitrated(recover_within_s: float, **overrides: str) -> Cluster:
 
 @given(PROMISES.filter(lambda promise: promise >= 15))
 def test_an_arbitrator_is_never_waited_for(promise: float) -> None:
-    """It has lost a silent member by the time that the others have, and is told no shorter heartbeat than the
-    second that it takes."""
+    """It drops a silent member no later than the others, and its heartbeat is at least its minimum of 1 s."""
     timers = derive(arbitrated(promise))
     timeout = timers.seconds("corosync.device_timeout")
     assert 1.2 * timeout <= timers.seconds("corosync.token") + timers.seconds("corosync.consensus")
@@ -333,8 +334,8 @@ def test_an_arbitrator_that_has_no_time_to_decide_is_a_warning() -> None:
                                "corosync.device_sync_timeout = 2.5 s")
 
 
-def test_a_recorded_arbitrator_of_others_counts() -> None:
-    """Layers of a run that was kept are plain data."""
+def test_an_external_arbitrator_in_a_recorded_run_counts() -> None:
+    """The layers of a recorded run are plain data."""
     pair = cluster(30, controllers=2)
     assert replace(pair, layers={"membership": {"arbitrator": "192.0.2.10"}}).arbitrated
     assert not replace(pair, layers={"membership": {"arbitrator": ""}}).arbitrated

@@ -120,7 +120,7 @@ def test_nothing_is_taken_over_while_the_bmc_is_unreachable(plane: ControlPlane)
         assert holders(plane) == []
         verified = plane.say("verify")
         assert verified.code == 1
-        assert f"{lost} is lost and not fenced yet" in verified.out.replace("\n", " ")
+        assert f"{lost} is lost and not yet fenced" in verified.out.replace("\n", " ")
     finally:
         lab.bmc.start()
     eventually(lambda: len(holders(plane)) == 1, "fencing succeeded, and one node has the VIP")

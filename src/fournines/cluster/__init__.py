@@ -1,1 +1,1 @@
-"""What the operator wants: the cluster file as frozen values, the promise, its timers, the secrets."""
+"""The desired cluster: the cluster file as frozen values, its timers and its secrets."""

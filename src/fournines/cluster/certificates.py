@@ -1,8 +1,7 @@
-"""Certificates by which an arbitrator (corosync-qnetd) and the members that it serves know each other.
+"""TLS certificates for an arbitrator (corosync-qnetd) and its members.
 
-An authority of their own vouches for both, and its key is forgotten at once: nobody can be added later.
-Names and lifetime are those of ``corosync-qnetd-certutil``: qdevice looks for ``Qnetd Server``, qnetd for the
-name of the cluster.
+A private CA signs both, and its key is discarded, so no certificate can be added later. Names and lifetime
+follow ``corosync-qnetd-certutil``: qdevice expects ``Qnetd Server``, and qnetd the cluster's name.
 """
 
 from __future__ import annotations
@@ -24,14 +23,14 @@ _KEY_BITS = 3072
 
 @dataclass(frozen=True, slots=True)
 class QuorumCertificates:
-    """Both as PEM: private key, certificate, and the authority's certificate, one after the other."""
+    """Two PEM bundles, each with a private key, its certificate and the CA's certificate."""
 
     arbitrator: str
     member: str
 
     @property
     def lines(self) -> tuple[str, ...]:
-        """The lines of both: what a diff of such a file would show."""
+        """The lines of both bundles, so that they can be masked in diffs."""
         return tuple(line for text in (self.arbitrator, self.member) for line in text.splitlines()
                      if line and not line.startswith("-"))
 
@@ -40,14 +39,14 @@ class QuorumCertificates:
 
     @classmethod
     def from_json(cls, text: str) -> Self:
-        """Of ``as_json``; ValueError, KeyError or TypeError for anything else."""
+        """Parse the output of ``as_json``. Raises ValueError, KeyError or TypeError for anything else."""
         found = json.loads(text)
         return cls(str(found["arbitrator"]), str(found["member"]))
 
 
 def made_for(cluster: str) -> QuorumCertificates:
-    """New ones, for the members of the cluster of that name."""
-    from cryptography.hazmat.primitives import serialization  # only here: it takes long to load
+    """Create certificates for the named cluster."""
+    from cryptography.hazmat.primitives import serialization  # imported late: it loads slowly
     from cryptography.hazmat.primitives.asymmetric import rsa
 
     pem = serialization.Encoding.PEM
@@ -63,7 +62,7 @@ def made_for(cluster: str) -> QuorumCertificates:
 
 
 def _certificate(name: str, key: RSAPrivateKey, authority: RSAPrivateKey) -> x509.Certificate:
-    """``key`` is called ``name``, says the authority: of itself where it is its own."""
+    """A certificate for ``key``, signed by ``authority``. If both are the same key, it is the CA's."""
     from cryptography import x509
     from cryptography.hazmat.primitives import hashes
     from cryptography.x509.oid import NameOID

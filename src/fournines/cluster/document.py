@@ -1,7 +1,7 @@
-"""From the bytes of a YAML file to plain data in which every key and value remembers its line and column.
+"""Parse YAML into plain data, and record the line and column of every key and value.
 
-Everything that YAML itself can get wrong is a ``Problem`` here; what the data means is decided elsewhere.
-YAML 1.2 without merges: what an editor's schema cannot see, people do not see either.
+Only syntax errors are reported here. The dialect is YAML 1.2 without merge keys, because editors cannot
+validate merged settings.
 """
 
 from __future__ import annotations
@@ -29,28 +29,32 @@ _MOST_VALUES = 100_000
 _MOST_DEPTH = 20
 _TAG = "tag:yaml.org,2002:"
 _UNPRINTABLE = re.compile("[\x00-\x08\x0b-\x1f\x7f\ud800-\udfff]")
+# Valid YAML before a comment or a line's end, but ruamel's scanner refuses it. Quoted text stays as it is.
+_TRAILING_TABS = re.compile(r"(?m)(?<![ \t])[ \t]++(?=#[^\"'\n]*$|\r?$)")
 _TEXT_TAGS = frozenset({f"{_TAG}str", f"{_TAG}timestamp", f"{_TAG}value", f"{_TAG}binary"})
 
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """Something wrong at ``path`` (keys and list indices from the top) or at a fixed ``position``.
-
-    ``what`` is wrong, what to write ``instead``. ``at_key`` points at the key rather than at its value;
-    ``meant`` is the known name that an unknown one probably stands for.
-    """
+    """A mistake in a cluster file."""
 
     path: Path
+    """Keys and list indices from the top of the file."""
     what: str
+    """What is wrong."""
     instead: str
+    """The remedy."""
     at_key: bool = False
+    """Point at the key instead of its value."""
     meant: str = ""
+    """The known name that a misspelt one probably stands for."""
     position: Position | None = None
+    """Line and column, if ``path`` cannot give them."""
 
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """The data, the problems of its notation, and the 1-based positions of values and keys by path."""
+    """The data, its syntax problems, and the 1-based positions of values and keys by path."""
 
     data: Data
     problems: tuple[Problem, ...] = ()
@@ -58,7 +62,7 @@ class Document:
     keys: Mapping[Path, Position] = field(default_factory=dict)
 
     def position(self, problem: Problem) -> Position:
-        """Where the problem is; what is not in the file is at the nearest thing around it that is."""
+        """The problem's position. For a missing setting, that of the nearest enclosing value."""
         if problem.position is not None:
             return problem.position
         if problem.at_key and problem.path in self.keys:
@@ -70,13 +74,13 @@ class Document:
 
 
 def read_document(content: bytes) -> Document:
-    """The document in ``content``. Never raises; where there is no data at all, ``problems`` says why."""
+    """Parse ``content``. Never raises: if there is no data, ``problems`` says why."""
     if len(content) > MOST_BYTES:
         return _unreadable("the file is too large for a cluster file", "keep it under 1 MiB")
     text = _text(content)
     if isinstance(text, Problem):
         return Document(None, (text,))
-    root = _composed(text)
+    root = _composed(_TRAILING_TABS.sub(lambda found: found[0].replace("\t", " "), text))
     if isinstance(root, Problem):
         return Document(None, (root,))
     if root is None:
@@ -108,7 +112,7 @@ class _TooDeep(Exception):
 
 
 class _ShallowComposer(Composer):
-    """Stops where no cluster file is as deep, long before Python's own limit does."""
+    """Refuses deep nesting long before Python's recursion limit is reached."""
 
     _depth = 0
 
@@ -124,12 +128,12 @@ class _ShallowComposer(Composer):
 
 
 def _composed(text: str) -> Node | Problem | None:
-    """YAML's own tree of nodes with marks; None where there is no document."""
+    """The YAML node tree, or None for an empty document."""
     yaml = YAML(typ="safe", pure=True)
     yaml.Composer = _ShallowComposer
     try:
         with warnings.catch_warnings():
-            warnings.simplefilter("ignore")   # about anchors and numbers that we judge ourselves
+            warnings.simplefilter("ignore")   # about anchors and numbers, which are checked here
             node: Node | None = yaml.compose(text)
             return node
     except MarkedYAMLError as error:
@@ -141,7 +145,7 @@ def _composed(text: str) -> Node | Problem | None:
     except _TooDeep as error:
         return Problem((), "the file is nested too deeply", "look for brackets that are not closed",
                        position=error.position)
-    except Exception as error:   # on odd input the scanner lets KeyError, ValueError and more out
+    except Exception as error:   # the scanner leaks KeyError, ValueError and others on odd input
         return Problem((), f"this is not YAML ({type(error).__name__} while reading it)",
                        "compare it with an example")
 
@@ -153,7 +157,7 @@ def _yaml_problem(error: MarkedYAMLError) -> Problem:
     wording = {
         r"'\\t'|tab": ("there is a tab", "indent with spaces"),
         r"single document": ("a second document begins", "keep one cluster in a file: remove the --- line"),
-        r"mapping values are not allowed": ("there is a colon where no setting can be",
+        r"mapping values are not allowed": ("there is an unexpected colon",
                                             "check the indentation, and put text with a colon in quotes"),
         r"character '[@`%]'": ("the text begins with a character that YAML reserves", "put it in quotes"),
         r"undefined alias": ("the alias has no anchor", "define it with & before, or write the value out"),
@@ -173,7 +177,7 @@ def _yaml_problem(error: MarkedYAMLError) -> Problem:
 
 
 class _Reading:
-    """One walk over the node tree; aliases are followed, with a bound on what they may add up to."""
+    """One walk over the node tree. Aliases are followed, up to a limit on the total number of values."""
 
     def __init__(self) -> None:
         self.problems: list[Problem] = []
@@ -195,7 +199,7 @@ class _Reading:
         if self.full:
             return None
         if len(path) > _MOST_DEPTH or len(self.values) > _MOST_VALUES:
-            self._wrong(node, "the file repeats itself or nests without end",
+            self._wrong(node, "the file has too many values, or aliases that nest without end",
                         "write the values out instead of aliases of aliases")
             self.full = True
             return None
@@ -216,7 +220,8 @@ class _Reading:
                 self._wrong(key_node, 'merging with "<<" is not supported', "write the settings out here")
             elif key in found:
                 line = self.keys[(*path, key)][0]
-                self._wrong(key_node, f"{shown(key)} is written twice, first on line {line}", "keep one")
+                self._wrong(key_node, f"{shown(key)} is written twice, first on line {line}", "remove one of "
+                            "them")
             else:
                 self.keys[(*path, key)] = _start(key_node)
                 found[key] = self._data(value_node, (*path, key))
@@ -226,7 +231,7 @@ class _Reading:
         text: str = node.value
         tag = str(node.tag)
         if _UNPRINTABLE.search(text):
-            self._wrong(node, "the text contains a control character", "write it without", path)
+            self._wrong(node, "the text contains a control character", "remove it", path)
             return None
         if tag in _TEXT_TAGS:
             return text
@@ -242,8 +247,7 @@ class _Reading:
 
 
 def _number(text: str) -> Data:
-    """Decimal numbers as such; what else YAML takes for a number (0x10, .inf, outlet 07) stays as it was
-    written."""
+    """Parse a decimal number. Other YAML numbers (0x10, .inf, outlet 07) stay text."""
     if re.fullmatch(r"-?(0|[1-9][0-9]{0,14})", text):
         return int(text)
     if re.fullmatch(r"[-+]?[0-9]{1,15}\.[0-9]{1,15}", text):

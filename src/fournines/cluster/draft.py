@@ -1,7 +1,7 @@
-"""A cluster file as far as it can be read, right or not, so that the rules can judge the rest of it too.
+"""The readable parts of a cluster file, so that rules can check them even if other parts are wrong.
 
-What could not be read is ``None`` or absent here; whoever read it has reported it. The nodes' addresses,
-which stand under the names of the file's own networks, are read and reported here.
+An unreadable value is None or absent, and has been reported elsewhere. The nodes' addresses are parsed and
+reported here, because their keys are the file's own network names.
 """
 
 from __future__ import annotations
@@ -25,17 +25,18 @@ _SSH_PORT = 22
 
 @dataclass(frozen=True, slots=True)
 class DraftNode:
-    """One entry of ``nodes``. ``meant`` are the networks it names, its address there readable or not;
-    ``repeated_domains`` stand both on the node and under ``domains:``; ``login`` is the host, empty where the
-    file leaves that out, and the port that it is reached at."""
+    """One entry of ``nodes``."""
 
     path: Path
     name: str
     addresses: Mapping[str, IPv4Address]
     meant: frozenset[str]
+    """The networks that it names, even if the address is unreadable."""
     repeated_domains: tuple[str, ...]
+    """Failure domains that are set both on the node and under ``domains``."""
     arbitrator: bool
     login: tuple[str, int]
+    """The SSH host, empty if the file gives none, and the port."""
     roles: tuple[str, ...] | None = None
     """As written, or None if the file gives none."""
 
@@ -45,22 +46,24 @@ class DraftNode:
 
 
 def called(node: DraftNode) -> str:
-    """How messages name it."""
+    """The node's name in messages."""
     return f"node {node.name or 'number ' + str(int(node.path[-1]) + 1)}"
 
 
 @dataclass(frozen=True, slots=True)
 class Draft:
-    """The file by its sections. ``nodes_written`` counts the unreadable ones too; ``layers`` maps name to
-    settings, or None where those are wrong; ``gateways`` network to the address it names."""
+    """The file by section."""
 
     cluster: str
     networks: Mapping[str, IPv4Network | None]
     gateways: Mapping[str, IPv4Address | None]
+    """By network name."""
     vips: Mapping[str, IPv4Address | None]
     nodes: tuple[DraftNode, ...]
     nodes_written: int
+    """The number of nodes, unreadable ones included."""
     layers: Mapping[str, object | None]
+    """Settings by layer name, or None if they are invalid."""
     problems: tuple[Problem, ...] = ()
     release: str = ""
     distro: str = ""
@@ -72,7 +75,7 @@ class Draft:
 
 
 def draft_of(data: Data, layers: Mapping[str, object | None]) -> Draft:
-    """The draft of a document's data; ``layers`` as far as pydantic could read them."""
+    """The draft of a document's data. ``layers`` holds the settings that pydantic accepted."""
     sections = {name: _group(value) for name, value in _group(_group(data).get("networks")).items()}
     networks = {name: _read(parse_network, each.get("cidr")) for name, each in sections.items()}
     gateways = {name: _read(parse_address, each["gateway"]) for name, each in sections.items()

@@ -1,9 +1,9 @@
-"""Fernet keys as Keystone uses them, and their rotation. Pure: new keys come from the caller.
+"""Keystone's Fernet keys and their rotation. The caller provides new keys.
 
-The order is that of Keystone's key repository: 0 is the staged key, which every node can already read but
-none writes with; the last one is the primary, which writes; those between only read. Rotating makes the
-staged key primary, so a node that has not got the new keys yet can read what one that has them writes.
-(Keystone administrator guide, "Fernet - Frequently Asked Questions".)
+The order is that of Keystone's key repository. Key 0 is staged: every node can decrypt with it, and none
+encrypts. The last is the primary, which encrypts. Those between only decrypt. Rotation makes the staged key
+primary, so a node that still has the old keys can read new tokens. (Keystone administrator guide, "Fernet -
+Frequently Asked Questions".)
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import json
 from dataclasses import dataclass, field
 from typing import Self
 
-LEAST_ACTIVE_KEYS = 3   # staged, primary, and the one that was primary: fewer lose tokens at a rotation
+LEAST_ACTIVE_KEYS = 3   # staged, primary and previous primary: with fewer, a rotation invalidates tokens
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,11 +36,11 @@ class FernetKeys:
 
     @property
     def primary(self) -> str:
-        """The one that new tokens are written with."""
+        """The key that encrypts new tokens."""
         return self.keys[-1]
 
     def rotated(self, new_key: str, max_active_keys: int = LEAST_ACTIVE_KEYS) -> FernetKeys:
-        """The staged key becomes primary, ``new_key`` is staged; beyond ``max_active_keys`` the oldest go."""
+        """Promote the staged key, stage ``new_key``, and drop the oldest beyond ``max_active_keys``."""
         if max_active_keys < LEAST_ACTIVE_KEYS:
             raise ValueError(f"max_active_keys must be at least {LEAST_ACTIVE_KEYS}")
         kept = (*self.keys[1:], self.staged)[-(max_active_keys - 1):]
@@ -52,7 +52,7 @@ class FernetKeys:
 
     @classmethod
     def from_json(cls, text: str) -> Self:
-        """Of what ``as_json`` gave; ValueError for anything else."""
+        """Parse the output of ``as_json``. Raises ValueError for anything else."""
         keys = json.loads(text)
         if not isinstance(keys, list) or not all(isinstance(key, str) for key in keys):
             raise ValueError("not a list of keys")

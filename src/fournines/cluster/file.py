@@ -1,7 +1,7 @@
-"""The cluster file: read, judged as a whole, and turned into frozen values; or refused with all its problems.
+"""Load a cluster file into frozen values, or refuse it with all its problems.
 
-The only place where a cluster file is opened. ``document.py`` knows where things stand in it, pydantic what
-is wrong with single values, ``rules.py`` what is wrong between them.
+``document.py`` tracks positions, pydantic validates single values, and ``rules/`` validates their
+combinations.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ from fournines.cluster.document import MOST_BYTES, Data, Document, Problem, read
 from fournines.cluster.draft import Draft, draft_of
 from fournines.cluster.notation import Wrong, one_line, parse_override
 from fournines.cluster.rules import broken_rules
+from fournines.cluster.rules.usage import usage_errors
 from fournines.cluster.schema import (
     USUAL_DOMAINS,
     ClusterFile,
@@ -29,9 +30,8 @@ from fournines.cluster.schema import (
     schema,
 )
 from fournines.cluster.timers.derive import BY_NAME, derive
-from fournines.cluster.timers.overrides import read_overrides
+from fournines.cluster.timers.overrides import ALIASES, read_overrides
 from fournines.cluster.topology import ROLES, Cluster, DrillRules, Network, Node, Reach, Recovery, Vip
-from fournines.cluster.usage_rules import usage_errors
 from fournines.cluster.wording import problems_of
 from fournines.distros import distros_with
 from fournines.errors import ClusterFileError
@@ -39,11 +39,10 @@ from fournines.findings import Finding, Place, Severity, worst_first
 
 
 def load(path: FilePath, specs: Mapping[str, type]) -> Cluster:
-    """The cluster that the file describes. ``specs``: layer name to the frozen dataclass of its settings.
+    """Load the cluster file. ``specs`` maps each layer name to the frozen dataclass of its settings.
 
-    Raises ``ClusterFileError`` with every problem found, in the order of the file. What the timers can keep
-    is judged once everything else is right.
-    """
+    Raises ``ClusterFileError`` with every problem, in file order. Usage rules and timers are checked only if
+    everything else is valid."""
     document = read_document(_content(path))
     if document.problems and document.data is None:
         raise _refusal(path, document, document.problems)
@@ -66,7 +65,7 @@ def load(path: FilePath, specs: Mapping[str, type]) -> Cluster:
 
 
 def _content(path: FilePath) -> bytes:
-    """The bytes of the file, or a few more than there may be."""
+    """The file's bytes, up to one more than the size limit."""
     try:
         with path.open("rb") as file:
             return file.read(MOST_BYTES + 1)
@@ -74,14 +73,14 @@ def _content(path: FilePath) -> bytes:
         what, instead = "there is no such file", "give the path of a cluster file"
     except IsADirectoryError:
         what, instead = "this is a directory", "give the path of a cluster file in it"
-    except (OSError, ValueError) as error:   # ValueError: a path that no file can have
+    except (OSError, ValueError) as error:   # ValueError: a path with a NUL byte
         what = f"the file cannot be read ({getattr(error, 'strerror', None) or error})"
-        instead = "make it readable to you"
+        instead = "check its permissions"
     raise ClusterFileError([Finding(Severity.ERROR, what, instead, where=Place(str(path)))])
 
 
 def _with_settings(data: Data) -> Data:
-    """With ``{}`` for a layer that is named with nothing after its colon: its defaults."""
+    """Replace empty layer settings (``host:``) by ``{}``, which selects the defaults."""
     if not isinstance(data, dict) or not isinstance(data.get("layers"), dict):
         return data
     named = cast("dict[str, Data]", data["layers"])
@@ -89,7 +88,7 @@ def _with_settings(data: Data) -> Data:
 
 
 def _validated(data: Data, specs: Mapping[str, type]) -> tuple[ClusterFile | None, list[Problem]]:
-    """Judged as JSON and strictly: YAML gives JSON's types, and none is to be guessed from another."""
+    """Validate strictly as JSON, so that no value is coerced to another type."""
     try:
         return file_model(specs).model_validate_json(json.dumps(data), strict=True), []
     except ValidationError as error:
@@ -99,7 +98,7 @@ def _validated(data: Data, specs: Mapping[str, type]) -> tuple[ClusterFile | Non
 
 def _sound_layers(data: Data, specs: Mapping[str, type],
                   wrong: Iterable[Problem]) -> dict[str, object | None]:
-    """The layers that the file names and we know: their settings, None where those are wrong."""
+    """The settings of each known layer in the file, or None if they are invalid."""
     named = data.get("layers") if isinstance(data, dict) else None
     if not isinstance(named, dict):
         return {}
@@ -110,7 +109,7 @@ def _sound_layers(data: Data, specs: Mapping[str, type],
 
 
 def _wrong_overrides(data: Data) -> list[Problem]:
-    """Overrides of timers that do not exist, or that their component does not take."""
+    """Overrides of unknown timers, and values that the component does not accept."""
     section = data.get("overrides") if isinstance(data, dict) else None
     written = {}
     for name, value in section.items() if isinstance(section, dict) else ():
@@ -120,13 +119,12 @@ def _wrong_overrides(data: Data) -> list[Problem]:
 
 
 def _timer_problem(finding: Finding) -> Problem:
-    """Timers know the setting (``overrides.tcp.retries2``), the document knows its line."""
+    """Turn a finding at ``overrides.tcp.retries2`` into a problem whose line can be looked up."""
     return Problem(tuple(str(finding.where).split(".", 1)), finding.summary, finding.remedy)
 
 
 def _without_echoes(document: Document, problems: Iterable[Problem]) -> list[Problem]:
-    """Without what only follows from another problem: a setting is missing because its name is misspelt, a
-    value is empty because its notation could not be read."""
+    """Drop problems that follow from others, such as a setting that is missing because it is misspelt."""
     problems = list(problems)
     unread = {problem.path for problem in document.problems if problem.path}
     meant = {(*problem.path[:-1], problem.meant) for problem in problems if problem.meant}
@@ -150,7 +148,8 @@ def _cluster(model: ClusterFile, draft: Draft) -> Cluster:
         networks=networks, vips=vips,
         nodes=tuple(_node(section, drafted.addresses)
                     for section, drafted in zip(model.nodes, draft.nodes, strict=True)),
-        layers=draft.layers, overrides=model.overrides or {},
+        layers=draft.layers,
+        overrides={ALIASES.get(name, name): value for name, value in (model.overrides or {}).items()},
         drills=DrillRules(model.drills.allow) if model.drills is not None else DrillRules(),
         accepted=model.audit.accept if model.audit is not None else {})
 

@@ -1,6 +1,6 @@
-"""The operator's age identity: the one file that opens the secret stores. Made once, never replaced.
+"""The operator's age identity, which decrypts the secret stores. It is created once and never replaced.
 
-The only module that knows pyrage.
+This is the only module that uses pyrage.
 """
 
 from __future__ import annotations
@@ -18,16 +18,17 @@ VARIABLE = "FOURNINES_IDENTITY"
 
 
 class WrongIdentity(Exception):
-    """The content was encrypted for somebody else."""
+    """The content was encrypted for another identity."""
 
 
 class Damaged(Exception):
-    """The content is not whole, or was never encrypted with age."""
+    """The content is truncated or corrupt, or is not an age file."""
 
 
 @dataclass(frozen=True, slots=True)
 class IdentityFile:
-    """Where the identity is. One that the operator named is never made: the name may be a typing mistake."""
+    """The identity's path. A file that the operator named is never created, because the name may be a typo.
+    """
 
     path: Path
     may_create: bool = True
@@ -48,12 +49,12 @@ class Identity:
         self._pair = pyrage.x25519.Identity.from_str(text)
 
     def encrypt(self, plain: bytes) -> bytes:
-        """``plain`` for this identity, as age(1) reads it."""
+        """Encrypt to this identity, in the format of age(1)."""
         sealed: bytes = pyrage.encrypt(plain, [self._pair.to_public()])
         return sealed
 
     def decrypt(self, sealed: bytes) -> bytes:
-        """What ``encrypt`` was given. Raises ``WrongIdentity`` or ``Damaged``."""
+        """Decrypt. Raises ``WrongIdentity`` or ``Damaged``."""
         try:
             plain: bytes = pyrage.decrypt(sealed, [self._pair])
         except pyrage.DecryptError as error:
@@ -62,10 +63,9 @@ class Identity:
 
 
 def read_identity(path: Path) -> Identity:
-    """The identity in a file as age-keygen(1) writes it, which nobody else may read.
+    """Read an identity file in the format of age-keygen(1). Only its owner may have access.
 
-    Raises ``SecretsError``; the message never holds the identity.
-    """
+    Raises ``SecretsError``. The message never contains the identity."""
     try:
         mode = path.stat().st_mode & 0o777
         text = path.read_text(encoding="utf-8", errors="replace")
@@ -74,13 +74,14 @@ def read_identity(path: Path) -> Identity:
                            hint=f"name your identity file in ${VARIABLE}, or restore it") from error
     if mode & 0o077:
         raise SecretsError(f"the identity {path} can be read by others (mode {mode:04o})",
-                           hint=f"chmod 600 {path}; if somebody may have read it, change the secrets")
+                           hint=f"chmod 600 {path}; if it may have been read, change the secrets")
     lines = [line.strip() for line in text.splitlines() if line.strip() and not line.startswith("#")]
     try:
         return Identity(lines[0] if lines else "")
     except pyrage.IdentityError:
         raise SecretsError(f"{path} is not an age identity",
-                           hint="it holds a line AGE-SECRET-KEY-1..., as age-keygen writes it") from None
+                           hint="it must contain a line AGE-SECRET-KEY-1..., as written by "
+                                "age-keygen") from None
 
 
 def create_identity(path: Path) -> Identity:
@@ -93,5 +94,5 @@ def create_identity(path: Path) -> Identity:
         write_durably(path, text.encode())
     except OSError as error:
         raise SecretsError(f"the identity {path} cannot be written: {error.strerror}",
-                           hint=f"make room, or name another file in ${VARIABLE}") from error
+                           hint=f"free disk space, or name another file in ${VARIABLE}") from error
     return Identity(str(pair))

@@ -1,4 +1,4 @@
-"""Secrets in text, made unreadable: as they are and in the forms that formats and protocols give them."""
+"""Mask secrets in text, including their JSON, URL and base64 encodings."""
 
 from __future__ import annotations
 
@@ -35,13 +35,13 @@ def _forms(value: str) -> Iterator[str]:
 
 
 def _base64_forms(value: bytes) -> Iterator[str]:
-    """Alone, and within something longer (``user:password`` of HTTP), where it begins at one of three offsets
-    of base64's groups and the characters at both ends are shared with its neighbours."""
+    """The value alone, and embedded in a longer text such as HTTP's ``user:password``. An embedded value
+    starts at one of three offsets, and its first and last characters depend on its neighbours."""
     for encode in (base64.b64encode, base64.urlsafe_b64encode):
         yield encode(value).decode()
         for offset in range(3):
             encoded = encode(bytes(offset) + value).decode()
             first = -(-offset * 8 // 6)
             end = (offset + len(value)) * 8 // 6
-            if end - first >= 8:   # less would be found in innocent text
+            if end - first >= 8:   # shorter strings would match ordinary text
                 yield encoded[first:end]

@@ -1,7 +1,6 @@
-"""How single values are written in a cluster file: names, durations, addresses, networks.
+"""Parsers for single values in a cluster file: names, durations, addresses and networks.
 
-Each ``parse_*`` takes the value as YAML gave it and returns the typed one, or raises ``Wrong``, which says
-what is wrong and what to write instead.
+Each ``parse_*`` takes a YAML value and returns a typed one, or raises ``Wrong``.
 """
 
 from __future__ import annotations
@@ -13,7 +12,8 @@ LABEL_PATTERN = r"^[a-z]([a-z0-9-]{0,61}[a-z0-9])?$"
 DURATION_PATTERN = r"^[0-9]{1,9}(\.[0-9]{1,6})?(ms|s|m|h)$"
 ADDRESS_PATTERN = r"^[0-9]{1,3}(\.[0-9]{1,3}){3}$"
 NETWORK_PATTERN = r"^[0-9]{1,3}(\.[0-9]{1,3}){3}/[0-9]{1,2}$"
-DOMAIN_VALUE_PATTERN = r"^[A-Za-z0-9]([A-Za-z0-9 ._/+-]{0,61}[A-Za-z0-9])?$"
+_LETTER = r"A-Za-z0-9\u00c0-\u1fff\u3040-\ud7a3"   # of any script; JSON Schema's \w would be ASCII only
+DOMAIN_VALUE_PATTERN = rf"^[{_LETTER}]([{_LETTER} ._/+-]{{0,61}}[{_LETTER}])?$"
 HOST_PATTERN = r"^[A-Za-z0-9]([A-Za-z0-9._-]{0,251}[A-Za-z0-9])?$"
 FQDN_PATTERN = r"^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z]([a-z0-9-]{0,61}[a-z0-9])?$"
 USER_PATTERN = r"^[a-z_][a-z0-9_-]{0,31}$"
@@ -28,7 +28,7 @@ _SMALLEST_PREFIX, _LARGEST_PREFIX = 8, 29     # /29 has room for three nodes and
 
 
 class Wrong(ValueError):
-    """A value that cannot be used: ``what`` is wrong with it, what to write ``instead``."""
+    """An invalid value. ``what`` is the problem, and ``instead`` the remedy."""
 
     def __init__(self, what: str, instead: str) -> None:
         super().__init__(f"{what}: {instead}")
@@ -37,13 +37,13 @@ class Wrong(ValueError):
 
 
 def one_line(text: str) -> str:
-    """Text from a file made fit for a message: one line, nothing that a terminal obeys, not endless."""
+    """Make text from a file safe for a message: one line, no control characters, limited length."""
     plain = "".join(letter if letter.isprintable() else repr(letter)[1:-1] for letter in text[:500])
     return plain if len(text) <= 500 else f"{plain}..."
 
 
 def shown(value: object) -> str:
-    """A value as a message quotes it: text in quotes, short; a collection by its kind."""
+    """A value for a message: text is quoted and shortened, and a collection is named by its kind."""
     match value:
         case None:
             return "empty"
@@ -60,7 +60,7 @@ def shown(value: object) -> str:
 
 
 def parse_duration(value: object) -> float:
-    """Seconds, of ``5s``, ``500ms``, ``1.5m``, ``1h``; a number without its unit is refused."""
+    """Parse ``5s``, ``500ms``, ``1.5m`` or ``1h`` into seconds. A number without a unit is refused."""
     if isinstance(value, int | float) and not isinstance(value, bool):
         raise Wrong(f"is {value} without a unit", f"write {value}s for seconds, or ms, m, h")
     if isinstance(value, str) and re.fullmatch(DURATION_PATTERN, value):
@@ -77,7 +77,7 @@ def parse_duration(value: object) -> float:
 
 
 def _spelled_unit(text: str) -> str:
-    """``5 sec`` and ``1 Minute`` as they are written here."""
+    """Convert ``5 sec`` or ``1 Minute`` to the accepted notation."""
     spelled = {r"(s|secs?|seconds?)": "s", r"(ms|msecs?|milliseconds?)": "ms",
                r"(m|mins?|minutes?)": "m", r"(h|hours?|hrs?)": "h"}
     for words, unit in spelled.items():
@@ -102,7 +102,7 @@ def parse_label(value: object) -> str:
 
 
 def parse_host_label(value: object) -> str:
-    """A label; a name with dots is told where its domain goes."""
+    """A host name without a domain."""
     if isinstance(value, str) and "." in value and re.fullmatch(LABEL_PATTERN, value.split(".")[0]):
         short = value.split(".")[0]
         raise Wrong(f"is {shown(value)}, which has a domain",
@@ -121,7 +121,7 @@ def parse_address(value: object) -> IPv4Address:
     if address is None:
         raise Wrong(f"is {shown(value)}, which is not an IPv4 address", _address_proposal(value))
     if address.is_loopback or address.is_multicast or address.is_reserved or address in _THIS_NETWORK:
-        raise Wrong(f"is {address}, which no machine can have on a network", "write an address of its own")
+        raise Wrong(f"is {address}, which is a reserved address", "write a unicast address")
     return address
 
 
@@ -155,7 +155,7 @@ def parse_network(value: object) -> IPv4Network:
         raise Wrong(f"is {shown(value)}, which is not an IPv4 network",
                     "write address and prefix length, such as 192.168.42.0/24")
     if str(value) != str(network):
-        raise Wrong(f"is {shown(value)}, which is not how this network is written", f"write {network}")
+        raise Wrong(f"is {shown(value)}, which is not the network's canonical address", f"write {network}")
     if not _SMALLEST_PREFIX <= network.prefixlen <= _LARGEST_PREFIX:
         raise Wrong(f"is {network}, which has {'too many' if network.prefixlen < 8 else 'too few'} addresses",
                     f"write a prefix length from /{_SMALLEST_PREFIX} to /{_LARGEST_PREFIX}, such as /24")
@@ -165,8 +165,7 @@ def parse_network(value: object) -> IPv4Network:
 
 
 def parse_domain_value(value: object) -> str:
-    """What a node hangs on: a rack, a power feed, a switch, as the operator calls it; ``a+b`` where either of
-    two suffices."""
+    """The name of a failure domain, such as a rack or a power feed. ``a+b`` means that either suffices."""
     if isinstance(value, int | float) and not isinstance(value, bool):
         raise Wrong(f"is the number {value}", f'write it in quotes: "{value}"')
     if isinstance(value, str) and re.fullmatch(DOMAIN_VALUE_PATTERN, value):
@@ -176,17 +175,19 @@ def parse_domain_value(value: object) -> str:
 
 
 def parse_recovery_target(value: object) -> float:
-    """``recover_within`` in seconds; what nobody can mean is refused here, what cannot be kept in timers."""
+    """``recover_within`` in seconds. The timers later refuse a target that the components cannot meet."""
     seconds = parse_duration(value)
     if seconds < 1:
-        raise Wrong(f"is {value}, less than one lost packet costs", "write at least 1s; 5s is usual")
+        raise Wrong(f"is {value}, which is less than one TCP retransmission "
+                    "takes", "write at least 1s; 5s is usual")
     if seconds > 600:
-        raise Wrong(f"is {value}, longer than a person needs to repair it", "write at most 10m; 5s is usual")
+        raise Wrong(f"is {value}, which is longer than a manual recovery "
+                    "takes", "write at most 10m; 5s is usual")
     return seconds
 
 
 def parse_override(value: object) -> str:
-    """A timer's own value as written: a duration or a whole number (of tries, probes, points)."""
+    """An override as written: a duration or a whole number."""
     if isinstance(value, int) and not isinstance(value, bool):
         return str(value)
     if isinstance(value, str) and re.fullmatch(r"-?[0-9]{1,9}", value):
@@ -196,7 +197,7 @@ def parse_override(value: object) -> str:
 
 
 def parse_login_host(value: object) -> str:
-    """A host name or IPv4 address to log in to; never what a command line takes for an option."""
+    """An SSH host name or IPv4 address. It cannot be mistaken for a command-line option."""
     if isinstance(value, str) and re.fullmatch(HOST_PATTERN, value):
         return value
     raise Wrong(f"is {shown(value)}, which is not a host name", "write a host name or an IPv4 address")
@@ -221,16 +222,18 @@ def parse_login_user(value: object) -> str:
 
 
 def parse_rule_id(value: object) -> str:
-    """The name of a rule of ``fournines audit``; whether there is one of that name the audit says."""
+    """The id of an audit rule. The audit checks whether the rule exists."""
     if isinstance(value, str) and re.fullmatch(RULE_PATTERN, value):
         return value
     better = str(value).strip().upper()
     proposal = better if re.fullmatch(RULE_PATTERN, better) else "HAP003"
-    raise Wrong(f"is {shown(value)}, which is no rule of the audit", f"write its id, such as {proposal}")
+    raise Wrong(f"is {shown(value)}, which is not the id of an audit "
+                "rule", f"write its id, such as {proposal}")
 
 
 def parse_reason(value: object) -> str:
-    """Why something is as it is; never nothing."""
+    """A non-empty reason."""
     if isinstance(value, str) and re.search(REASON_PATTERN, value):
         return one_line(value)
-    raise Wrong(f"is {shown(value)}, which is no reason", "write in a few words why it is as it is")
+    raise Wrong(f"is {shown(value)}, but needs a reason", "write in a few words why the finding is "
+                                                          "acceptable")

@@ -1,7 +1,6 @@
-"""The shape of a cluster file: pydantic models for the boundary, and the JSON Schema that editors read.
+"""The structure of a cluster file: pydantic models, and the JSON Schema for editors.
 
-The settings of layers are the layers' own frozen dataclasses; everything else in the file is described here.
-What two or more values must be to each other is in ``rules.py``.
+Each layer defines its own settings as a frozen dataclass. Rules between values are in ``rules/``.
 """
 
 from __future__ import annotations
@@ -61,16 +60,16 @@ Reason = Annotated[str, PlainValidator(notation.parse_reason), _written(notation
 
 
 class Section(BaseModel):
-    """A group of settings: frozen, and every setting must be one we know."""
+    """A frozen group of settings that refuses unknown keys."""
 
     model_config = ConfigDict(extra="forbid", frozen=True)
 
 
 class RecoverySection(Section):
-    """The promise; every timer of the cluster is derived from it."""
+    """The recovery target. Every timer of the cluster is derived from it."""
 
     recover_within: RecoveryTarget = Field(
-        description="The longest gap that a client may see after any single failure. 1s to 10m.",
+        description="The longest outage that a client may see after any single failure. 1s to 10m.",
         examples=["5s", "20s", "1m"])
     lose_acknowledged_writes: Literal["never"] = Field(
         default="never", description="Writes that were acknowledged survive any single failure.")
@@ -79,13 +78,13 @@ class RecoverySection(Section):
 class NetworkSection(Section):
     """A layer-2 segment that connects the nodes."""
 
-    cidr: Cidr = Field(description="Its addresses.", examples=["192.168.42.0/24"])
+    cidr: Cidr = Field(description="Its IPv4 prefix.", examples=["192.168.42.0/24"])
     switch: DomainValue | None = Field(
-        default=None, description="The switch it hangs on: its failure domain. "
-                                  "sw-a+sw-b: either of two suffices.", examples=["sw-a"])
+        default=None, description="Its switch, as a failure domain. sw-a+sw-b means that either one "
+                                  "suffices.", examples=["sw-a"])
     gateway: Address | None = Field(
-        default=None, description="A router of the network management that answers pings: whom two members "
-                                  "without an arbitrator ask whose cable is lost.",
+        default=None, description="The network's router. In management it must answer pings: two members "
+                                  "without an arbitrator use it to find out which of them lost its link.",
         examples=["192.168.42.1"])
 
 
@@ -108,7 +107,7 @@ VipEntry = Annotated[VipSection, BeforeValidator(_long_form, json_schema_input_t
 
 
 class ReachSection(Section):
-    """How to log in to the node over SSH; what is left out is taken from the OpenSSH configuration."""
+    """How to log in to the node over SSH. Missing values come from the OpenSSH configuration."""
 
     host: LoginHost | None = Field(
         default=None, description="Host name or address.", examples=["ctl1.example.org"])
@@ -118,7 +117,7 @@ class ReachSection(Section):
 
 
 class NodeSection(Section):
-    """One machine. Apart from the settings named here it has one address for each network, under its name."""
+    """One machine. Besides these settings it has an address under the name of each of its networks."""
 
     model_config = ConfigDict(extra="allow", json_schema_extra={"additionalProperties": _AN_ADDRESS})
 
@@ -128,52 +127,52 @@ class NodeSection(Section):
         default=("controller",), examples=[["controller", "storage", "gateway"], ["compute"]],
         description="What runs on the node. controller: the control plane. compute: instances. storage: "
                     "Ceph's OSDs. gateway: routers and floating IPs.")
-    rack: DomainValue | None = Field(default=None, description="The rack it stands in.", examples=["r1"])
+    rack: DomainValue | None = Field(default=None, description="Its rack.", examples=["r1"])
     power: DomainValue | None = Field(default=None, description="Its power feed.", examples=["pdu-a"])
-    switch: DomainValue | None = Field(default=None, description="The switch it hangs on.", examples=["sw-a"])
+    switch: DomainValue | None = Field(default=None, description="Its switch.", examples=["sw-a"])
     domains: dict[Label, DomainValue] = Field(
-        default={}, description="What else it shares with others and fails with.", examples=[{"room": "b1"}])
+        default={}, description="Further failure domains that it shares with other "
+                                "nodes.", examples=[{"room": "b1"}])
     arbitrator: bool = Field(
-        default=False, description="No service runs there and no data is kept. With layer membership it "
-                                   "gives its vote to one side when the members lose each other; in Galera "
-                                   "and RabbitMQ it has none.")
+        default=False, description="The node runs no service and keeps no data. With layer membership it "
+                                   "breaks a tie between the members. It has no vote in Galera and RabbitMQ.")
     reach: ReachSection | None = None
 
 
 class DrillsSection(Section):
-    """What drills may do to real machines. Without it, nothing; in a lab everything is allowed."""
+    """What drills may do to real hosts. The default is nothing. In a lab everything is allowed."""
 
     allow: tuple[Literal["processes", "packets", "delays", "settings", "limits", "disks", "clock", "cluster",
                          "routes"], ...] = Field(
-        description="Kinds of faults: signals and orders to units; rules in the packet filter; delayed "
-                    "packets; drop-ins that restart units; less processor or memory for a unit; full disks "
-                    "that hold data only; wrong clocks; what an operator may do to Pacemaker, DRBD and their "
-                    "volumes; routes.",
+        description="Kinds of faults. processes: signals and systemctl. packets: packet filter rules. "
+                    "delays: delayed packets. settings: drop-ins that restart units. limits: CPU or memory "
+                    "limits for a unit. disks: filling data disks. clock: changing the time. cluster: "
+                    "commands to Pacemaker, DRBD and their volumes. routes: changing routes.",
         examples=[["processes", "packets"]])
 
 
 class AuditSection(Section):
-    """What an audit of this cluster may find, and fails nothing."""
+    """Audit findings that are accepted, and so do not fail the audit."""
 
     accept: dict[RuleId, Reason] = Field(
-        description="Rules by id, each with the reason why what it finds is taken as it is.",
+        description="Rule ids, each with the reason why its findings are acceptable.",
         examples=[{"GLA001": "every node mounts the images from CephFS"}])
 
 
 class Layers(Section):
-    """What the cluster is made of. A layer that is not named is not built; {} takes its defaults."""
+    """The layers to deploy. A layer that is not listed is not deployed, and {} selects its defaults."""
 
     model_config = ConfigDict(json_schema_extra={"minProperties": 1})
 
     @model_validator(mode="after")
     def _something(self) -> Self:
         if not self.model_fields_set:
-            raise notation.Wrong("names nothing to build", "write a layer under it, such as host: {}")
+            raise notation.Wrong("is empty", "write a layer under it, such as host: {}")
         return self
 
 
 class ClusterFile(Section):
-    """One file says what the cluster is and how fast it must recover."""
+    """One file describes the cluster and its recovery target."""
 
     cluster: Label = Field(description="The name of the cluster.", examples=["demo"])
     release: Release = Field(description="The OpenStack release. It selects the distribution: " + ", ".join(
@@ -182,8 +181,8 @@ class ClusterFile(Section):
         default=None, description="The distribution on the nodes. The default follows from release.")
     recovery: RecoverySection
     networks: Annotated[dict[Label, NetworkSection], Field(min_length=1)] = Field(
-        description="The networks by name. One is named management: services and clients use it. Traffic "
-                    "between members uses replication where there is one.",
+        description="The networks by name. One must be named management: services and clients use it. "
+                    "Traffic between cluster members uses the one named replication, if there is one.",
         examples=[{"management": {"cidr": "192.168.42.0/24", "switch": "sw-a"}}],
         json_schema_extra={"required": ["management"]})
     vips: dict[Label, VipEntry] | None = Field(
@@ -197,21 +196,22 @@ class ClusterFile(Section):
         examples=[[{"name": "ctl1", "management": "192.168.42.11", "rack": "r1", "power": "pdu-a"}]])
     layers: Layers
     overrides: dict[str, Override] | None = Field(
-        default=None, description="Timers that you insist on, by name (see: fournines render --explain).",
+        default=None, description="Your own values for timers, by name. fournines render --explain lists "
+                                  "them.",
         examples=[{"vrrp.advert_int": "500ms"}])
     drills: DrillsSection | None = None
     audit: AuditSection | None = None
 
 
 class _Generator(GenerateJsonSchema):
-    """Without a title for every field, which editors would show instead of the description; and where names
-    have a pattern, without names that do not match it."""
+    """Omits field titles, which editors would show instead of the description, and refuses keys that do not
+    match their pattern."""
 
     def field_title_should_be_set(self, schema: object) -> bool:
         return False
 
     def sort(self, value: JsonSchemaValue, parent_key: str | None = None) -> JsonSchemaValue:
-        return value   # examples keep the order that people write
+        return value   # keep the order of the examples
 
     def dict_schema(self, schema: DictSchema) -> JsonSchemaValue:
         described = super().dict_schema(schema)
@@ -219,7 +219,7 @@ class _Generator(GenerateJsonSchema):
 
 
 def layers_model(specs: Mapping[str, type]) -> type[Layers]:
-    """The model of ``layers`` for these layers: each its own settings, or nothing for the defaults."""
+    """The model of ``layers``. Each layer takes its settings, or nothing for the defaults."""
     return _models(tuple(specs.items()))[0]
 
 
@@ -228,12 +228,12 @@ def file_model(specs: Mapping[str, type]) -> type[ClusterFile]:
     return _models(tuple(specs.items()))[1]
 
 
-@cache   # pydantic takes far longer to make a model than to judge a file by it
+@cache   # building a model takes far longer than validating a file
 def _models(specs: tuple[tuple[str, type], ...]) -> tuple[type[Layers], type[ClusterFile]]:
     settings: dict[str, Any] = {
         name: (spec | None, Field(default=None, description=_summary(spec))) for name, spec in specs}
     layers = create_model("Layers", __base__=Layers, __doc__=Layers.__doc__, **settings)
-    named = (layers, Field(description="What the cluster is made of.",
+    named = (layers, Field(description="The layers to deploy.",
                            examples=[{name: {} for name, _ in specs[:1]}]))
     return layers, create_model("ClusterFile", __base__=ClusterFile, __doc__=ClusterFile.__doc__,
                                 layers=named)
@@ -244,13 +244,13 @@ def schema(specs: Mapping[str, type]) -> dict[str, object]:
     return {"$schema": DIALECT, **_described(file_model(specs)), "title": "Fournines cluster file"}
 
 
-@cache   # each wrong value of a file is told by it
+@cache   # used for every invalid value
 def _described(model: type[ClusterFile]) -> dict[str, object]:
     return model.model_json_schema(schema_generator=_Generator)
 
 
 def _summary(spec: type) -> str | None:
-    """The first paragraph of the spec's docstring; the one that ``dataclass`` makes up says nothing."""
+    """The first paragraph of the spec's docstring, unless ``dataclass`` generated it."""
     text = inspect.getdoc(spec) or ""
     if text.startswith(f"{spec.__name__}(") or not text:
         return None

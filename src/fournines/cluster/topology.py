@@ -1,4 +1,4 @@
-"""The cluster as frozen values. No parsing, no I/O: ``file.py`` makes these, everything else reads them."""
+"""The cluster as frozen values. ``file.py`` creates them, and everything else reads them."""
 
 from __future__ import annotations
 
@@ -16,13 +16,14 @@ INTERNAL, PUBLIC = "internal", "public"   # the VIP names that have a meaning
 
 @dataclass(frozen=True, slots=True)
 class Network:
-    """A layer-2 segment that connects the nodes; ``switch`` is its failure domain, ``gateway`` a router of it
-    that every node reaches."""
+    """A layer-2 segment that connects the nodes."""
 
     name: str
     cidr: IPv4Network
     switch: str = ""
+    """Its failure domain, or empty."""
     gateway: IPv4Address | None = None
+    """A router that every node in it reaches."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +45,7 @@ class Vip:
 
 @dataclass(frozen=True, slots=True)
 class Reach:
-    """How Fournines logs in to a real node; what is empty is left to the OpenSSH configuration."""
+    """How Fournines logs in to a real node. Empty values come from the OpenSSH configuration."""
 
     host: str = ""
     user: str = ""
@@ -53,12 +54,13 @@ class Reach:
 
 @dataclass(frozen=True, slots=True)
 class Node:
-    """One machine. ``addresses`` maps network name to its address there; ``domains`` names what it fails with
-    (``rack``, ``power``, ``switch`` or any other the operator uses)."""
+    """One machine."""
 
     name: str
     addresses: Mapping[str, IPv4Address]
+    """Its address by network name."""
     domains: Mapping[str, str] = field(default_factory=dict)
+    """Its failure domains by kind: ``rack``, ``power``, ``switch`` or the operator's own."""
     arbitrator: bool = False
     reach: Reach = Reach()
     roles: tuple[str, ...] = (CONTROLLER,)
@@ -74,13 +76,13 @@ class Node:
 
     @property
     def replication(self) -> IPv4Address:
-        """The address for traffic between members; the management one where there is no such network."""
+        """The address for traffic between members. Without a replication network, the management one."""
         return self.addresses.get("replication", self.management)
 
 
 @dataclass(frozen=True, slots=True)
 class Recovery:
-    """The promise: the longest gap clients see after any single failure; acknowledged writes stay."""
+    """The recovery target: the longest outage after any single failure, with no acknowledged write lost."""
 
     recover_within_s: float
     lose_acknowledged_writes: str = "never"
@@ -88,16 +90,14 @@ class Recovery:
 
 @dataclass(frozen=True, slots=True)
 class DrillRules:
-    """What drills may do to the real machines of the cluster, as in ``drills/model/drill.py``."""
+    """What drills may do to the cluster's real hosts, see ``drills/model/drill.py``."""
 
     allow: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)   # no slots: cached_property needs a __dict__
 class Cluster:
-    """One cluster file, validated. ``layers`` maps layer name to its settings object (``layers/*/spec.py``);
-    ``overrides`` maps a timer's name to the value the operator insists on, as written; ``accepted`` a rule of
-    the audit to the reason why what it finds is taken as it is."""
+    """A validated cluster file."""
 
     name: str
     release: str
@@ -107,12 +107,15 @@ class Cluster:
     vips: Mapping[str, Vip]
     nodes: tuple[Node, ...]
     layers: Mapping[str, object]
+    """Each layer's settings object (``layers/*/spec.py``) by name."""
     overrides: Mapping[str, str] = field(default_factory=dict)
+    """The operator's value for a timer, as written, by timer name."""
     drills: DrillRules = DrillRules()
     accepted: Mapping[str, str] = field(default_factory=dict)
+    """The reason for accepting an audit rule's findings, by rule id."""
 
     def node(self, name: str) -> Node:
-        """The node of that name; KeyError when there is none."""
+        """The node with that name. Raises KeyError if there is none."""
         return self._by_name[name]
 
     @cached_property
@@ -135,46 +138,45 @@ class Cluster:
 
     @cached_property
     def arbitrators(self) -> tuple[Node, ...]:
-        """The nodes that run no service and only vote, where something lets them."""
+        """The nodes that run no service and only vote."""
         return tuple(node for node in self.nodes if node.arbitrator)
 
     @property
     def arbitrated(self) -> bool:
-        """Whether Corosync's members have an arbitrator: a node of the file, or one that others run."""
+        """Whether Corosync has an arbitrator, either a node of the file or an external one."""
         settings = self.layers.get("membership")
-        named = (settings.get("arbitrator") if isinstance(settings, Mapping)   # of a recorded run
+        named = (settings.get("arbitrator") if isinstance(settings, Mapping)   # a recorded run
                  else getattr(settings, "arbitrator", ""))
         return settings is not None and bool(self.arbitrators or named)
 
     @property
     def gateway(self) -> IPv4Address | None:
-        """The router of the network of clients, where the file names one."""
+        """The router of the management network, if the file names one."""
         clients = self.networks.get("management")
         return clients.gateway if clients is not None else None
 
     @property
     def knows_who_is_cut_off(self) -> bool:
-        """Whether members who lose one another on the network of clients can tell whose link is lost: it
-        takes a third to ask, a member, the arbitrator or the gateway."""
+        """Whether members can tell which of them lost its management link. That takes a third party: another
+        member, the arbitrator or the gateway."""
         return len(self.controllers) + self.arbitrated + (self.gateway is not None) > 2
 
     def spec(self, kind: type[LayerSpec]) -> LayerSpec | None:
-        """The settings of the layer whose spec class is ``kind``; None where the file does not ask for it."""
+        """The settings of the layer whose spec class is ``kind``, or None if it is not deployed."""
         for settings in self.layers.values():
             if isinstance(settings, kind):
                 return settings
         return None
 
     def pattern(self, layer: str) -> str:
-        """How a layer is made highly available: ``active-active`` or ``active-passive``; empty where it knows
-        one way only, or the file does not ask for it. Of a recorded cluster the settings are plain data."""
+        """``active-active`` or ``active-passive``. Empty if the layer has no pattern or is not deployed. In a
+        recorded cluster the settings are plain data."""
         settings = self.layers.get(layer)
         return str(settings.get("pattern", "") if isinstance(settings, Mapping)
                    else getattr(settings, "pattern", ""))
 
     def client_address(self, network: Network) -> IPv4Address | None:
-        """Where a lab's clients, and the power switches of its machines, are in a network: its highest
-        address that no node, no VIP and no gateway has."""
+        """The address of a lab's clients and BMCs in a network: the highest one that is not in use."""
         taken = {address for node in self.nodes for address in node.addresses.values()}
         taken |= {network.gateway} if network.gateway is not None else set()
         taken |= {vip.address for vip in self.vips.values()}
@@ -186,7 +188,7 @@ class Cluster:
     def service_vip(self) -> Vip:
         """The VIP that services use: the one named ``internal``, else the first.
 
-        ``usage_rules`` reports a file in which that would be ``public`` although there is another VIP."""
+        ``rules.usage`` reports a file in which that would be ``public`` although there is another VIP."""
         return self.vips.get(INTERNAL) or next(iter(self.vips.values()))
 
     @property

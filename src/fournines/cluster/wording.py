@@ -1,6 +1,6 @@
-"""What pydantic objects to, in the words of the cluster file: where, what is wrong, what to write instead.
+"""Turn pydantic's errors into problems with a path, a description and a remedy.
 
-The names, examples and choices come from the JSON Schema, so that messages and editors say the same.
+Names, examples and choices come from the JSON Schema, so that messages and editors agree.
 """
 
 from __future__ import annotations
@@ -17,7 +17,8 @@ from fournines.cluster.document import Data, Path, Problem
 from fournines.cluster.notation import Wrong, shown
 
 Described: TypeAlias = Mapping[str, object]
-_KIND = re.compile(r"(literal|tuple)\[")   # how pydantic names the kinds of value that a setting may have
+_KIND = re.compile(r"(literal|tuple)\[")   # how pydantic names the members of a union
+_OTHER_SCALARS = ((("int",), "int_type"), (("bool",), "bool_type"))   # the error for str is enough
 
 _WANTED = {
     "string_type": "write text",
@@ -43,20 +44,26 @@ _LIMITS = {
 
 
 def problems_of(errors: Sequence[ErrorDetails], data: Data, schema: Described) -> list[Problem]:
-    """The errors as problems at their paths. ``schema`` is the JSON Schema of the file.
+    """The errors as problems. ``schema`` is the file's JSON Schema.
 
-    Where a setting may be a list or a word, pydantic tries both and says what is wrong with either. Told is
-    only what is wrong with the one that was meant.
-    """
-    return [problem_of(error, data, schema) for error in errors
-            if not any(_of_other_kind(error, part) for part in error["loc"])]
+    For a setting that may be a list or a word, pydantic reports errors for both. Only those for the type that
+    was written are kept."""
+    return [problem_of(_first_scalar(error), data, schema) for error in errors
+            if not any(_of_other_kind(error, part) for part in error["loc"])
+            and (error["loc"][-1:], error["type"]) not in _OTHER_SCALARS]
+
+
+def _first_scalar(error: ErrorDetails) -> ErrorDetails:
+    """For a setting of type ``str | int | bool``, drop the union member from the location."""
+    in_union = (error["loc"][-1:], error["type"]) == (("str",), "string_type")
+    return {**error, "loc": error["loc"][:-1]} if in_union else error
 
 
 def _of_other_kind(error: ErrorDetails, part: int | str) -> bool:
-    """``part`` of the error's place names a kind (``literal['lab']``) that the value is not of."""
+    """Whether ``part`` of the location is a union member (``literal['lab']``) of another type."""
     if not _KIND.match(str(part)):
         return False
-    whole = error["loc"][-1] == part   # else it is about something inside, so that kind was meant
+    whole = error["loc"][-1] == part   # otherwise the error is inside the value, so the type matched
     return whole and isinstance(error["input"], str) != str(part).startswith("literal")
 
 
@@ -89,7 +96,7 @@ def _is_group(data: Data, path: Path) -> bool:
 
 
 def _cause(error: ErrorDetails) -> Wrong | None:
-    """What our own notation, or a layer's ``__post_init__``, said."""
+    """The error that a parser or a layer's ``__post_init__`` raised."""
     cause = error.get("ctx", {}).get("error")
     if isinstance(cause, Wrong):
         return cause
@@ -118,11 +125,11 @@ def _wrong(error: ErrorDetails, described: Described) -> Wrong:
         return Wrong(what if kind != "too_short" else "has too few entries",
                      instead.format(error.get("ctx", {}).get(limit, "")))
     fallback = described.get("description")
-    return Wrong(what, _WANTED.get(kind) or f"write what it takes. {fallback or ''}".strip())
+    return Wrong(what, _WANTED.get(kind) or f"write a valid value. {fallback or ''}".strip())
 
 
 def thing(path: Path, data: Data) -> str:
-    """What a path names, as a person says it: ``rack of node ctl2``, ``network management``."""
+    """A path in words: ``rack of node ctl2``, ``network management``."""
     match path:
         case ():
             return "the cluster file"
@@ -151,7 +158,7 @@ def _node_name(data: Data, index: int) -> str:
 
 
 def proposal(written: str, known: list[str]) -> str:
-    """``did you mean …?``, or all there is to choose from."""
+    """``did you mean …?``, or the list of choices."""
     close = closest(written, known)
     if close:
         return f"did you mean {close}?"
@@ -170,7 +177,7 @@ def _one_of(known: list[str]) -> str:
 
 
 def at_path(schema: Described, path: Path) -> Described:
-    """The part of the JSON Schema that describes what stands at ``path``; empty where nothing does."""
+    """The part of the JSON Schema for ``path``, or an empty mapping."""
     here = _resolved(schema, schema)
     for part in path:
         properties = here.get("properties")
@@ -188,7 +195,7 @@ def at_path(schema: Described, path: Path) -> Described:
 
 
 def _resolved(described: object, schema: Described) -> Described:
-    """With ``$ref`` followed, and of "this or null" only this; what is said beside a ``$ref`` stays."""
+    """Follow ``$ref``, and take the first non-null alternative. Keys beside a ``$ref`` are kept."""
     if not isinstance(described, Mapping):
         return {}
     alternatives = described.get("anyOf")
@@ -209,7 +216,7 @@ def settings_of(described: Described) -> list[str]:
 
 
 def choices_of(described: Described) -> list[str]:
-    """The values to choose from, where they are few and fixed."""
+    """The allowed values of an enum or a constant."""
     if "const" in described:
         return [str(described["const"])]
     choices = described.get("enum")

@@ -1,4 +1,4 @@
-"""memcached: where it listens, what it says of itself, and who is a member."""
+"""memcached: its unit, its listener and its probe."""
 
 from __future__ import annotations
 
@@ -45,15 +45,15 @@ def test_it_listens_on_the_management_address_and_never_over_udp(site: Site) -> 
     assert words[words.index("-m") + 1] == str(CacheSpec().memory_mb)
 
 
-def test_the_balancer_leads_everybody_to_the_same_one(site: Site) -> None:
-    """Clients that share keys out by themselves disagree on what is where once one misses a server."""
+def test_haproxy_sends_all_clients_to_one_instance(site: Site) -> None:
+    """Clients that shard keys themselves disagree about their location once one loses a server."""
     (listener,) = LAYER.exchange(site.cluster, site.timers).listeners
     assert (listener.port, listener.mode, listener.kind, listener.spread, listener.unit) == (
         11211, "tcp", "cache", Spread.ONE_ACTIVE, "memcached.service")
     assert listener.members == ("ctl2", "ctl3", "ctl1")   # beside neither the first VIP nor the first writer
 
 
-def test_it_has_a_guard_where_a_balancer_may_turn_to_another(site: Site, example_site: Site) -> None:
+def test_the_flusher_runs_only_with_a_load_balancer(site: Site, example_site: Site) -> None:
     assert [each.unit for each in LAYER.contribute(site).services] == [artifacts.UNIT]
     made = LAYER.contribute(example_site)
     assert [each.unit for each in made.services] == [artifacts.UNIT, artifacts.GUARD_UNIT]
@@ -61,18 +61,18 @@ def test_it_has_a_guard_where_a_balancer_may_turn_to_another(site: Site, example
     assert f"{artifacts.GUARD} 192.168.42.13 192.168.42.101 11211" in unit.content.decode()
 
 
-def test_its_answer_is_read() -> None:
+def test_stats_are_parsed() -> None:
     assert health.parse_memcached({"stdout": ANSWER}) == health.Memcached("1.6.18", 256, 4096)
 
 
 @pytest.mark.parametrize("reply", [None, {}, {"stdout": ""}, {"stdout": "ERROR\n"},
                                    {"stdout": "STAT version 1\nSTAT limit_maxbytes many\nEND\n"}])
-def test_anything_else_is_no_answer(reply: object) -> None:
+def test_other_output_is_unreadable(reply: object) -> None:
     with pytest.raises(Unreadable):
         health.parse_memcached(reply)  # type: ignore[arg-type]
 
 
-def test_one_that_does_not_answer_is_no_member_and_breaks_the_invariant(site: Site) -> None:
+def test_an_unresponsive_instance_is_unhealthy_and_fails_the_invariant(site: Site) -> None:
     answers = health.Memcached("1.6.18", 256, 4096)
     look = Snapshot({name: {health.MEMCACHED: answers if name != "ctl2" else Absent("refused")}
                      for name in site.controllers}, {})
@@ -95,6 +95,6 @@ def test_the_script_passes_on_a_complete_answer_only(said: str, code: int) -> No
 
 
 @pytest.mark.parametrize("wrong", [{"memory_mb": 8}, {"connections": 1}])
-def test_limits_that_would_hurt_are_refused(wrong: dict[str, int]) -> None:
+def test_limits_out_of_range_are_refused(wrong: dict[str, int]) -> None:
     with pytest.raises(Wrong):
         CacheSpec(**wrong)

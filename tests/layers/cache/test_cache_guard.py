@@ -1,4 +1,4 @@
-"""When the guard empties its memcached. They are real ones; the VIP is the address of one of them."""
+"""When the cache flusher empties its memcached. The instances are real, and the VIP is one's address."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def memcached(address: str, port: int) -> Iterator[subprocess.Popen[bytes]]:
 
 @pytest.fixture
 def port() -> Iterator[int]:
-    """At which the other one listens."""
+    """The port of the other instance."""
     with socket.create_server((OTHER, 0)) as free:
         number = free.getsockname()[1]
     with memcached(OTHER, number):
@@ -44,7 +44,7 @@ def port() -> Iterator[int]:
 
 @pytest.fixture
 def own(port: int) -> Iterator[subprocess.Popen[bytes]]:
-    """It knows of a role."""
+    """An instance with a cached role."""
     with memcached(OWN, port) as process:
         grant(port)
         yield process
@@ -65,7 +65,7 @@ def knows(port: int) -> bool:
 
 
 @pytest.mark.usefixtures("own")
-def test_one_that_is_not_in_use_is_emptied_once_for_each_time_it_was_written_to(port: int) -> None:
+def test_an_inactive_instance_is_flushed_once_after_each_write(port: int) -> None:
     guard = Guard(OWN, OTHER, port)
     assert [guard.look(), guard.look()] == [OTHER, ""]
     grant(port)
@@ -74,7 +74,7 @@ def test_one_that_is_not_in_use_is_emptied_once_for_each_time_it_was_written_to(
 
 
 @pytest.mark.usefixtures("own")
-def test_the_one_in_use_is_left_alone(port: int) -> None:
+def test_the_active_instance_is_not_flushed(port: int) -> None:
     assert Guard(OWN, OWN, port).look() == ""
     assert knows(port)
 
@@ -86,7 +86,8 @@ def test_nothing_is_emptied_while_the_vip_does_not_answer(port: int) -> None:
     assert knows(port)
 
 
-def test_who_is_read_is_not_asked_about_unless_it_has_hung(own: subprocess.Popen[bytes], port: int) -> None:
+def test_the_vip_is_not_queried_for_an_instance_that_is_being_read_unless_it_hung(
+        own: subprocess.Popen[bytes], port: int) -> None:
     guard = Guard(OWN, OTHER, port)
     guard.look()
     grant(port)

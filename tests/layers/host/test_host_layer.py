@@ -39,7 +39,7 @@ def test_kernel_settings_come_from_the_timers(site: Site) -> None:
     settings = artifacts.kernel(site.timers)
     assert settings["net.ipv4.tcp_retries2"] == site.timers.count("tcp.retries2")
     assert settings["net.ipv4.ip_nonlocal_bind"] == 1
-    assert all(name.startswith("net.") for name in settings)   # what a network namespace has of its own
+    assert all(name.startswith("net.") for name in settings)   # only settings of the network namespace
 
 
 def test_running_kernel_is_compared_setting_by_setting(site: Site) -> None:
@@ -68,7 +68,7 @@ def test_nodes_are_each_others_last_source_of_time(site: Site) -> None:
     ({"time_servers": ("ntp1.example.org iburst",)}, 'has time server "ntp1.example.org iburst"'),
     ({"time_pool": ""}, 'has time server ""'),
     ({"hosts": {"mail mail.example.org": IPv4Address("192.168.42.9")}}, 'has "mail mail.example.org" under')])
-def test_what_no_file_can_carry_is_refused_at_its_line(settings: dict[str, object], what: str) -> None:
+def test_invalid_host_names_are_refused(settings: dict[str, object], what: str) -> None:
     with pytest.raises(Wrong) as refused:
         HostSpec(**settings)  # type: ignore[arg-type]
     assert refused.value.what.startswith(what)
@@ -80,7 +80,7 @@ def test_a_container_only_measures(site: Site) -> None:
     assert any("[ -e /run/systemd/container ] && echo -x" in value for value in values)
 
 
-def test_the_clock_is_read_as_chronyc_tells_it() -> None:
+def test_chronyc_tracking_is_parsed() -> None:
     told = "A9FEA97B,169.254.169.123,4,1795381444.31,-0.000012345,0.1,0.1,1.0,0.0,0.1,0.0,0.0,64.2,Normal\n"
     assert health.parse_clock({"stdout": told}) == health.Clock(0.000012345, 4)
     for unknown in (told.replace("Normal", "Not synchronised"), "506 Cannot talk to daemon\n", ""):
@@ -88,8 +88,8 @@ def test_the_clock_is_read_as_chronyc_tells_it() -> None:
             health.parse_clock({"stdout": unknown})
 
 
-# As chronyd 4.3 told of itself, three on one computer without time servers: the one that the others follow
-# (and each of them at first), and one that follows it.
+# Recorded from three chronyd 4.3 on one host without time servers: the one that uses its local clock, as all
+# do at first, and one that follows it.
 OWN = ("7F7F0101,,10,1795996413.206407092,0.000000000,0.000000000,0.000000000,0.000,0.000,0.000,0.000000000,"
        "0.000000000,0.0,Normal\n")
 FOLLOWS = ("7F000001,127.0.0.1,11,1795996426.607256893,-0.000002907,-0.000000449,0.000000449,-0.091,-0.000,"
@@ -99,20 +99,20 @@ THROUGH_ANOTHER = SERVED.replace(",4,", ",5,")
 
 
 @pytest.mark.parametrize(("told", "truth", "why"), [
-    ((SERVED, SERVED, THROUGH_ANOTHER), True, "all follow sources outside"),
+    ((SERVED, SERVED, THROUGH_ANOTHER), True, "all follow external sources"),
     ((OWN, FOLLOWS, FOLLOWS), True, "all follow ctl1"),                  # no time servers, as in a lab
-    ((OWN, OWN, FOLLOWS), False, "of their own: ctl1, ctl2"),
-    ((OWN, OWN, OWN), False, "of their own: ctl1, ctl2, ctl3"),
-    ((SERVED, OWN, SERVED), False, "of their own: ctl2; with a source outside: ctl1, ctl3"),
-    ((OWN, OWN, None), False, "of their own: ctl1, ctl2"),
+    ((OWN, OWN, FOLLOWS), False, "local clock: ctl1, ctl2"),
+    ((OWN, OWN, OWN), False, "local clock: ctl1, ctl2, ctl3"),
+    ((SERVED, OWN, SERVED), False, "local clock: ctl2; with an external source: ctl1, ctl3"),
+    ((OWN, OWN, None), False, "local clock: ctl1, ctl2"),
     ((SERVED, SERVED, None), None, "ctl3"),
 ])
-def test_a_node_without_any_source_is_told(site: Site, told: tuple[str | None, ...], truth: bool | None,
-                                           why: str) -> None:
-    """It calls itself synchronised, and is 0 s from its source."""
+def test_a_node_without_a_time_source_is_reported(
+        site: Site, told: tuple[str | None, ...], truth: bool | None, why: str) -> None:
+    """chronyd reports it as synchronised with offset 0."""
     values = {name: {health.CLOCK: health.parse_clock({"stdout": line}) if line else Absent("no answer")}
               for name, line in zip(("ctl1", "ctl2", "ctl3"), told, strict=True)}
-    (invariant,) = [each for each in LAYER.contribute(site).invariants if "one time" in each.name]
+    (invariant,) = [each for each in LAYER.contribute(site).invariants if "time source" in each.name]
     judged = invariant.holds.judge(Snapshot(values, {}), "")
     assert judged.truth is truth
     assert why in judged.because

@@ -1,4 +1,4 @@
-"""When the guard of a copy takes its brick for dead; the brick is a real process of that name."""
+"""When the brick watchdog considers a brick dead. The brick is a real process with that name."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ def noted(path: Path, number: object, at_s: int) -> Path:
     return path
 
 
-def test_only_a_brick_of_this_glusterd_that_is_gone_has_died(tmp_path: Path) -> None:
+def test_only_a_missing_brick_of_the_running_glusterd_counts_as_dead(tmp_path: Path) -> None:
     daemon, brick = noted(tmp_path / "glusterd.pid", 1, 100), tmp_path / "brick.pid"
     (tmp_path / BRICK).symlink_to(shutil.which("sleep") or "")
     with subprocess.Popen([tmp_path / BRICK, "60"]) as process:
@@ -25,8 +25,8 @@ def test_only_a_brick_of_this_glusterd_that_is_gone_has_died(tmp_path: Path) -> 
         finally:
             process.kill()
     assert has_died(daemon, brick)
-    assert has_died(daemon, noted(brick, os.getpid(), 110))        # another has its number by now
-    assert not has_died(daemon, noted(brick, process.pid, 90))     # of the glusterd before
+    assert has_died(daemon, noted(brick, os.getpid(), 110))        # its PID was reused
+    assert not has_died(daemon, noted(brick, process.pid, 90))     # started by the previous glusterd
     assert not has_died(daemon, noted(brick, "", 110))             # it is only being started
     assert not has_died(daemon, tmp_path / "stopped-by-an-operator.pid")
     assert not has_died(tmp_path / "no-glusterd.pid", noted(brick, process.pid, 110))

@@ -29,16 +29,16 @@ def test_gluster_stays_on_the_replication_network(site: Site) -> None:
     assert artifacts.volume_options(site)["auth.allow"] == "10.0.42.11,10.0.42.12,10.0.42.13"
 
 
-def test_the_stall_comes_from_the_timers(site: Site) -> None:
+def test_the_ping_timeout_comes_from_the_timers(site: Site) -> None:
     seconds = site.timers.seconds("images.ping_timeout")
     assert artifacts.volume_options(site)["network.ping-timeout"] == f"{seconds:g}"
 
 
-def test_a_copy_that_missed_writes_is_found_within_the_promise(site: Site) -> None:
+def test_a_brick_that_missed_writes_is_found_within_the_target(site: Site) -> None:
     assert artifacts.volume_options(site)["cluster.heal-timeout"] == "5"
 
 
-def test_a_node_asks_itself_first_and_then_the_others(site: Site) -> None:
+def test_a_mount_tries_the_local_glusterd_first(site: Site) -> None:
     unit = systemd.parse(written(site, "ctl2", f"/etc/systemd/system/{artifacts.MOUNT_UNIT}"))
     service = {entry.key: entry.value for section in unit.sections for entry in section.entries}
     assert [word for word in service["ExecStart"].split() if word.startswith("--volfile-server=")] == [
@@ -46,7 +46,7 @@ def test_a_node_asks_itself_first_and_then_the_others(site: Site) -> None:
     assert service["Restart"] == "always"
 
 
-def test_the_volume_has_a_copy_on_each_of_three(site: Site) -> None:
+def test_the_volume_has_three_bricks(site: Site) -> None:
     steps = {step.name: step for step in procedures.steps(site, ImagesSpec())}
     (request,) = steps[procedures.CREATE].do["ctl1"]
     assert isinstance(request, Run)
@@ -89,12 +89,12 @@ def _seen(volumes: dict[str, health.Volume], entry: str = "nothing") -> Snapshot
 
 @pytest.mark.parametrize(("copies", "mounted", "usable"), [(3, True, True), (2, True, True), (1, True, False),
                                                            (3, False, False)])
-def test_a_majority_of_copies_is_needed(copies: int, mounted: bool, usable: bool) -> None:
+def test_a_majority_of_bricks_is_needed(copies: int, mounted: bool, usable: bool) -> None:
     volume = health.Volume(created=True, started=True, peers=2, mounted=mounted, copies=copies, pending=0)
     assert health.usable(3).judge(_seen({"ctl1": volume}), "ctl1").truth is usable
 
 
-def test_what_the_script_tells_is_read_back() -> None:
+def test_the_scripts_output_is_parsed() -> None:
     told = {"created": True, "started": True, "options": {"network.ping-timeout": "2"}, "peers": 2,
             "mounted": True, "copies": 3, "pending": 0}
     volume = health.parse_volume({"stdout": json.dumps(told)})
@@ -123,14 +123,14 @@ def test_a_brick_is_a_plain_absolute_path() -> None:
         ImagesSpec(brick="images")
 
 
-def test_glusterd_does_not_wait_for_what_waits_for_it(site: Site) -> None:
-    """The package orders it before network-online.target; a circle makes systemd leave one of the two out."""
+def test_glusterd_has_no_ordering_cycle(site: Site) -> None:
+    """The package orders it before network-online.target, and systemd breaks a cycle by dropping a unit."""
     for node in NODES:
         drop_in = written(site, node, "/etc/systemd/system/glusterd.service.d/fournines.conf")
         assert "network-online" not in drop_in
 
 
-def test_glusterd_is_asked_as_its_own_clients_ask_it() -> None:
+def test_glusterd_is_probed_with_its_dump_rpc() -> None:
     asked = glusterd_rpc.question()
     assert struct.unpack(">I", asked[:4]) == (1 << 31 | len(asked) - 4,)
     reply = struct.pack(">4I", 1 << 31 | 24, glusterd_rpc.CALL_ID, 1, 0)

@@ -1,5 +1,5 @@
-"""ctl3's HAProxy in a network namespace of its own, a service of the other two, and whom the second reaches:
-run by test_alive.py. Argument: the configuration. Prints after how many seconds /alive changed, or null."""
+"""Runs ctl3's HAProxy against simulated peers in a network namespace, for test_alive.py. Argument: the
+configuration. Prints after how many seconds /alive changed, or null."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ LONGEST_S = 12.0
 
 
 class Second(Player):
-    """ctl2, which is asked whom it reaches."""
+    """ctl2's reachability page."""
 
     reaches = True
 
@@ -23,7 +23,7 @@ class Second(Player):
 
 
 class Service(Player):
-    """A service that is well."""
+    """A healthy service."""
 
     def do_GET(self) -> None:
         self.say(200)

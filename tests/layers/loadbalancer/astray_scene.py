@@ -1,7 +1,7 @@
-"""Two HAProxies that choose different databases, in a network namespace of their own: the second one does
-not reach the first one's, and tells it of its own choice, as one does that comes back after it was cut off.
-Run by test_one_member.py. Arguments: the configurations of both. Prints which database each connection got,
-and whether the one of before has been ended, and the one of after."""
+"""Runs two HAProxies that choose different databases in a network namespace, for test_one_member.py. The
+second cannot reach the first one's database and shares its own choice, as after a partition. Arguments: both
+configurations. Prints which database each connection got, and whether the old and the new connection were
+closed."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ TOLD_S, ENDED_S, STAYS_S = 10.0, 10.0, 4.0
 
 
 class Health(Player):
-    """Every database is well."""
+    """Every database is healthy."""
 
     def do_GET(self) -> None:
         self.say(200)
@@ -62,9 +62,9 @@ def main() -> None:
             after, second = connect(HERE)
             while second == first and time.monotonic() < end:
                 after.close()
-                time.sleep(0.1)   # the databases keep each connection, and HAProxy has room for so many
-                # A choice made before the two have met gives way to what the older one teaches, and they meet
-                # after a random delay. The next client makes the second one choose again.
+                time.sleep(0.1)   # the databases keep each connection, and HAProxy has a limit
+                # The peers connect after a random delay, and the older one's table overrides a choice made
+                # before that. The next client makes the second one choose again.
                 connect(THERE)[0].close()
                 after, second = connect(HERE)
             print(json.dumps({"first": first, "other": other, "second": second,

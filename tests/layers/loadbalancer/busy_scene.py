@@ -1,6 +1,6 @@
-"""Three Keystones behind HAProxy in a network namespace of its own, which get far more requests at once than
-they have processes: run by test_much_to_do.py. Argument: the configuration; beside it a file says how many
-processes each has. Prints how many requests there were, and the status of each answer."""
+"""Overloads three simulated Keystones behind HAProxy in a network namespace, for test_much_to_do.py.
+Argument: the configuration. A file beside it has the number of processes. Prints the number of requests and
+the status of each."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ REQUESTS, EACH_S = 120, 1.2
 
 
 class Keystone(Player):
-    """One request at a time for each process, its health page too; the others wait, the first one first."""
+    """Each process serves one request at a time, health checks included. The others queue in order."""
 
     free: dict[str, threading.Semaphore]
 

@@ -1,7 +1,6 @@
-"""Three Keystones behind HAProxy in a network namespace of its own, the program that runs errands at each,
-and a client that asks for users all the time: run by test_failing.py. Argument: the configuration; the
-settings of the programs lie in folders beside it. Prints for each act what the client got, as [seconds,
-status, member]."""
+"""Runs three simulated Keystones with their synthetic checks behind HAProxy in a network namespace, for
+test_failing.py. A client keeps listing users. Argument: the configuration, with the checks' settings in
+folders beside it. Prints the client's results for each phase, as [seconds, status, member]."""
 
 from __future__ import annotations
 
@@ -27,10 +26,10 @@ Told = list[tuple[float, int, str]]
 
 
 class Keystone(Player):
-    """Answers its health page and a login whatever happens; all else by 500 while it is ``ill``."""
+    """Always serves its health check and logins. Returns 500 for the rest while it is ``ill``."""
 
     ill: tuple[str, ...] = ()
-    errands: frozenset[str] = frozenset()   # who was asked for one
+    errands: frozenset[str] = frozenset()   # the servers that got a request
 
     def do_GET(self) -> None:
         me = str(self.server.server_address[0])
@@ -45,7 +44,7 @@ class Keystone(Player):
 
 
 def ask(path: str) -> tuple[int, str]:
-    """Status, and who answered."""
+    """The status, and the server that responded."""
     asked = http.client.HTTPConnection("127.42.0.101", 5000, timeout=10)
     try:
         asked.request("GET", path)
@@ -71,7 +70,7 @@ def attack(over: threading.Event) -> None:
 
 @contextmanager
 def errands(folder: Path) -> Iterator[subprocess.Popen[bytes]]:
-    """The program of one node, as systemd starts it."""
+    """One node's synthetic checks, as systemd starts them."""
     program = subprocess.Popen([sys.executable, "-m", "fournines.layers.api.node.errands"],
                                stdout=subprocess.DEVNULL,
                                env={**os.environ, "CREDENTIALS_DIRECTORY": str(folder)})

@@ -1,5 +1,5 @@
-"""Clients that come to two APIs and ask nothing, more than HAProxy takes, in a network namespace of its own:
-run by test_alive.py. Argument: the configuration. Prints what Keepalived is told before, and then."""
+"""Opens more idle connections to two APIs than HAProxy accepts, in a network namespace, for test_alive.py.
+Argument: the configuration. Prints the status of /alive before and after."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ VIP, KEYSTONE, GLANCE, CLIENTS = "127.42.0.101", 5000, 9292, 150
 
 
 class Well(Player):
-    """A member that is there."""
+    """A healthy server."""
 
     def do_GET(self) -> None:
         self.say(200)
 
 
 def alive() -> int | None:
-    """The status; None where nobody answers."""
+    """The status, or None without a response."""
     asked = http.client.HTTPConnection("127.0.0.1", 8404, timeout=1)
     try:
         asked.request("GET", "/alive")

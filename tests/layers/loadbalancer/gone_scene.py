@@ -1,6 +1,6 @@
-"""Three Keystones that stall behind HAProxy in a network namespace of its own, and clients that do not wait
-for the end of it: run by test_much_to_do.py. Argument: the configuration; beside it a file says how many
-requests each member is given at once. Prints which paths the members worked on, and how often."""
+"""Runs three stalled Keystones behind HAProxy in a network namespace, with clients that disconnect early, for
+test_much_to_do.py. Argument: the configuration. A file beside it has each server's maxconn. Prints how often
+the servers handled each path."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ LEAVING = 20
 
 
 class Keystone(Player):
-    """Well by its health page; all else waits for the end of the stall."""
+    """Passes its health check. All other requests wait until the stall ends."""
 
     asked: ClassVar[list[str]] = []
     arrived, going_on = threading.Semaphore(0), threading.Event()
@@ -55,7 +55,7 @@ def main() -> None:
         for each in leaving:
             each.close()
         staying.append(ask("/last"))
-        time.sleep(1)   # HAProxy has heard them go
+        time.sleep(1)   # HAProxy has seen them disconnect
         Keystone.going_on.set()
         statuses = [each.getresponse().status for each in staying]
     print(json.dumps({"statuses": statuses, "asked": Counter(Keystone.asked)}))

@@ -1,6 +1,5 @@
-"""Two Keystones behind HAProxy in a network namespace of its own, and one of them hangs: run by
-test_sent_again.py. Argument: the configuration. Prints for each request what its client got, and what the one
-that hangs had been given."""
+"""Runs two Keystones behind HAProxy in a network namespace, one of which hangs, for test_sent_again.py.
+Argument: the configuration. Prints each request's result, and what the hung server received."""
 
 from __future__ import annotations
 
@@ -17,7 +16,7 @@ BODY = b'{"auth": {}}'
 
 
 class Keystone(Player):
-    """Answers at once who asks whether it is well, and others so late that the next goes elsewhere."""
+    """Passes health checks at once, and delays other requests so that the next one goes elsewhere."""
 
     hung = threading.Event()
     given: tuple[str, ...] = ()
@@ -58,7 +57,7 @@ def main() -> None:
     with haproxy(3.5):
         Keystone.hung.set()
         asking = [threading.Thread(target=ask, args=(kind, told[kind])) for kind in KINDS for _ in range(2)]
-        for each in asking:   # of two, who has fewer connections gets the next
+        for each in asking:   # leastconn sends the next one to the other server
             each.start()
             time.sleep(0.05)
         for each in asking:

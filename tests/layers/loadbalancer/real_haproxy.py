@@ -1,4 +1,4 @@
-"""A scene around a real HAProxy with our configuration, in a network namespace of its own."""
+"""Runs a scenario script with a real HAProxy and our configuration in a network namespace."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ needed = pytest.mark.skipif(not shutil.which("haproxy") or os.getuid() != 0,
 
 
 def play(scene: Path, text: str, folder: Path, *more: Path) -> dict[str, Any]:
-    """What the scene prints, a program that takes the configuration as its argument, and may take more."""
+    """The JSON that the script prints. Its first argument is the configuration."""
     file = folder / "haproxy.cfg"
     file.write_text(staged(text))
     done = subprocess.run(["unshare", "--net", sys.executable, scene, file, *more], text=True,
@@ -32,15 +32,15 @@ def play(scene: Path, text: str, folder: Path, *more: Path) -> dict[str, Any]:
 
 
 def staged(text: str) -> str:
-    """As anybody may start it, who has no HAProxy of ours installed."""
+    """The configuration, changed to run on a host that Fournines did not set up."""
     return loading(re.sub(r"^\s*(log|chroot|user|group|stats) .*\n", "", moved(text), flags=re.MULTILINE))
 
 
 def loading(text: str) -> str:
-    """With what it loads on a node taken from the source."""
+    """The configuration with the Lua script's path in the source tree."""
     return text.replace(haproxy_config.ONE_MEMBER_SCRIPT, str(ONE_MEMBER))
 
 
 def moved(text: str) -> str:
-    """With the addresses of a scene: both of the site's networks are 127.42.0.0 there."""
+    """The configuration with both of the site's networks mapped to 127.42.0.0."""
     return re.sub(r"\b(192\.168|10\.0)\.42\.", "127.42.0.", text)

@@ -1,4 +1,4 @@
-"""Real Keepaliveds with our configuration and their witnesses, each pair in namespaces of its own."""
+"""Real Keepaliveds and VRRP quorum daemons with our configuration, each node in its own namespaces."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def until(seen: Callable[[], object], wanted: object) -> None:
 
 
 class Namespaces:
-    """A network and a /run; what is started in them ends with the stack."""
+    """A network namespace and a /run. Their processes end with the stack."""
 
     def __init__(self, stack: ExitStack, folder: Path) -> None:
         self._stack, self.folder = stack, folder
@@ -43,7 +43,7 @@ class Namespaces:
         subprocess.run([*self._enter, "sh", "-ec", script], check=True, timeout=TIMEOUT_S)
 
     def start(self, name: str, *command: str | Path) -> int:
-        """The number of the process, and of its group."""
+        """Returns the PID, which is also the process group."""
         with (self.folder / name).open("w") as log:
             process = subprocess.Popen(["nice", "-n", "-20", *self._enter, *command], stdout=log, stderr=log,
                                        start_new_session=True)
@@ -61,7 +61,7 @@ class Namespaces:
 
 
 class Router(Namespaces):
-    """A controller without HAProxy, which its Keepalived takes for well."""
+    """A controller without HAProxy. Keepalived's check always passes."""
 
     def __init__(self, stack: ExitStack, switch: Namespaces, site: Site, node: Node) -> None:
         super().__init__(stack, switch.folder / node.name)
@@ -83,7 +83,7 @@ class Router(Namespaces):
                                      "--no-syslog", f"--use-file={configuration}")
 
     def changes(self) -> list[tuple[str, int]]:
-        """When the kernel told that the VIP came (1) or went (-1)."""
+        """When the kernel reported that the VIP was added (1) or removed (-1)."""
         return [(line.split()[0], -1 if "Deleted" in line else 1)
                 for line in self.said("addresses").splitlines() if f" {self._vip}/" in line]
 
@@ -96,7 +96,7 @@ class Router(Namespaces):
         return lines[-1].split()[2] if lines and "Deleted" not in lines[-1] else None
 
     def note(self, name: str) -> str | None:
-        """One of its witness."""
+        """A state file of its quorum daemon."""
         file = Path(f"/proc/{self.pid}/root{keepalived_config.WITNESS_NOTES}/{name}")
         return file.read_text().strip() if file.exists() else None
 
@@ -112,7 +112,7 @@ class Router(Namespaces):
 
 
 def most_owners(routers: list[Router], since: str) -> int:
-    """At any instant from the change with that stamp on."""
+    """The largest number of simultaneous holders since that timestamp."""
     changes = sorted(change for router in routers for change in router.changes())
     owners = accumulate(step for _, step in changes)
     return max(count for (stamp, _), count in zip(changes, owners, strict=True) if stamp >= since)

@@ -1,6 +1,6 @@
-"""ctl1's HAProxy in a network namespace of its own, told twice to go on with a new configuration: first while
-somebody else has an address of it, then while nobody has. Run by test_loadbalancer_health.py; argument: the
-configuration. Prints what the socket of its operators answers each time, and whether /alive does."""
+"""Reloads ctl1's HAProxy twice in a network namespace, first while one of its addresses is in use, for
+test_loadbalancer_health.py. Argument: the configuration. Prints the stats socket's output each time, and
+whether /alive responds."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def wait_until(words: str, within_s: float = STARTED_S) -> bool:
     """Whether the stats socket reports these words in time."""
     end = time.monotonic() + within_s
     while time.monotonic() < end:
-        with contextlib.suppress(OSError):   # the one does not listen any more, or the other not yet
+        with contextlib.suppress(OSError):   # between the old and the new worker
             if words in ask():
                 return True
         time.sleep(0.1)

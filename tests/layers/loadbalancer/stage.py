@@ -1,4 +1,4 @@
-"""What scenes around a real HAProxy have in common; they run in a network namespace of their own."""
+"""Helpers for the scenario scripts, which run a real HAProxy in a network namespace."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from types import MappingProxyType
 
 
 class Player(BaseHTTPRequestHandler):
-    """Something that answers requests, and says nothing of them."""
+    """A request handler that logs nothing."""
 
     def say(self, status: int, content: bytes = b"",
             headers: Mapping[str, str] = MappingProxyType({})) -> None:
@@ -25,7 +25,7 @@ class Player(BaseHTTPRequestHandler):
         self.wfile.write(content)
 
     def log_message(self, format: str, *args: object) -> None:
-        """Not here."""
+        """Log nothing."""
 
 
 def listen(address: str, port: int, what: type[Player]) -> ThreadingHTTPServer:
@@ -37,8 +37,7 @@ def listen(address: str, port: int, what: type[Player]) -> ThreadingHTTPServer:
 
 @contextmanager
 def haproxy(settled_s: float, configuration: str = sys.argv[1]) -> Iterator[None]:
-    """With the configuration that is the scene's argument, or another; after that time it listens, and knows
-    by its checks who is there."""
+    """Run HAProxy, by default with the script's argument, and wait for its first health checks."""
     process = subprocess.Popen(["haproxy", "-db", "-f", configuration], stderr=subprocess.DEVNULL)
     try:
         time.sleep(settled_s)

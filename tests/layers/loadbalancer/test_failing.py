@@ -1,4 +1,4 @@
-"""Who gets requests from a real HAProxy while APIs answer their health page, and 500 to all else."""
+"""A real HAProxy with APIs that pass their health check and return 500 for everything else."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from fournines.layers.loadbalancer import artifacts
 
 SCENE = Path(__file__).with_name("failing_scene.py")
 FIRST, *_ = MEMBERS = ("127.42.0.11", "127.42.0.12", "127.42.0.13")
-BUSY_S = 1.5   # how late a machine may be that does something else, too
+BUSY_S = 1.5   # slack for a busy host
 
 
 def write_settings(site: Site, folder: Path) -> None:
-    """Of the program that runs errands, a folder for each node."""
+    """The synthetic checks' settings, in a folder per node."""
     for node in site.cluster.controllers:
         settings = next(file for file in errands.files(site, node) if file.path == errands.SETTINGS)
         (folder / node.name).mkdir()
@@ -25,7 +25,7 @@ def write_settings(site: Site, folder: Path) -> None:
 
 
 @real_haproxy.needed
-def test_who_fails_every_request_gets_none_while_another_serves(example_site: Site, tmp_path: Path) -> None:
+def test_a_failing_server_gets_no_requests_while_another_serves(example_site: Site, tmp_path: Path) -> None:
     write_settings(example_site, tmp_path)
     text = artifacts.haproxy_text(example_site, example_site.cluster.node("ctl3"))
     told = real_haproxy.play(SCENE, text, tmp_path)
@@ -34,7 +34,7 @@ def test_who_fails_every_request_gets_none_while_another_serves(example_site: Si
         return {status for _, status, _ in told[act]}
 
     def serving(act: str) -> set[str]:
-        """Who did at the end of it."""
+        """The servers that responded at the end of a phase."""
         return {member for at_s, _, member in told[act] if at_s > told[act][-1][0] - 1.0}
 
     within_s = next(chain for chain in example_site.timers.chains if chain.fault == API_FAILS).upper_s

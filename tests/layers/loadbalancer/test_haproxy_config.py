@@ -1,4 +1,4 @@
-"""What is written for HAProxy: one section for each listener, and what each kind of listener must have."""
+"""The rendered haproxy.cfg: one section per listener, and the settings of each kind."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ def test_a_node_is_cut_off_when_no_majority_is_left_to_it(site: Site) -> None:
     assert {len(names) for names in away} == {3}
 
 
-def test_where_nobody_can_be_in_the_minority_nothing_is_asked(site: Site) -> None:
+def test_without_a_possible_minority_there_is_no_partition_check(site: Site) -> None:
     two = replace(site, cluster=replace(site.cluster, nodes=site.cluster.nodes[:2]), exchange=replace(
         site.exchange, listeners=tuple(replace(each, members=("ctl1", "ctl2"))
                                        for each in site.exchange.listeners)))
@@ -90,8 +90,8 @@ def test_only_one_member_is_chosen_and_the_choice_is_shared(site: Site) -> None:
 
 
 def test_a_new_choice_finds_room_in_the_table(site: Site) -> None:
-    """Each connection takes a place until its member answers: with one place, HAProxy 2.6 never notes a
-    change, and sends everybody back as soon as the old member returns."""
+    """Each connection occupies a slot until its server responds. With one slot, HAProxy 2.6 never records a
+    change, and sends all clients back as soon as the old server returns."""
     table = next(line for line in lines_of(site, "listen", "database") if line[0] == "stick-table")
     assert int(after(table, "size")) > LoadbalancerSpec().connections
 
@@ -141,20 +141,20 @@ def test_checks_follow_the_timers_of_their_kind(site: Site) -> None:
         assert options(lines, "timeout")["check"] == (f"{check_ms}ms",)
 
 
-def test_the_database_is_asked_on_its_health_port(site: Site) -> None:
+def test_the_database_is_checked_on_its_health_port(site: Site) -> None:
     lines = lines_of(site, "backend", "database_checks")
     assert after(next(line for line in lines if line[0] == "default-server"), "port") == "9200"
     assert ("http-check", "expect", "status", "200") in lines
 
 
-def test_a_broker_has_to_speak(site: Site) -> None:
+def test_the_broker_check_expects_an_amqp_response(site: Site) -> None:
     lines = lines_of(site, "backend", "messaging_checks")
     checks = options(lines, "tcp-check")
     assert bytes.fromhex(checks["send-binary"][0]) == b"AMQP\x00\x00\x09\x01"
     assert checks["expect"] == ("rbinary", "^0100")
 
 
-def test_a_memcached_has_to_answer(site: Site) -> None:
+def test_the_memcached_check_expects_a_version(site: Site) -> None:
     checks = options(lines_of(site, "listen", "cache"), "tcp-check")
     assert bytes.fromhex(checks["send-binary"][0]) == b"version\r\n"
     assert checks["expect"] == ("rstring", "^VERSION ")
@@ -188,7 +188,7 @@ def test_the_socket_is_for_haproxy_and_cannot_do_everything(site: Site) -> None:
     assert after(socket, "level") == "operator"
 
 
-def test_keepalived_asks_where_nobody_else_can(site: Site) -> None:
+def test_the_alive_page_listens_on_loopback_only(site: Site) -> None:
     lines = lines_of(site, "frontend", "alive")
     assert ("bind", f"127.0.0.1:{alive.ALIVE_PORT}") in lines
     assert ("monitor-uri", "/alive") in lines

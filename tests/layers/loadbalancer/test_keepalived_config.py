@@ -1,4 +1,4 @@
-"""What is written for Keepalived, and how its unit treats the addresses."""
+"""The rendered keepalived.conf, and how its unit handles the addresses."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def service_settings(site: Site, path: str, node: str = "ctl1") -> list[tuple[st
             for entry in section.entries]
 
 
-def test_nobody_starts_as_master_and_nobody_takes_a_vip_back(site: Site) -> None:
+def test_all_start_as_backup_and_none_preempts(site: Site) -> None:
     for node in site.controllers:
         assert words(instance(site, node), "state") == ("BACKUP",)
         assert words(instance(site, node), "nopreempt") == ()
@@ -47,12 +47,12 @@ def test_priorities_are_high_and_all_different(site: Site) -> None:
     assert priorities == [250, 240, 230]
 
 
-def test_everybody_speaks_to_all_others_and_to_them_only(site: Site) -> None:
+def test_adverts_are_unicast_to_all_peers(site: Site) -> None:
     assert words(instance(site, "ctl2"), "unicast_src_ip") == ("192.168.42.12",)
     assert inside(instance(site, "ctl2"), "unicast_peer") == ["192.168.42.11", "192.168.42.13"]
 
 
-def test_a_vip_is_a_secondary_address_that_brings_no_route_and_takes_no_other_along(site: Site) -> None:
+def test_a_vip_is_a_secondary_address_without_a_route(site: Site) -> None:
     assert inside(instance(site, "ctl2"), "virtual_ipaddress") == ["192.168.42.101/24 noprefixroute"]
     assert words(instance(site, "ctl1"), "promote_secondaries") == ()
 

@@ -1,4 +1,4 @@
-"""What is made of the answers, who sits where, and when something is wrong."""
+"""The load balancer's probes, roles and invariants."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def balancer(site: Site, answer: str = ANSWER) -> health.Balancer:
 
 
 def running(site: Site, name: str, answer: str = ANSWER) -> health.Balancer:
-    """With the configuration that is written for it."""
+    """A state with the node's rendered configuration."""
     return replace(balancer(site, answer),
                    configuration=haproxy_config.digest(site, site.cluster.node(name)))
 
@@ -59,7 +59,7 @@ def judged(site: Site, look: Snapshot) -> dict[str, bool | None]:
     return {item.name: item.holds.judge(look, "").truth for item in LAYER.contribute(site).invariants}
 
 
-def test_what_haproxy_answered_is_read(site: Site) -> None:
+def test_haproxy_statistics_are_parsed(site: Site) -> None:
     assert balancer(site) == health.Balancer(down=(), empty=(), active={"database": "ctl3", "cache": "ctl3"},
                                              configuration="0123456789abcdef")
 
@@ -71,7 +71,7 @@ def test_a_member_that_gets_nothing_is_down(site: Site, status: str) -> None:
     assert seen.empty == ()
 
 
-def test_a_member_that_serves_no_errand_is_down_but_there(site: Site) -> None:
+def test_a_server_that_fails_its_synthetic_check_is_down_but_its_listener_is_not_empty(site: Site) -> None:
     only = replace(site, exchange=replace(site.exchange, listeners=tuple(
         replace(each, members=("ctl3",)) for each in site.exchange.listeners)))
     seen = balancer(only, with_member("keystone", "ctl3", "UP", weight="0"))
@@ -92,7 +92,7 @@ def test_a_writer_that_is_down_is_followed_by_the_first_that_is_up(site: Site) -
     assert balancer(site, with_member("database", "ctl3", "DOWN")).active["database"] == "ctl2"
 
 
-def test_before_anybody_has_connected_the_first_would_be_the_writer(site: Site) -> None:
+def test_before_the_first_connection_the_first_server_is_the_writer(site: Site) -> None:
     untouched = ANSWER[:ANSWER.index("# table")] + "# table: database, type: integer, size:8000, used:0\n\n"
     assert balancer(site, untouched).active == {"database": "ctl3", "cache": "ctl3"}
 
@@ -104,19 +104,19 @@ def test_a_listener_without_members_is_empty_and_has_no_writer(site: Site) -> No
     assert seen.active["database"] == ""
 
 
-def test_a_configuration_that_is_none_of_ours_has_no_digest(site: Site) -> None:
+def test_a_foreign_configuration_has_no_digest(site: Site) -> None:
     for other in ("description: ", "description: the balancer of ctl1"):
         seen = balancer(site, ANSWER.replace("description: configuration 0123456789abcdef", other))
         assert seen.configuration == ""
 
 
 @pytest.mark.parametrize("reply", [None, {}, {"answer": ""}, {"answer": "VW5rbm93biBjb21tYW5k"}])
-def test_anything_else_is_no_answer(site: Site, reply: object) -> None:
+def test_other_output_is_unreadable(site: Site, reply: object) -> None:
     with pytest.raises(Unreadable):
         health.parse_haproxy(reply, site.exchange.listeners)  # type: ignore[arg-type]
 
 
-def test_only_a_whole_address_is_the_vip(site: Site) -> None:
+def test_the_vip_must_match_a_complete_address(site: Site) -> None:
     line = "2: eth0    inet {}/32 scope global eth0\\       valid_lft forever preferred_lft forever\n"
     vips = site.cluster.vips
     assert health.parse_addresses({"stdout": line.format("192.168.42.101")}, vips) == ("internal",)
@@ -124,7 +124,7 @@ def test_only_a_whole_address_is_the_vip(site: Site) -> None:
     assert health.parse_addresses({"stdout": line.format("1.192.168.42.101")}, vips) == ()
 
 
-def test_the_vrrp_state_is_the_line_that_was_noted() -> None:
+def test_the_vrrp_state_is_read_from_its_file() -> None:
     assert health.parse_vrrp({"content": base64.b64encode(b"MASTER\n").decode()}) == "MASTER"
     with pytest.raises(Unreadable):
         health.parse_vrrp(None)
@@ -135,11 +135,11 @@ def test_a_healthy_cluster_satisfies_every_invariant(site: Site) -> None:
 
 
 @pytest.mark.parametrize(("note", "truth"), [(b"\n", True), (b"ctl2 ctl3\n", False)])
-def test_witnesses_have_to_hear_each_other(site: Site, note: bytes, truth: bool) -> None:
+def test_quorum_daemons_must_hear_each_other(site: Site, note: bytes, truth: bool) -> None:
     (probe,) = witness.probes(site)
     unheard = probe.parse({"content": base64.b64encode(note).decode()})
     look = Snapshot({name: {witness.UNHEARD: unheard if name == "ctl1" else ()} for name in EVERYBODY}, {})
-    assert judged(site, look)["the witnesses of the addresses hear each other"] is truth
+    assert judged(site, look)["the VRRP quorum daemons hear each other"] is truth
 
 
 ONE_HOLDER = "exactly one node holds the address internal (192.168.42.101)"
@@ -175,13 +175,13 @@ def test_the_writer_is_where_the_holder_of_the_vip_sends_it(site: Site) -> None:
     assert holders(seat.holder, snapshot(site, ctl1=other), seat.candidates) == ("ctl3",)
 
 
-def test_with_two_holders_nobody_knows_the_writer(site: Site) -> None:
+def test_with_two_holders_the_writer_is_unknown(site: Site) -> None:
     seat = next(item for item in LAYER.contribute(site).seats if item.name == "database writer")
     both = snapshot(site, {"ctl1": ("internal",), "ctl2": ("internal",)})
     assert holders(seat.holder, both, seat.candidates) == ()
 
 
-def test_who_does_not_take_part_in_vrrp_is_no_member(site: Site) -> None:
+def test_a_node_outside_vrrp_is_unhealthy(site: Site) -> None:
     look = snapshot(site)
     look.values["ctl3"][f"{health.VRRP}.internal"] = "FAULT"  # type: ignore[index]
     members = health.members(site)
@@ -189,21 +189,21 @@ def test_who_does_not_take_part_in_vrrp_is_no_member(site: Site) -> None:
 
 
 class TestGate:
-    """When a member counts as back."""
+    """When a restarted server counts as back."""
 
     KEYSTONE = health.Balanced("keystone", EVERYBODY)
 
-    def test_while_one_haproxy_holds_it_for_down_it_is_not_back(self, site: Site) -> None:
+    def test_it_is_not_back_while_one_haproxy_has_it_down(self, site: Site) -> None:
         look = snapshot(site, ctl2=balancer(site, with_member("keystone", "ctl3", "DOWN 1/2")))
         judgement = self.KEYSTONE.judge(look, "ctl3")
         assert judgement.truth is False
-        assert judgement.because == "ctl2: HAProxy holds keystone/ctl3 for down"
+        assert judgement.because == "ctl2: HAProxy has keystone/ctl3 marked down"
         assert self.KEYSTONE.judge(look, "ctl1").truth is True
 
-    def test_a_haproxy_that_does_not_run_yet_has_nothing_to_say(self, site: Site) -> None:
+    def test_a_stopped_haproxy_is_ignored(self, site: Site) -> None:
         assert self.KEYSTONE.judge(snapshot(site, ctl2=Absent("refused")), "ctl3").truth is True
 
-    def test_nor_has_one_that_runs_without_the_listener(self, site: Site) -> None:
+    def test_a_haproxy_without_the_listener_is_ignored(self, site: Site) -> None:
         without = "\n".join(line for line in ANSWER.split("\n") if not line.startswith("keystone,"))
         seen = balancer(site, without)
         assert seen.unknown == ("keystone",)
@@ -217,7 +217,7 @@ class TestGate:
                 } == {"mariadb.service": "database", "keystone.service": "keystone"}
 
 
-WRITTEN = "every HAProxy runs with the configuration that was written"
+WRITTEN = "every HAProxy runs its installed configuration"
 
 
 def test_a_haproxy_that_kept_its_old_configuration_is_found(site: Site) -> None:
@@ -226,21 +226,21 @@ def test_a_haproxy_that_kept_its_old_configuration_is_found(site: Site) -> None:
     assert judged(site, snapshot(site, ctl2=Absent("refused")))[WRITTEN] is None
 
 
-def test_a_file_that_is_not_in_place_yet_is_none_of_haproxy_s_faults(site: Site) -> None:
+def test_a_file_that_is_not_installed_yet_does_not_fail_the_invariant(site: Site) -> None:
     look = snapshot(site, ctl2=balancer(site))
     values = {name: dict(seen) for name, seen in look.values.items()}
     values["ctl2"][procedures.CONFIGURATIONS] = procedures.Configurations("0" * 64, "")
     assert judged(site, Snapshot(values, {}))[WRITTEN] is True
 
 
-def test_a_reload_is_over_when_each_runs_with_its_own_file_and_not_when_it_answers(site: Site) -> None:
+def test_a_reload_is_done_only_when_each_runs_its_own_file(site: Site) -> None:
     service = procedures.services(site)[0]
     assert service.in_force is not None
     ctl2 = running(site, "ctl2")
     look = snapshot(site, ctl1=ctl2, ctl2=ctl2)
     assert [service.in_force.judge(look, name).truth for name in EVERYBODY] == [False, True, True]
     assert service.in_force.judge(snapshot(site, ctl1=Absent("refused")), "ctl1").truth is None
-    assert service.others_ok is not None   # while the others still have the configuration of before
+    assert service.others_ok is not None   # while the others still run the old configuration
     assert service.others_ok.judge(snapshot(site, ctl2=balancer(site)), "ctl1").truth is True
 
 

@@ -14,7 +14,7 @@ SCENE = Path(__file__).with_name("busy_scene.py")
 
 
 @real_haproxy.needed
-def test_who_has_much_to_do_is_not_taken_for_dead(example_site: Site, tmp_path: Path) -> None:
+def test_a_busy_server_is_not_marked_down(example_site: Site, tmp_path: Path) -> None:
     (tmp_path / "processes").write_text(str(KEYSTONE_WSGI.processes(example_site.cluster)))
     text = artifacts.haproxy_text(example_site, example_site.cluster.node("ctl3"))
     told = real_haproxy.play(SCENE, text, tmp_path)
@@ -22,7 +22,7 @@ def test_who_has_much_to_do_is_not_taken_for_dead(example_site: Site, tmp_path: 
 
 
 @real_haproxy.needed
-def test_nobody_works_for_a_client_that_has_left_the_queue(example_site: Site, tmp_path: Path) -> None:
+def test_a_request_is_dropped_when_its_client_leaves_the_queue(example_site: Site, tmp_path: Path) -> None:
     at_once = KEYSTONE_WSGI.at_once(example_site.cluster)
     (tmp_path / "at_once").write_text(str(at_once))
     text = artifacts.haproxy_text(example_site, example_site.cluster.node("ctl3"))

@@ -1,4 +1,4 @@
-"""The scripts that run on a node, run here for real: in namespaces of their own."""
+"""The node scripts, run for real in their own namespaces."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ import real_haproxy
 from fournines.layers.layer import Site
 from fournines.layers.loadbalancer import artifacts
 
-SETTLED_S = 5   # all servers are taken for up at the start; two failed checks of each end that
+SETTLED_S = 5   # all servers start as up, and need two failed checks
 NODE = Path(str(files("fournines.layers.loadbalancer"))) / "node"
 SERVER = """
 import socket, sys, time
@@ -55,7 +55,7 @@ def test_a_vip_left_behind_is_removed_from_any_interface_and_nothing_else_is() -
 
 @pytest.mark.parametrize("prefix", [24, 32])
 @pytest.mark.parametrize("nonlocal_bind", [0, 1])
-def test_the_witness_sees_whether_its_node_has_a_vip_and_removes_it(prefix: int, nonlocal_bind: int) -> None:
+def test_the_quorum_daemon_detects_and_removes_a_vip(prefix: int, nonlocal_bind: int) -> None:
     done = in_namespaces(f"""
         echo {nonlocal_bind} > /proc/sys/net/ipv4/ip_nonlocal_bind
         ip link add left type veth peer name right; ip link set left up
@@ -107,8 +107,8 @@ print(listener.recv(100).decode(), flush=True)
 """
 
 
-def test_each_check_tells_systemd_that_keepalived_lives() -> None:
-    """Whatever HAProxy answers: here nobody does."""
+def test_each_check_feeds_the_watchdog() -> None:
+    """Even if HAProxy does not respond, as here."""
     done = in_namespaces(f"""
         mkdir /run/systemd
         coproc python3 -c {_quoted(NOTIFIED)}
@@ -138,7 +138,7 @@ NOT_HERE = ("user ", "group ", "chroot ", "stats ", "log ")
 
 @pytest.mark.skipif(not shutil.which("haproxy"), reason="needs haproxy")
 def test_haproxy_says_that_it_is_cut_off(site: Site, tmp_path: Path) -> None:
-    """All at once: they are waited for longer than they work."""
+    """The cases run in parallel, because they mostly wait."""
     text = real_haproxy.loading(artifacts.haproxy_text(site, site.cluster.node("ctl1")))
     (tmp_path / "haproxy.cfg").write_text("".join(
         line for line in text.splitlines(keepends=True) if not line.strip().startswith(NOT_HERE)))
@@ -149,8 +149,7 @@ def test_haproxy_says_that_it_is_cut_off(site: Site, tmp_path: Path) -> None:
 
 
 def beside_haproxy(folder: Path, own_database: int, reaches: bool) -> subprocess.CompletedProcess[str]:
-    """What the script says once HAProxy has settled beside a database that answers so, and another node that
-    is reached or not."""
+    """The script's result for a given database state and peer reachability."""
     return in_namespaces(f"""
         for address in 192.168.42.11 192.168.42.12 192.168.42.101 10.0.42.11; do
             ip address add $address/32 dev lo; done
@@ -165,11 +164,11 @@ def beside_haproxy(folder: Path, own_database: int, reaches: bool) -> subprocess
         exit "$status" """)
 
 
-def test_haproxy_is_not_alive_where_nobody_listens() -> None:
+def test_the_check_fails_if_haproxy_is_not_listening() -> None:
     assert in_namespaces(f"{NODE}/haproxy_alive").returncode != 0
 
 
-def test_the_last_vrrp_state_is_the_one_that_is_noted() -> None:
+def test_the_last_vrrp_state_is_recorded() -> None:
     done = in_namespaces(f"""
         mkdir -p /run/fournines/vrrp
         {NODE}/vrrp_state INSTANCE internal BACKUP 250

@@ -1,4 +1,4 @@
-"""Sessions with a member that new ones do not go to any more, behind a real HAProxy."""
+"""A real HAProxy closes sessions to a server that is no longer the chosen one."""
 
 from __future__ import annotations
 

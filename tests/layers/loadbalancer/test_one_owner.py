@@ -1,4 +1,4 @@
-"""Three real Keepaliveds with their witnesses: by the kernels' own word, two never have the address."""
+"""Three real Keepaliveds with quorum daemons. The kernels' address events never show two holders."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from real_keepalived import Namespaces, Router, most_owners, until
 from fournines.cluster.timers import derive
 from fournines.layers.layer import Site
 
-ADVERT_S = 0.5   # other tests run beside these, and nobody may have real-time scheduling
+ADVERT_S = 0.5   # other tests run in parallel, and real-time scheduling may be refused
 ELECTION_S = 5 * ADVERT_S
 pytestmark = pytest.mark.skipif(not (shutil.which("keepalived") and shutil.which("nft")) or os.getuid() != 0,
                                 reason="needs keepalived, nft, and root for namespaces")
@@ -33,7 +33,7 @@ class Three:
         return any(each.holds() for each in self.backups)
 
     def most_owners(self) -> int:
-        """Once everybody has had the time to take it."""
+        """The most simultaneous holders, after waiting out an election."""
         time.sleep(ELECTION_S)
         return most_owners([self.holder, *self.backups], self.since)
 
@@ -54,7 +54,7 @@ def three(site: Site, tmp_path: Path) -> Iterator[Three]:
 
 
 @pytest.mark.parametrize("networks", [("management",), ("management", "replication")])
-def test_a_holder_that_is_cut_off_lets_go_first(three: Three, networks: tuple[str, ...]) -> None:
+def test_a_holder_that_is_cut_off_releases_first(three: Three, networks: tuple[str, ...]) -> None:
     three.holder.part_from(*three.backups, networks=networks)
     until(three.moved, True)
     assert three.most_owners() == 1
@@ -71,8 +71,8 @@ def test_a_keepalived_that_hangs_loses_the_address_first(three: Three) -> None:
     assert three.most_owners() == 1
 
 
-def test_a_keepalived_that_wakes_without_its_address_takes_it_anew(three: Three) -> None:
-    """Were it to go on as master, its adverts would keep everybody from an address that nobody has."""
+def test_a_keepalived_that_wakes_without_its_address_takes_it_again(three: Three) -> None:
+    """If it stayed master, its adverts would keep the others from taking an address that no node has."""
     for each in three.backups:
         os.kill(each.keepalived, signal.SIGTERM)
     os.killpg(three.holder.keepalived, signal.SIGSTOP)
@@ -90,7 +90,7 @@ def test_a_backup_that_is_cut_off_takes_nothing(three: Three, from_both: bool) -
     assert three.holder.holds()
 
 
-def test_without_witnesses_the_holder_stays_and_a_cut_makes_two(three: Three) -> None:
+def test_without_quorum_daemons_a_cut_gives_two_holders(three: Three) -> None:
     before = three.holder.changes()
     for each in three.backups:
         os.kill(each.witness, signal.SIGTERM)

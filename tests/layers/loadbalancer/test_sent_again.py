@@ -1,4 +1,4 @@
-"""Which requests a real HAProxy sends again when the member that has them hangs."""
+"""Which requests a real HAProxy retries when their server hangs."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ SCENE = Path(__file__).with_name("hung_scene.py")
 
 
 @real_haproxy.needed
-def test_who_hangs_costs_no_request_that_leaves_nothing_behind(example_site: Site, tmp_path: Path) -> None:
+def test_requests_without_side_effects_survive_a_hung_server(example_site: Site, tmp_path: Path) -> None:
     text = artifacts.haproxy_text(example_site, example_site.cluster.node("ctl3"))
     played = real_haproxy.play(SCENE, text, tmp_path)
     told = played["told"]

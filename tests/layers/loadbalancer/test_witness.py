@@ -1,4 +1,4 @@
-"""When a witness makes its node stand aside, what it takes for a packet, and who has one."""
+"""The VRRP quorum daemon: when it yields a VIP, how it parses packets, and where it runs."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from fournines.layers.loadbalancer.node.vip_witness import Stance, advert_of, re
 
 
 def stance_beside(peers: str) -> Stance:
-    """Of node a, with an advert a second; each letter is a peer."""
+    """The state of node a, with one advert per second. Each letter is a peer."""
     return Stance("internal", "192.0.2.101", 101, {peer: peer for peer in peers}, "a", 1.0)
 
 
 def holder_beside(peers: str) -> Stance:
-    """Whose advert of second 0 all have confirmed."""
+    """A holder whose advert at second 0 all peers have confirmed."""
     stance = stance_beside(peers)
     for peer in peers:
         stance.told(peer, {"a": 2.5}, 0)
@@ -36,13 +36,13 @@ def test_a_holder_needs_a_majority(peers: str, hearing: str, keeps: bool) -> Non
     assert (not stance.aside) is keeps
 
 
-def test_who_stood_still_itself_blames_nobody() -> None:
+def test_a_daemon_that_stalled_itself_does_not_yield() -> None:
     stance = holder_beside("bc")
     stance.decide({"b": 0, "c": 0}, 2.9, holds=True, informed=False)
     assert not stance.aside
 
 
-def test_where_adverts_have_never_passed_a_holder_is_left_alone() -> None:
+def test_a_holder_does_not_yield_if_adverts_never_passed() -> None:
     stance = stance_beside("bc")
     stance.decide({"b": 9, "c": 9}, 9, holds=True, informed=True)
     assert not stance.aside
@@ -57,7 +57,7 @@ def test_the_last_one_takes_part_again_once_the_others_are_forgotten() -> None:
 
 
 @pytest.mark.parametrize(("heard_by_c_s", "aside"), [(0.1, False), (1.0, True)])
-def test_an_heir_is_held_up_only_by_an_advert_that_it_has_missed(heard_by_c_s: float, aside: bool) -> None:
+def test_a_backup_yields_only_for_an_advert_that_it_missed(heard_by_c_s: float, aside: bool) -> None:
     stance = stance_beside("bc")
     stance.leases["b"] = 2.5
     stance.told("c", {"b": 2.5}, heard_by_c_s)
@@ -67,7 +67,7 @@ def test_an_heir_is_held_up_only_by_an_advert_that_it_has_missed(heard_by_c_s: f
 
 @pytest.mark.parametrize(("body", "read"), [
     ("3165fa0100190000", (101, 0.25)), ("2165fa0100010000", None), ("3165", None)])
-def test_an_advert_tells_its_own_interval(body: str, read: tuple[int, float] | None) -> None:
+def test_an_advert_carries_its_own_interval(body: str, read: tuple[int, float] | None) -> None:
     assert advert_of(b"\x45" + bytes(19) + bytes.fromhex(body)) == read
 
 
@@ -77,12 +77,12 @@ def test_noise_is_no_report(datagram: bytes) -> None:
     assert report_of(datagram) is None
 
 
-def test_no_report_counts_for_ever() -> None:
+def test_endless_leases_are_ignored() -> None:
     assert report_of(b'{"v": {"a": Infinity, "b": NaN, "c": 0.5}}') == {"v": {"c": 0.5}}
 
 
 @pytest.mark.parametrize("controllers", [2, 3])
-def test_two_controllers_have_none(site: Site, controllers: int) -> None:
+def test_two_controllers_have_no_quorum_daemon(site: Site, controllers: int) -> None:
     site = replace(site, cluster=replace(site.cluster, nodes=site.cluster.nodes[:controllers]),
                    exchange=replace(site.exchange, listeners=()))
     runs = witness.UNIT in [service.unit for service in LAYER.contribute(site).services]

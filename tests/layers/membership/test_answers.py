@@ -1,4 +1,4 @@
-"""What the tools printed on real members, typed."""
+"""Parsing tool output that was recorded on real members."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def test_votes_are_counted() -> None:
     assert answers.parse_quorum(reply("quorum")) == answers.Quorum(True, expected=3, votes=3, needed=2)
 
 
-def test_a_corosync_that_does_not_run_says_so() -> None:
+def test_a_stopped_corosync_is_unreadable() -> None:
     silent: JsonValue = {"rc": 1, "stdout": "", "stderr": "Cannot initialize CMAP service\n"}
     with pytest.raises(Unreadable, match="CMAP"):
         answers.parse_quorum(silent)
@@ -52,7 +52,7 @@ def test_members_resources_and_fencing_as_pacemaker_has_them() -> None:
     ('id="p_ip_internal" resource_agent="ocf:heartbeat:IPaddr2" role="Started" active="true" '
      'orphaned="false" blocked="false" managed="true"',
      'id="p_ip_internal:0" managed="false"', False, ("p_ip_internal",))])
-def test_what_pacemaker_was_told_to_leave_alone(
+def test_maintenance_and_unmanaged_resources_are_parsed(
         there: str, instead: str, maintenance: bool, unmanaged: tuple[str, ...]) -> None:
     """The property is in no node's state."""
     said = (OUTPUTS / "crm_mon.xml").read_text()
@@ -65,7 +65,7 @@ def test_what_pacemaker_was_told_to_leave_alone(
 @pytest.mark.parametrize(("count", "barred"), [
     ("2", ()), ("3", ("p_ip_internal on node2: failed 3 times",)),
     ("INFINITY", ("p_ip_internal on node2: failed INFINITY times",))])
-def test_who_failed_too_often_on_a_node_is_barred_there(count: str, barred: tuple[str, ...]) -> None:
+def test_a_resource_at_its_migration_threshold_is_reported(count: str, barred: tuple[str, ...]) -> None:
     said = (OUTPUTS / "crm_mon.xml").read_text()
     history = '<resource_history id="p_ip_internal" '
     assert history in said
@@ -80,14 +80,14 @@ def test_a_node_that_is_lost_and_not_fenced_is_neither_online_nor_offline() -> N
     assert (seen.online, seen.offline) == (("node1", "node3"), ())
 
 
-def test_a_pacemaker_that_does_not_run_says_so() -> None:
+def test_a_stopped_pacemaker_is_unreadable() -> None:
     refused: JsonValue = {"rc": 102, "stderr": "", "stdout": '<pacemaker-result><status code="102" '
                           'message="Not connected"/></pacemaker-result>'}
     with pytest.raises(Unreadable, match="Not connected"):
         answers.parse_placements(refused)
 
 
-def test_a_cluster_that_has_everything_has_what_comes_first() -> None:
+def test_the_complete_configuration_includes_the_early_one() -> None:
     both: JsonValue = {"stdout": '{"early": ["p_api is left over"], "whole": [], "preview": []}'}
     assert answers.parse_difference(both).of("early") == ()
     half: JsonValue = {"stdout": '{"early": [], "whole": ["p_api is new"], "preview": ["start p_api"]}'}

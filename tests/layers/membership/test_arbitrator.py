@@ -1,4 +1,4 @@
-"""The arbitrator: what Corosync is told, who needs whose certificate, and what a vote is worth."""
+"""The arbitrator: Corosync's configuration, certificates and votes."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def own() -> Site:
 
 @pytest.fixture
 def elsewhere(own: Site) -> Site:
-    """One that others run."""
+    """An external arbitrator."""
     cluster = replace(own.cluster, nodes=own.cluster.controllers,
                       layers={"membership": MembershipSpec("lab", "qnetd.example.org")})
     return site_of(cluster)
@@ -83,7 +83,7 @@ def test_the_arbitrator_is_no_member_and_runs_nothing_but_its_vote(own: Site) ->
     assert [each.unit for each in part.services if "arbiter" in each.nodes] == [arbitrator.QNETD_UNIT]
 
 
-def test_each_side_gets_its_own_key_and_nobody_the_other_ones(own: Site) -> None:
+def test_each_side_gets_only_its_own_key(own: Site) -> None:
     part = LAYER.contribute(own)
     bundles = {node: [each.content.decode() for each in files if each.path == arbitrator.BUNDLE]
                for node, files in part.files.items()}
@@ -95,7 +95,7 @@ def test_each_side_gets_its_own_key_and_nobody_the_other_ones(own: Site) -> None
     assert "the members'" not in told
 
 
-def test_corosync_brings_its_device_along_and_waits_for_the_vote(own: Site) -> None:
+def test_corosync_starts_its_device_and_waits_for_the_vote(own: Site) -> None:
     """A member that is restarted alone has quorum only with that vote."""
     part = LAYER.contribute(own)
     (drop_in,) = [each for each in part.files["node1"] if each.path == artifacts.COROSYNC_DROP_IN]
@@ -106,17 +106,17 @@ def test_corosync_brings_its_device_along_and_waits_for_the_vote(own: Site) -> N
     assert service(own, artifacts.COROSYNC_UNIT).ready.holds.judge(quorate, "node1").truth is False
 
 
-def test_nobody_waits_for_the_vote_and_nobody_races(own: Site) -> None:
+def test_the_vote_adds_no_delay_and_fencing_needs_none(own: Site) -> None:
     timers = own.timers
     known_s = timers.seconds("corosync.token") + timers.seconds("corosync.consensus")
     assert 1.2 * timers.seconds("corosync.device_timeout") <= known_s
-    assert 0.8 * timers.seconds("corosync.device_timeout") >= 1.0   # less is not taken
+    assert 0.8 * timers.seconds("corosync.device_timeout") >= 1.0   # the minimum
     assert timers.seconds("pacemaker.fence_delay") == 0
     (chain,) = [each for each in timers.chains if each.name == "node power loss: address of Pacemaker"]
     assert "the arbitrator votes for the others" in {term.what for term in chain.terms}
 
 
-def test_without_one_nothing_of_it_is_there(own: Site) -> None:
+def test_nothing_is_deployed_without_an_arbitrator(own: Site) -> None:
     cluster = replace(own.cluster, nodes=own.cluster.controllers)
     pair = site_of(cluster)
     assert not cluster.arbitrated
@@ -126,7 +126,7 @@ def test_without_one_nothing_of_it_is_there(own: Site) -> None:
                 *arbitrator.files(pair, "member"))
 
 
-def test_the_client_of_one_of_before_goes_once_corosync_counts_without_it(own: Site) -> None:
+def test_a_removed_arbitrators_client_stops_after_corosync_restarts(own: Site) -> None:
     pair = site_of(replace(own.cluster, nodes=own.cluster.controllers))
     (step,), (probe,) = arbitrator.steps(pair), arbitrator.probes(pair)
     assert step.needs == ("membership: restart corosync.service",)
@@ -137,7 +137,7 @@ def test_the_client_of_one_of_before_goes_once_corosync_counts_without_it(own: S
         assert step.unless.judge(Snapshot({"node1": {probe.name: left}}, {}), "node1").truth is gone
 
 
-def test_one_that_others_run_is_asked_with_the_certificate_that_they_signed(elsewhere: Site) -> None:
+def test_an_external_arbitrator_uses_the_given_certificate(elsewhere: Site) -> None:
     assert settings(elsewhere)[2]["host"] == "qnetd.example.org"
     (need,) = arbitrator.secrets(elsewhere.cluster)
     assert (need.name, need.kind) == ("arbitrator.certificate", SecretKind.GIVEN)
@@ -173,8 +173,8 @@ WHOLE, WITHOUT = Quorum(True, 3, 3, 2, Vote.GIVEN), Quorum(True, 3, 2, 2, Vote.W
     (seen(node1=WITHOUT, node2=WITHOUT), ("node1", "node2"), 0),
     (seen(node1=Quorum(True, 3, 2, 2, Vote.GIVEN), node2=None), ("node1", "arbiter"), 0),
     (seen(node1=Quorum(False, 3, 1, 2, Vote.WITHHELD), node2=None), (), -2)])
-def test_status_counts_the_arbitrator_among_those_who_vote(own: Site, snapshot: Snapshot,
-                                                           well: tuple[str, ...], margin: int) -> None:
+def test_status_counts_the_arbitrator_as_a_voter(
+        own: Site, snapshot: Snapshot, well: tuple[str, ...], margin: int) -> None:
     blueprint = Blueprint("demo", MEMBERS, {}, {}, {}, (), (), members=(health.members(own),))
     (shown,) = status(own.cluster, blueprint, snapshot).members
     assert (shown.well, shown.margin) == (well, margin)
@@ -184,8 +184,8 @@ def test_status_counts_the_arbitrator_among_those_who_vote(own: Site, snapshot: 
     (WHOLE, True, True), (WITHOUT, True, False),
     (Quorum(True, 2, 2, 2), True, False),      # its client does not run
     (Quorum(True, 3, 2, 2), None, None),       # nor is it known whether there should be one
-    (Quorum(True, 2, 2, 1), False, True),      # has not heard of one yet
-    (Quorum(True, 3, 2, 2), False, True)])     # counts without it again, and the other still with it
+    (Quorum(True, 2, 2, 1), False, True),      # has no device configured yet
+    (Quorum(True, 3, 2, 2), False, True)])     # runs without it again, while the other still has it
 def test_a_member_is_restarted_only_while_the_votes_of_the_rest_are_enough(
         own: Site, other: Quorum, device: bool | None, allowed: bool | None) -> None:
     values = dict(seen(node2=other).values["node2"])
@@ -203,19 +203,19 @@ def test_a_member_is_restarted_only_while_the_votes_of_the_rest_are_enough(
     ({"rc": 0, "stdout": "quorum.device.model (str) = net\n", "stderr": ""}, True),
     ({"rc": 1, "stdout": "",
       "stderr": "Can't get key quorum.device.model. Error CS_ERR_NOT_EXIST\n"}, False)])
-def test_corosync_says_whether_it_is_told_of_a_device(reply: dict[str, JsonValue], told: bool) -> None:
+def test_the_configured_quorum_device_is_parsed(reply: dict[str, JsonValue], told: bool) -> None:
     assert answers.parse_device(reply) is told
 
 
 @pytest.mark.parametrize("reply", [
     None, {"rc": 1, "stdout": "", "stderr": "Failed to initialize the cmap API. Error CS_ERR_LIBRARY\n"}])
-def test_a_corosync_that_does_not_run_says_nothing_of_a_device(reply: JsonValue) -> None:
+def test_the_device_of_a_stopped_corosync_is_unreadable(reply: JsonValue) -> None:
     with pytest.raises(Unreadable):
         answers.parse_device(reply)
 
 
 def test_what_was_imported_is_told_apart_from_another_bundle(own: Site) -> None:
-    """The note holds the digest of the bundle, and the probe tells the digest of the note."""
+    """The marker file holds the bundle's hash, and the probe reports the marker's hash."""
     first, second = arbitrator.steps(own)
     assert first.unless != second.unless
     assert [step.do for step in (first, second)] == [
@@ -239,7 +239,7 @@ def test_the_vote_is_read_from_this_nodes_own_line(name: str, vote: Vote, spare:
     assert (found.arbitrator, found.spare) == (vote, spare)
 
 
-def test_the_arbitrator_says_how_many_it_serves() -> None:
+def test_the_arbitrators_client_count_is_parsed() -> None:
     text = (Path(__file__).parent / "outputs" / "arbitrator").read_text()
     assert answers.parse_arbitrator({"rc": 0, "stdout": text, "stderr": ""}) == answers.Arbitrator(2)
     with pytest.raises(Unreadable, match="socket"):

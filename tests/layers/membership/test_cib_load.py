@@ -1,4 +1,4 @@
-"""The script that brings Pacemaker's configuration in force: what it compares, keeps, and replaces."""
+"""cib_load.py: what it compares, keeps and replaces."""
 
 from __future__ import annotations
 
@@ -80,8 +80,8 @@ def test_what_others_wrote_stays() -> None:
     assert cib_load.differences(made, WANTED) == []
 
 
-def test_what_an_operator_has_taken_out_of_pacemakers_hands_stays_so() -> None:
-    """He has stopped it, and restores a backup, while somebody else applies a change."""
+def test_unmanaged_resources_stay_unmanaged() -> None:
+    """An operator has stopped it to restore a backup, while another applies a change."""
     now = cib_load.read((IN_FORCE % "").replace(
         '<primitive id="p_b" class="systemd" type="b"/>',
         '<primitive id="p_b" class="systemd" type="b"><meta_attributes id="p_b-meta_attributes">'
@@ -119,8 +119,8 @@ STILL_RUNS = cib_load.read("""
 
 
 @pytest.mark.tool("crm_verify", "pacemaker-cli-utils")
-def test_what_still_runs_may_be_taken_out(tool: str, tmp_path: Path) -> None:
-    """Pacemaker warns of it where it is shown what runs."""
+def test_a_running_resource_may_be_removed(tool: str, tmp_path: Path) -> None:
+    """Pacemaker would warn about it if it saw the status section."""
     (tmp_path / "cib.xml").write_bytes(cib_load.ElementTree.tostring(STILL_RUNS))
     shown = subprocess.run([tool, "--xml-file", tmp_path / "cib.xml", "-V"], capture_output=True, check=False)
     assert shown.returncode != 0
@@ -137,8 +137,8 @@ def test_a_preview_is_what_pacemaker_would_do(tool: str) -> None:
 
 
 @pytest.mark.tool("crm_simulate", "pacemaker-cli-utils")
-def test_what_pacemaker_is_kept_from_it_does_not_start(tool: str) -> None:
-    """By its own word, of what is there after another change."""
+def test_an_unmanaged_resource_is_not_started(tool: str) -> None:
+    """According to crm_simulate, after another change."""
     def with_resource(meta: str) -> cib_load.Element:
         text = cib_load.ElementTree.tostring(STILL_RUNS, encoding="unicode")
         primitive = f'<primitive id="p" class="ocf" provider="heartbeat" type="Dummy">{meta}</primitive>'
@@ -153,7 +153,7 @@ def test_what_pacemaker_is_kept_from_it_does_not_start(tool: str) -> None:
 
 
 @pytest.mark.tool("crm_verify", "pacemaker-cli-utils")
-def test_what_pacemaker_refuses_is_said(tool: str) -> None:
+def test_pacemakers_refusal_is_reported(tool: str) -> None:
     wrong = cib_load.read(cib_load.ElementTree.tostring(STILL_RUNS, encoding="unicode"))
     for resources in wrong.iter("resources"):
         resources.append(cib_load.read('<primitive id="p" class="ocf" provider="heartbeat"/>'))

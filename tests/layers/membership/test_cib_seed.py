@@ -1,4 +1,4 @@
-"""What a Pacemaker that never ran finds when it first starts: written by its own tools, and once only."""
+"""cib_seed.py writes Pacemaker's first configuration with its own tools, and only once."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fournines.layers.membership.node import cib_seed
 
 
 @pytest.mark.tool("cibadmin", "pacemaker-cli-utils")
-def test_the_time_to_wait_for_others_is_there_before_the_first_start(
+def test_dc_deadtime_is_set_before_the_first_start(
         tool: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     written = tmp_path / "cib.xml"
     monkeypatch.setattr(cib_seed, "CIB", written)

@@ -1,4 +1,4 @@
-"""The script that brings certificates to where Corosync's quorum device looks for them, against NSS."""
+"""import_certificates.py, against real NSS tools."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def made() -> QuorumCertificates:
 
 @pytest.fixture
 def brought(tool: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Import:
-    """What the script ended with for this role and content, and where it put it."""
+    """The script's exit code for this role and content, and the database's path."""
     places = {role: (tmp_path / role / "nssdb", *rest[:-1], "root")
               for role, (_, *rest) in import_certificates.PLACES.items()}
     monkeypatch.setattr(import_certificates, "PLACES", places)
@@ -56,16 +56,16 @@ def test_nss_finds_key_and_certificate_by_their_usual_names(
     assert [path.name for path in database.parent.iterdir()] == ["nssdb"]   # no key lies around
 
 
-def test_what_certutil_prints_is_read_too_and_noted_as_it_is(
+def test_a_bundle_from_certutil_is_accepted(
         made: QuorumCertificates, brought: Import) -> None:
-    """Its lines end as those of mail do."""
+    """It has CRLF line ends."""
     printed = made.member.replace("\n", "\r\n")
     code, database = brought("member", printed)
     assert code == 0
     assert (database / "fournines").read_text() == f"{hashlib.sha256(printed.encode()).hexdigest()}\n"
 
 
-def test_other_certificates_take_the_place_of_the_old_ones(
+def test_new_certificates_replace_the_old_ones(
         tool: str, made: QuorumCertificates, brought: Import) -> None:
     _, database = brought("member", made.member)
     before = nss(tool, database, "-L", "-n", "Cluster Cert"), (database / "fournines").read_text()
@@ -75,7 +75,7 @@ def test_other_certificates_take_the_place_of_the_old_ones(
     assert before[1] != after[1]
 
 
-def test_an_arbitrator_of_others_is_left_alone(
+def test_a_qnetd_that_serves_other_clusters_is_not_changed(
         made: QuorumCertificates, brought: Import, tmp_path: Path,
         capsys: pytest.CaptureFixture[str]) -> None:
     theirs = tmp_path / "arbitrator" / "nssdb"
@@ -93,7 +93,7 @@ def test_a_bundle_that_lacks_something_changes_nothing(
     before = (database / "fournines").read_text()
     code, _ = brought("member", made.member.replace(f"BEGIN {lacks}", "BEGIN NOTHING"))
     assert code == 1
-    assert "there have to be a key, its certificate, and that of the authority" in capsys.readouterr().err
+    assert "expected a key, its certificate and the CA's certificate" in capsys.readouterr().err
     assert (database / "fournines").read_text() == before
 
 

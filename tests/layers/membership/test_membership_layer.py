@@ -1,4 +1,4 @@
-"""The membership layer: what its files say, what its steps wait for, and what it refuses."""
+"""The membership layer: its files, the order of its steps, and its refusals."""
 
 from __future__ import annotations
 
@@ -103,8 +103,8 @@ def test_two_links_encrypted_with_a_key_for_root_alone(fenced: Site) -> None:
     assert (key.content, key.mode, key.owner, key.secret) == (b"ABCD", 0o400, "root", True)
 
 
-def test_members_keep_their_numbers_when_one_before_them_is_taken_out(fenced: Site) -> None:
-    """Corosync would take a running member for the one whose number it gets."""
+def test_node_ids_stay_when_an_earlier_node_is_removed(fenced: Site) -> None:
+    """Otherwise Corosync would confuse a running member with the removed one."""
     def numbers(site: Site) -> dict[str, str]:
         return {str(node.last("name").value): str(node.last("nodeid").value)
                 for node in named(site, "nodelist").sections}
@@ -116,9 +116,8 @@ def test_members_keep_their_numbers_when_one_before_them_is_taken_out(fenced: Si
 
 @pytest.mark.tool("corosync", "corosync")
 @pytest.mark.parametrize(("transport", "code"), [("knet", 0), ("carrier pigeons", 8)])
-def test_corosync_itself_looks_at_what_is_to_be_written(fenced: Site, tool: str, transport: str,
-                                                        code: int) -> None:
-    """And not at what is on the disk."""
+def test_corosync_validates_the_new_configuration(fenced: Site, tool: str, transport: str, code: int) -> None:
+    """It must not validate the installed file instead."""
     step = {each.name: each for each in procedures.steps(fenced)}[procedures.CHECK_COROSYNC]
     (ask,) = step.do["ctl1"]
     assert isinstance(ask, Run)
@@ -129,7 +128,7 @@ def test_corosync_itself_looks_at_what_is_to_be_written(fenced: Site, tool: str,
     assert ended.returncode == code, ended.stderr
 
 
-def test_two_nodes_need_each_other_to_begin_and_nobody_to_go_on(fenced: Site) -> None:
+def test_two_nodes_both_start_and_one_may_continue(fenced: Site) -> None:
     assert settings(fenced, "quorum") == {"provider": "corosync_votequorum"}
     two = replace(fenced.cluster, nodes=fenced.cluster.nodes[:2])
     pair = replace(fenced, cluster=two, timers=derive(two))
@@ -141,7 +140,7 @@ def test_two_nodes_need_each_other_to_begin_and_nobody_to_go_on(fenced: Site) ->
     assert delays == ["ctl1:15s", "ctl1:15s", None, None]   # both devices against the first node
 
 
-def test_devices_come_in_levels_and_never_run_where_they_are_needed(fenced: Site) -> None:
+def test_devices_have_levels_and_never_run_on_their_target(fenced: Site) -> None:
     made = configuration.whole(fenced)
     assert made.levels[:2] == (Level("fl_ctl1_1", "ctl1", 1, ("fence_ctl1_1",)),
                                Level("fl_ctl1_2", "ctl1", 2, ("fence_ctl1_2",)))
@@ -149,7 +148,7 @@ def test_devices_come_in_levels_and_never_run_where_they_are_needed(fenced: Site
         assert (each.resource.split("_")[1], each.score) == (each.node, "-INFINITY")
 
 
-def test_no_password_is_in_the_configuration_or_in_what_devices_are_told(fenced: Site) -> None:
+def test_no_password_is_in_the_configuration_or_in_device_parameters(fenced: Site) -> None:
     whole = procedures.wanted(fenced)
     told = [request.stdin for step in procedures.steps(fenced) for requests in step.do.values()
             for request in requests if isinstance(request, Run)]
@@ -175,7 +174,7 @@ def test_a_device_with_another_password_has_to_be_tried_again(fenced: Site) -> N
 
 
 def to_be_tried(site: Site, after: Site) -> list[str]:
-    """The devices that have not answered ctl3, nor ctl1, when every one has answered as it was ``after``."""
+    """The devices that ctl3 and ctl1 have not tested, if all were tested with the settings of ``after``."""
     (step,) = [each for each in procedures.steps(site) if each.name == procedures.TEST_FENCING]
     (request,) = step.do["ctl1"]
     assert isinstance(request, Run)
@@ -183,19 +182,19 @@ def to_be_tried(site: Site, after: Site) -> list[str]:
     seen = Snapshot({name: {FENCING: Proofs(fencing.digests(after))} for name in NODES}, {})
     assert step.unless is not None
     words = " ".join(step.unless.judge(seen, name).because for name in ("ctl1", "ctl3"))
-    assert health.proven(site, NODES).judge(seen, "").truth is ("has not tried" not in words)
+    assert health.proven(site, NODES).judge(seen, "").truth is ("has not tested" not in words)
     noted = Snapshot({name: {FENCING: Proofs(told)} for name in NODES}, {})
-    assert step.unless.judge(noted, "ctl1").truth is True   # what the script notes is what is asked for
+    assert step.unless.judge(noted, "ctl1").truth is True   # the script records what the probe expects
     return sorted(name for name in told if name in words)
 
 
-def test_what_is_noted_tells_nobody_the_password(fenced: Site) -> None:
-    """Who has no key cannot try passwords on it."""
+def test_the_recorded_digest_does_not_reveal_the_password(fenced: Site) -> None:
+    """Without the key it cannot be used to guess passwords."""
     other = replace(fenced, secrets={**fenced.secrets, artifacts.KEY_SECRET: "QUJDRQ=="})
     assert not set(fencing.digests(other).values()) & set(fencing.digests(fenced).values())
 
 
-def test_a_lab_brings_its_own_switches(site: Site) -> None:
+def test_a_lab_uses_its_own_bmc(site: Site) -> None:
     cluster = replace(site.cluster, layers={"membership": MembershipSpec("lab")})
     devices = fencing.devices(cluster)
     assert [each.parameters["systems_uri"] for each in devices] == [
@@ -220,14 +219,14 @@ def test_devices_that_cannot_be_used_are_refused(settings: dict[str, object], wh
     assert refused.value.what.startswith(what)
 
 
-def test_addresses_nobody_asks_for_are_held_by_themselves(fenced: Site) -> None:
+def test_unclaimed_vips_become_resources(fenced: Site) -> None:
     assert [each.id for each in configuration.addresses(fenced).primitives] == ["p_ip_internal"]
     assert not configuration.addresses(with_resources(fenced, resources=MYSQL))
     balanced = replace(fenced.cluster, layers={**fenced.cluster.layers, "loadbalancer": object()})
     assert not configuration.addresses(replace(fenced, cluster=balanced))
 
 
-def test_nothing_is_loaded_before_what_it_stands_on(fenced: Site) -> None:
+def test_resources_are_loaded_after_their_prerequisites(fenced: Site) -> None:
     asked = with_resources(fenced, resources=MYSQL, before_resources=("storage: make the device",),
                            service_resources=API, before_service_resources=("api: make the tables",))
     needs = {step.name: step.needs for step in procedures.steps(asked)}
@@ -240,7 +239,7 @@ def test_nothing_is_loaded_before_what_it_stands_on(fenced: Site) -> None:
     assert LOAD_SERVICES not in {step.name for step in procedures.steps(fenced)}
 
 
-def test_invariants_and_seats_follow_what_was_asked(fenced: Site) -> None:
+def test_invariants_and_roles_follow_the_requested_resources(fenced: Site) -> None:
     asked = with_resources(fenced, resources=MYSQL, service_resources=API)
     names = {each.name for each in health.invariants(asked)}
     assert {"exactly one node runs p_fs_mysql", "exactly one node runs p_ip_mysql",
@@ -261,7 +260,7 @@ def judged(values: Mapping[str, Mapping[str, object]]) -> bool | None:
     return runs_on_one("p", NODES).judge(Snapshot(values, gone), "").truth
 
 
-def test_what_runs_once_is_known_also_when_a_node_was_fenced() -> None:
+def test_a_single_instance_is_known_after_a_node_was_fenced() -> None:
     there = Placed("p", "ctl2", "Started")
     assert judged(dict.fromkeys(NODES, view(there))) is True
     survivors = dict.fromkeys(NODES[1:], view(there, online=NODES[1:], offline=("ctl1",)))
@@ -272,15 +271,15 @@ def test_what_runs_once_is_known_also_when_a_node_was_fenced() -> None:
     assert judged(minority) is None
 
 
-def test_a_node_without_quorum_still_speaks_for_itself() -> None:
-    """What a minority goes on running is a second one, whatever the majority believes."""
+def test_a_node_without_quorum_still_reports_its_own_resources() -> None:
+    """What a minority keeps running is a second instance, whatever the majority believes."""
     majority = view(Placed("p", "ctl2", "Started"), online=NODES[1:], offline=("ctl1",))
     cut = view(Placed("p", "ctl1", "Started"), online=("ctl1",), quorate=False)
     assert judged({"ctl1": cut, "ctl2": majority, "ctl3": majority}) is False
 
 
-def test_what_has_failed_may_run_or_not() -> None:
-    """Neither a start that has succeeded, nor a reason to think that nothing is there."""
+def test_a_failed_resource_is_unknown() -> None:
+    """It has neither started successfully, nor is it known to be stopped."""
     failed, well = Placed("p", "ctl1", "Started", failed=True), Placed("p", "ctl2", "Started")
     assert judged(dict.fromkeys(NODES, view(failed))) is None
     assert judged(dict.fromkeys(NODES, view(failed, well))) is None
@@ -304,8 +303,8 @@ def test_no_member_is_touched_while_another_is_lost() -> None:
 @pytest.mark.parametrize(("said", "truths"), [
     (("ctl1", "ctl1", "ctl1"), [True, True]), (("ctl1", "ctl1", "ctl3"), [False, False]),
     (("", "", ""), [False, True])])
-def test_members_have_one_controller_and_one_configuration(fenced: Site, said: tuple[str, ...],
-                                                           truths: list[bool]) -> None:
+def test_members_have_one_dc_and_one_configuration(
+        fenced: Site, said: tuple[str, ...], truths: list[bool]) -> None:
     seen = Snapshot({node: {PACEMAKER: Pacemaker(True, word, {}, (), (), {}),
                             CONFIGURATION: Difference((), (), (), word)}
                      for node, word in zip(NODES, said, strict=True)}, {})
@@ -313,8 +312,8 @@ def test_members_have_one_controller_and_one_configuration(fenced: Site, said: t
             if each.name.startswith("all members")] == truths
 
 
-def test_maintenance_that_was_forgotten_is_told(fenced: Site) -> None:
-    """Every node is online in it, and the configuration is as wanted."""
+def test_forgotten_maintenance_mode_is_reported(fenced: Site) -> None:
+    """Every node is online, and the configuration is up to date."""
     managed = next(each for each in health.invariants(fenced) if "manages" in each.name)
     assert managed.severity is Severity.ERROR
     online = Pacemaker(True, "ctl1", dict.fromkeys(NODES, "online"), (), (), {})
@@ -326,13 +325,13 @@ def test_maintenance_that_was_forgotten_is_told(fenced: Site) -> None:
 
     assert judge(online).truth is True
     assert (judge(off).truth, judge(off).because) == (
-        False, "the cluster's property maintenance-mode is true: nothing is recovered")
+        False, "the cluster property maintenance-mode is true, so nothing is recovered")
     assert (judge(online, ctl2=one).truth, judge(one).because) == (
-        False, "Pacemaker leaves alone p_ip_internal")
+        False, "Pacemaker does not manage p_ip_internal")
 
 
-def test_status_says_when_each_device_was_last_proven(fenced: Site) -> None:
-    """By its own answer to any member, or by fencing that succeeded: the latest."""
+def test_status_shows_each_devices_last_success(fenced: Site) -> None:
+    """The latest of any member's test and of a successful fencing."""
     tried = Proofs(at_s={"fence_ctl1_1": 1000.0, "fence_ctl2_1": 1000.0})
     lately = Pacemaker(True, "ctl2", dict.fromkeys(NODES, "online"), (), (), {"ctl2": 5000.0})
     snapshot = Snapshot({"ctl2": {FENCING: tried, PACEMAKER: lately}}, {})
@@ -343,7 +342,7 @@ def test_status_says_when_each_device_was_last_proven(fenced: Site) -> None:
     assert seen["fencing of ctl3 by fence_ctl3_1 (fence_redfish)"] == ("", "")
 
 
-def test_what_pacemaker_gets_is_read_again(fenced: Site) -> None:
+def test_the_cib_survives_a_round_trip(fenced: Site) -> None:
     asked = with_resources(fenced, resources=MYSQL)
     text = cib.emit(configuration.whole(asked))
     assert {each.id for each in cib.parse(text).resources.primitives} == {

@@ -1,4 +1,4 @@
-"""Who looks whom he reaches, whom he asks, and what goes by it."""
+"""Reachability monitoring: where it runs, what it pings, and which resources follow it."""
 
 from __future__ import annotations
 
@@ -36,8 +36,8 @@ def without_gateway(pair: Cluster) -> Cluster:
                                    for name, network in pair.networks.items()})
 
 
-def test_of_two_members_alone_nobody_looks() -> None:
-    """Each would reach nobody when a link is lost, whose ever it is."""
+def test_two_members_alone_do_not_monitor_reachability() -> None:
+    """Both would lose their peer, whichever link fails."""
     pair = site("guide-two-node")
     cluster = without_gateway(pair.cluster)
     alone = replace(pair, cluster=cluster, timers=derive(cluster))
@@ -47,14 +47,14 @@ def test_of_two_members_alone_nobody_looks() -> None:
     assert not reach.invariants(alone, "forget")
 
 
-def test_two_members_ask_their_gateway() -> None:
+def test_two_members_ping_their_gateway() -> None:
     pair = site("guide-two-node")
     assert reach.hosts(pair.cluster) == ("192.168.42.82", "192.168.42.87", "192.168.42.1")
     assert [each.of for each in reach.resources(pair, ONE).clones] == [reach.PRIMITIVE]
 
 
 @pytest.mark.parametrize(("rc", "truth"), [(0, True), (1, False)])
-def test_a_gateway_that_does_not_answer_is_told(rc: int, truth: bool) -> None:
+def test_an_unresponsive_gateway_is_reported(rc: int, truth: bool) -> None:
     pair = site("guide-two-node")
     (probe,) = reach.probes(pair)
     assert {"192.168.42.1" in request.argv for request in probe.requests.values()
@@ -66,7 +66,7 @@ def test_a_gateway_that_does_not_answer_is_told(rc: int, truth: bool) -> None:
     assert invariant.severity is Severity.WARNING
 
 
-def test_all_ask_the_same_of_which_each_is_one() -> None:
+def test_all_members_ping_the_same_hosts() -> None:
     three = site("three-node-active-passive")
     assert reach.hosts(three.cluster) == ("192.168.42.81", "192.168.42.82", "192.168.42.83")
     (look,) = reach.resources(three, ONE).primitives
@@ -74,7 +74,7 @@ def test_all_ask_the_same_of_which_each_is_one() -> None:
     assert (look.parameters["timeout"], look.parameters["dampen"]) == ("2", "8")
 
 
-def test_an_arbitrator_is_asked_too_whoever_runs_it() -> None:
+def test_an_own_or_external_arbitrator_is_pinged_too() -> None:
     ours = site("two-node-arbitrator")
     assert reach.hosts(ours.cluster)[2:] == ("192.168.42.83",)
     theirs = replace(ours.cluster, nodes=ours.cluster.nodes[:2],
@@ -91,7 +91,7 @@ def test_an_arbitrator_is_asked_too_whoever_runs_it() -> None:
                (Clone("m", "d", promotable=True),),
                colocations=(Colocation("c", "g", "m", with_role="Promoted"),)), ["g"])],
     ids=["single", "beside", "group", "on a volume"])
-def test_what_nothing_else_takes_along_goes_by_it(asked: Resources, heads: list[str]) -> None:
+def test_only_resources_without_colocation_get_a_preference(asked: Resources, heads: list[str]) -> None:
     made = reach.resources(site("three-node-active-passive"), asked)
     assert [each.resource for each in made.preferences] == heads
     assert {(each.attribute, each.least) for each in made.preferences} == {(reach.REACHED, 2)}

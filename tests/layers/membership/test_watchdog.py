@@ -1,4 +1,4 @@
-"""The watchdog as the last level of fencing: sbd without a disk, and only with a true majority."""
+"""The watchdog as the last fencing level: diskless sbd, and only with a real majority."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def test_it_is_the_level_that_is_waited_for_when_no_switch_answers(guarded: Site
     assert [each.name for each in fencing.devices(guarded.cluster)] == ["fence_node1_1", "fence_node2_1"]
 
 
-def test_nobody_is_reset_while_the_arbitrator_decides(guarded: Site) -> None:
+def test_no_member_is_reset_while_the_arbitrator_decides(guarded: Site) -> None:
     (settings,) = [each for each in artifacts.files(guarded, guarded.cluster.nodes[0])
                    if each.path == watchdog.SETTINGS]
     told = {entry.key: entry.value for entry in environment.parse(settings.content.decode()).entries}
@@ -68,8 +68,8 @@ def test_nobody_is_reset_while_the_arbitrator_decides(guarded: Site) -> None:
 
 
 @pytest.mark.parametrize(("present", "truth"), [({"rc": 0}, True), ({"rc": 1}, False)])
-def test_a_node_without_one_is_refused_with_the_way_out(guarded: Site, present: dict[str, int],
-                                                        truth: bool) -> None:
+def test_a_node_without_a_watchdog_is_refused_with_a_remedy(
+        guarded: Site, present: dict[str, int], truth: bool) -> None:
     (arm,) = watchdog.steps(guarded)
     snapshot = Snapshot({"node1": {answers.WATCHDOG_DEVICE: answers.parse_present(present)}}, {})  # type: ignore[arg-type]
     assert arm.only_if is not None
@@ -78,11 +78,11 @@ def test_a_node_without_one_is_refused_with_the_way_out(guarded: Site, present: 
     assert arm.unless is not None
     assert arm.unless.judge(armed, "node1").truth is truth   # not where the device is another one now
     assert "/dev/watchdog" in arm.refusal
-    assert "take fence_watchdog out of fencing" in arm.refusal
+    assert "remove fence_watchdog from fencing" in arm.refusal
 
 
-def test_before_it_goes_pacemaker_counts_on_none(guarded: Site) -> None:
-    """And on what else there is as before."""
+def test_release_removes_the_watchdog_from_the_cib(guarded: Site) -> None:
+    """Everything else is unchanged."""
     in_force = cib_load.read(cib.emit(configuration.whole(guarded)))
     released = cib_load.without_watchdog(in_force)
     assert released is not None
@@ -93,12 +93,12 @@ def test_before_it_goes_pacemaker_counts_on_none(guarded: Site) -> None:
 
 @pytest.mark.parametrize(("enabled", "running", "done"), [
     (True, True, False), (False, True, False), (True, False, False), (False, False, True)])
-def test_it_is_let_go_when_pacemaker_counts_on_it_no_longer(
+def test_sbd_is_disabled_after_pacemaker_stops_relying_on_it(
         enabled: bool, running: bool, done: bool) -> None:
     site = guarded_by(BMC)
     (disarm,) = (each for each in procedures.steps(site) if each.name == watchdog.DISARM)
     corosync, = (each for each in procedures.services(site) if each.unit == artifacts.COROSYNC_UNIT)
-    assert disarm.name in corosync.needs   # or sbd would reset who is left of two without an arbitrator
+    assert disarm.name in corosync.needs   # or sbd would reset the last node of a pair
     assert [request.describe() for request in disarm.do["node1"]] == [
         "run /usr/lib/fournines/cib_load.py release", "systemctl disable sbd.service",
         "systemctl daemon-reload", "systemctl stop corosync.service", "systemctl start pacemaker.service"]
@@ -108,13 +108,13 @@ def test_it_is_let_go_when_pacemaker_counts_on_it_no_longer(
     assert disarm.unless.judge(seen, "node1").truth is done
 
 
-def test_the_machines_have_to_have_one(guarded: Site) -> None:
+def test_lab_nodes_get_a_watchdog(guarded: Site) -> None:
     for site, needed in ((guarded, True), (guarded_by(BMC), False)):
         asked = LAYER.exchange(site.cluster, site.timers).hardware
         assert [each.node for each in asked if each.watchdog] == (list(MEMBERS) if needed else [])
 
 
-def test_pacemaker_hears_of_it_once_corosync_has_brought_it_along(guarded: Site) -> None:
+def test_the_cib_is_loaded_after_corosync_has_started_sbd(guarded: Site) -> None:
     corosync, = (each for each in procedures.services(guarded) if each.unit == artifacts.COROSYNC_UNIT)
     assert watchdog.ARM in corosync.needs
     assert watchdog.SETTINGS in corosync.files
@@ -123,7 +123,7 @@ def test_pacemaker_hears_of_it_once_corosync_has_brought_it_along(guarded: Site)
     assert "sbd" in LAYER.contribute(guarded).packages["node1"]
 
 
-def test_sbd_is_judged_by_its_unit() -> None:
+def test_sbd_is_checked_by_its_unit() -> None:
     facts = {"sbd.service": {"enabled": "enabled", "active": "inactive"}}
     assert answers.parse_sbd(facts) == answers.Sbd(enabled=True, running=False)  # type: ignore[arg-type]
 
@@ -131,12 +131,12 @@ def test_sbd_is_judged_by_its_unit() -> None:
 @pytest.mark.parametrize("wrong", [
     {"nodes": {"node1": {"plug": 1}}}, {"secrets": {"password": "bmc"}}, {"parameters": {"ip": "192.0.2.1"}},
     {"parameters": {"device": "/dev/null; reboot"}}, {"parameters": {"device": "watchdog"}}])
-def test_what_no_watchdog_has_is_refused(wrong: dict[str, object]) -> None:
+def test_settings_that_a_watchdog_lacks_are_refused(wrong: dict[str, object]) -> None:
     with pytest.raises(Wrong):
         FencingDevice("fence_watchdog", level=2, **wrong)  # type: ignore[arg-type]
 
 
-def test_members_may_not_be_reset_after_they_are_taken_for_reset(guarded: Site) -> None:
+def test_the_reset_must_happen_before_pacemaker_assumes_it(guarded: Site) -> None:
     hasty = replace(guarded.cluster, overrides={"pacemaker.stonith_watchdog_timeout": "12s"})
     with pytest.raises(ClusterFileError) as refused:
         derive(hasty)

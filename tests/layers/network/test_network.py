@@ -1,4 +1,4 @@
-"""The network controller: on one node, the same name on every node, and nothing of it by itself."""
+"""The network controller runs on one node under a fixed host name, and only Pacemaker starts it."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def texts(site: Site, node: str) -> dict[str, str]:
     return {item.path: item.content.decode() for item in LAYER.contribute(site).files[node]}
 
 
-def test_the_agents_are_those_of_the_guide_beside_their_switch(site: Site) -> None:
+def test_the_agents_are_colocated_with_the_l2_agent(site: Site) -> None:
     resources = site.exchange.service_resources
     switch, *plugged = (item.id for item in resources.primitives)
     assert resources.groups == ()
@@ -68,7 +68,7 @@ def test_neutron_knows_the_agents_by_one_name_wherever_they_run(site: Site) -> N
     one, other = texts(site, "node1"), texts(site, "node2")
     assert "host = network-controller" in one[artifacts.CONFIG]
     assert [path for path in one if one[path] != other[path]] == [
-        "/etc/neutron/plugins/ml2/linuxbridge_agent.ini"]   # the end of its tunnels is the node's own
+        "/etc/neutron/plugins/ml2/linuxbridge_agent.ini"]   # the tunnel endpoint is the node's own address
     assert "local_ip = 192.168.42.82" in other["/etc/neutron/plugins/ml2/linuxbridge_agent.ini"]
     bridges = one["/etc/neutron/plugins/ml2/linuxbridge_agent.ini"]
     assert "physical_interface_mappings = external:eth2" in bridges
@@ -90,7 +90,7 @@ def test_every_resource_agent_that_is_named_is_shipped(site: Site) -> None:
         assert f"/usr/lib/ocf/resource.d/openstack/{item.agent.rpartition(':')[2]}" in paths
 
 
-def test_each_agent_is_started_anew_with_the_files_that_it_reads(site: Site) -> None:
+def test_each_agent_is_restarted_when_its_files_change(site: Site) -> None:
     part = LAYER.contribute(site)
     steps = {step.name: step for step in part.steps}
     probes = {probe.name: probe for probe in part.probes}
@@ -103,8 +103,8 @@ def test_each_agent_is_started_anew_with_the_files_that_it_reads(site: Site) -> 
                                   f"/etc/systemd/system/{agent.unit}")
 
 
-def test_other_settings_take_no_router_away(site: Site) -> None:
-    """A stop by Pacemaker removes what the agents made; that of the L2 agent stops all who are beside it."""
+def test_a_settings_change_keeps_the_routers(site: Site) -> None:
+    """A stop by Pacemaker removes what the agents created, and stopping the L2 agent stops all others."""
     steps = {step.name: step for step in LAYER.contribute(site).steps}
     by_pacemaker = [agent.name for agent in artifacts.AGENTS
                     if any("crm_resource" in request.describe()
@@ -112,7 +112,7 @@ def test_other_settings_take_no_router_away(site: Site) -> None:
     assert by_pacemaker == ["neutron-metadata-agent"]
 
 
-def test_what_systemd_says_is_read() -> None:
+def test_the_unit_state_is_parsed() -> None:
     a = {"a.service": {"enabled": "static"}}
     assert parse_boot({**a, "b.service": {"enabled": "disabled"}}).left_alone
     assert not parse_boot({**a, "b.service": {"enabled": "enabled"}}).left_alone
@@ -120,13 +120,13 @@ def test_what_systemd_says_is_read() -> None:
 
 @pytest.mark.parametrize("wrong", [{"host": ""}, {"host": "two words"}, {"external_interface": "eth0:1"},
                                    {"external_interface": "much-too-long-name"}])
-def test_settings_that_cannot_be_are_refused(wrong: dict[str, str]) -> None:
+def test_invalid_settings_are_refused(wrong: dict[str, str]) -> None:
     with pytest.raises(Wrong):
         replace(NetworkSpec(), **wrong)
 
 
 @pytest.mark.parametrize("missing", ["membership", "messaging"])
-def test_it_stands_on_membership_and_messaging(missing: str) -> None:
+def test_it_needs_membership_and_messaging(missing: str) -> None:
     others = tuple(name for name in ("membership", "messaging") if name != missing)
     with pytest.raises(ClusterFileError) as refused:
         make_site(make_cluster(others=others))

@@ -1,4 +1,4 @@
-"""The san layer: what Pacemaker is asked for, and when a file system may be made on a disk others see."""
+"""The san layer: its Pacemaker resources, and when a shared disk may be formatted."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def seen(*of_each: Seen | None) -> Snapshot:
 
 
 def verdict(snapshot: Snapshot, node: str = "node1") -> tuple[bool | None, bool | None]:
-    """Nothing to do, and may be done."""
+    """Whether the step is already done, and whether it is allowed."""
     step, _ = procedures.steps((MYSQL,), NODES)
     assert step.unless is not None
     assert step.only_if is not None
@@ -82,13 +82,13 @@ def test_a_node_that_sees_another_disk_does_not_record_it() -> None:
         assert [record.only_if.judge(snapshot, node).truth for node in NODES] == [True, True, False]
 
 
-def test_one_in_use_was_made_whoever_is_away() -> None:
+def test_a_volume_in_use_is_not_formatted_while_a_node_is_down() -> None:
     used = replace(MADE, mounted=True)
     assert verdict(seen(used, MADE, None))[0] is True
     assert verdict(seen(used, MADE, BLANK))[0] is True
 
 
-def test_nobody_mounts_it_beside_pacemaker_while_another_has_it() -> None:
+def test_only_one_node_may_mount_it() -> None:
     def free(*of_each: Seen | None) -> bool | None:
         return MYSQL.free(NODES).judge(seen(*of_each), "node1").truth
 
@@ -97,7 +97,7 @@ def test_nobody_mounts_it_beside_pacemaker_while_another_has_it() -> None:
     assert free(MADE, None, MADE) is None
 
 
-def test_what_must_be_true() -> None:
+def test_invariants() -> None:
     one, recorded, most = (each.holds for each in health.invariants((MYSQL,), NODES))
     used = replace(MADE, mounted=True)
     assert [each.judge(seen(used, MADE, MADE), "node1").truth for each in (one, most)] == [True, True]
@@ -108,7 +108,7 @@ def test_what_must_be_true() -> None:
     assert recorded.judge(seen(MADE, MADE, replace(MADE, recorded="b")), "node1").truth is False
 
 
-def test_what_no_disk_can_be_is_refused() -> None:
+def test_invalid_volumes_are_refused() -> None:
     for wrong in ((), (replace(MYSQL, disk="mysql"),), (replace(MYSQL, disk="/srv/file"),),
                   (replace(MYSQL, name="1"),), (replace(MYSQL, mount="/var/../mysql"),),
                   (MYSQL, replace(MYSQL, name="other", mount="/other"))):
@@ -122,10 +122,10 @@ def test_a_mirrored_volume_is_another_kind() -> None:
     assert len(mirrored.carries("g_mysql").orders) == 1
 
 
-# ------------------------------------------------------------------------------------------- the node script
+# The node script
 
 
-def test_what_the_script_tells_is_read() -> None:
+def test_the_scripts_output_is_parsed() -> None:
     told = {"mysql": {"holds": "blank", "filesystem": "", "uuid": "", "mounted": False}}
     assert health.parse_disks({"stdout": json.dumps(told)}) == {"mysql": BLANK}
     for nonsense in ({"stdout": "[]"}, {"stdout": "{\"mysql\": {}}"}, None):
@@ -144,14 +144,14 @@ def test_a_file_system_is_known_by_its_first_block(tmp_path: Path) -> None:
     assert shared_disk.facts_of(str(disk), "")["holds"] == f"{disk} is no block device"
 
 
-def test_what_is_mounted_is_known_by_its_number() -> None:
+def test_a_mount_is_found_by_device_number() -> None:
     mounts = ("36 35 7:0 / /mnt rw,noatime - xfs /dev/loop0 rw\n"
               "37 35 8:17 / /7:1 rw,noatime - ext4 /dev/sdb1 rw\n")
     assert shared_disk.is_mounted(os.makedev(7, 0), mounts)
     assert not shared_disk.is_mounted(os.makedev(7, 1), mounts)
 
 
-def test_nothing_is_made_over_what_is_no_blank_disk(tmp_path: Path) -> None:
+def test_only_a_blank_disk_is_formatted(tmp_path: Path) -> None:
     disk = tmp_path / "disk"
     disk.write_bytes(b"something")
     with pytest.raises(Refused):

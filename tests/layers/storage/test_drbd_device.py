@@ -1,4 +1,4 @@
-"""drbd_device.py: what it reads of DRBD's own words and of disks; recorded from DRBD 8.4.11."""
+"""drbd_device.py: parsing DRBD's output, recorded from 8.4.11, and reading disks."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ srcversion: 059B1B470318F053F5077D5
 """
 
 
-def test_the_kernels_words_are_read() -> None:
+def test_proc_drbd_is_parsed() -> None:
     assert drbd_device.states(PROC) == {
         0: {"connection": "SyncSource", "role": "Primary", "peer_role": "Secondary", "disk": "UpToDate",
             "peer_disk": "Inconsistent", "out_of_sync": "115644"},
@@ -47,14 +47,14 @@ SHOWN = """resource mysql {
 """
 
 
-def test_the_settings_in_force_are_read() -> None:
+def test_the_running_settings_are_parsed() -> None:
     assert drbd_device.settings(SHOWN) == {
         "protocol": "C", "timeout": "16", "shared-secret": "", "verify-alg": "crc32c",
         "resync-rate": "102400k", "c-plan-ahead": "0",
         "address": "ipv4 10.0.42.100:7700", "device": "minor 0"}
 
 
-def test_generations_do_not_tell_who_is_primary() -> None:
+def test_generations_ignore_the_primary_bit() -> None:
     primary = "7A0AC9D698AE5EE5:A4B2C74994E79265:0000000000000004:0000000000000000:1:1:1:1:0:1:0\n"
     assert drbd_device.generations(primary) == [
         "7A0AC9D698AE5EE4", "A4B2C74994E79264", "0000000000000004", "0000000000000000"]
@@ -68,20 +68,21 @@ def facts(**changed: object) -> dict[str, object]:
 
 @pytest.mark.parametrize("changed", [{"used": True}, {"peer_disk": "UpToDate"}, {"peer_disk": "Outdated"},
                                      {"connection": "WFConnection"}, {"disk": "UpToDate"}])
-def test_a_side_fills_the_other_only_when_both_are_new(changed: dict[str, object]) -> None:
-    with pytest.raises(Refused, match="not new on both sides"):
+def test_the_first_sync_needs_two_new_replicas(changed: dict[str, object]) -> None:
+    with pytest.raises(Refused, match="not new on both nodes"):
         drbd_device.first("mysql", facts(**changed))
 
 
-def test_only_zeros_are_equal_without_a_look() -> None:
-    with pytest.raises(Refused, match="not new on both sides"):
+def test_only_zeroed_disks_skip_the_sync() -> None:
+    with pytest.raises(Refused, match="not new on both nodes"):
         drbd_device.equal("mysql", facts(peer_disk="UpToDate", zeroed="yes"))
     with pytest.raises(Refused, match="nothing was changed"):
         drbd_device.equal("mysql", facts(zeroed="no"))
 
 
-def test_other_metadata_say_nothing_of_the_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """They are made anew by hand, perhaps over data."""
+def test_the_zeroed_mark_does_not_apply_to_other_metadata(
+        tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """They were recreated by hand, perhaps over data."""
     monkeypatch.setattr(drbd_device, "ZEROED", tmp_path)
     disk = tmp_path / "disk"
 
@@ -98,7 +99,7 @@ def test_other_metadata_say_nothing_of_the_disk(tmp_path: Path, monkeypatch: pyt
     assert not drbd_device.was_zeroed("mysql", str(disk))
 
 
-def test_a_connection_that_is_lost_for_a_moment_is_waited_for_and_no_other() -> None:
+def test_only_a_transient_disconnect_is_waited_for() -> None:
     told = [facts(connection="WFConnection"), facts(connection="WFReportParams"), facts(), facts()]
     assert drbd_device.once_connected(lambda: told.pop(0)) == facts()
     assert len(told) == 1
@@ -108,12 +109,12 @@ def test_a_connection_that_is_lost_for_a_moment_is_waited_for_and_no_other() -> 
 
 
 @pytest.mark.parametrize("changed", [{"connection": "StandAlone"}, {"connection": ""}, {"disk": "Diskless"}])
-def test_what_was_parted_or_detached_is_not_adjusted(changed: dict[str, object]) -> None:
+def test_a_standalone_or_diskless_device_is_not_adjusted(changed: dict[str, object]) -> None:
     with pytest.raises(Refused, match="nothing was changed"):
         drbd_device.adjust("mysql", facts(**changed))
 
 
-def test_only_what_is_split_is_resolved() -> None:
+def test_only_a_split_brain_is_resolved() -> None:
     with pytest.raises(Refused, match="not split"):
         drbd_device.split("mysql", facts(), "discard")
     with pytest.raises(Refused, match="Primary here"):
@@ -122,6 +123,6 @@ def test_only_what_is_split_is_resolved() -> None:
         drbd_device.split("mysql", facts(connection=""), "keep")
 
 
-def test_the_side_that_is_kept_may_be_copied_from_before_it_is_asked() -> None:
-    """It waited for the other, whose turn is first."""
+def test_the_kept_replica_may_already_be_syncing() -> None:
+    """It was waiting for the other one, which connects first."""
     drbd_device.split("mysql", facts(connection="SyncSource", role="Primary"), "keep")

@@ -1,4 +1,4 @@
-"""DRBD's fence-peer handler: what it takes for fenced, what it waits for, and what it bars."""
+"""DRBD's fence-peer handler: what counts as fenced, what it waits for, and what it bans."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def constraint(here: str) -> str:
 
 @dataclass
 class Site:
-    """What is seen, one look after the other; the last of each goes on. Time passes when somebody sleeps."""
+    """A sequence of states, the last of which repeats. Time passes only in sleep."""
 
     cibs: list[Element | None]
     disks: list[tuple[str, str]] = field(default_factory=lambda: [("UpToDate", "DUnknown")])
@@ -67,19 +67,19 @@ def _next(looks: list[T]) -> T:
 
 @pytest.mark.parametrize("state", [OFF, BOOTS, 'in_ccm="0" crmd="0" expected="down"',
                                    'in_ccm="1764279311" crmd="0" expected="down"'])
-def test_who_was_fenced_is_barred_at_once(state: str) -> None:
+def test_a_fenced_peer_is_banned_at_once(state: str) -> None:
     site = Site([cib(state)])
     assert (site.fence(), site.placed, site.at_s) == (FENCED, [constraint("node1")], 0.0)
 
 
 @pytest.mark.parametrize("state", [LOST, NO_PACEMAKER, 'expected="down"', 'crmd="offline"'])
-def test_who_is_only_lost_is_waited_for(state: str) -> None:
+def test_an_unclean_peer_is_waited_for(state: str) -> None:
     site = Site([*[cib(state)] * 20, cib(OFF)])
     assert site.fence() == FENCED
     assert site.at_s == pytest.approx(20 * fence_peer.LOOK_AGAIN_S)
 
 
-def test_nothing_is_assumed_of_a_node_that_nobody_fences() -> None:
+def test_nothing_is_assumed_of_a_peer_that_is_never_fenced() -> None:
     site = Site([cib(LOST)])
     assert (site.fence(), site.placed) == (UNKNOWN, [])
     assert site.at_s >= fence_peer.GIVE_UP_S
@@ -87,14 +87,14 @@ def test_nothing_is_assumed_of_a_node_that_nobody_fences() -> None:
     assert len(site.told) < 1.1 * fence_peer.GIVE_UP_S / fence_peer.TELL_AGAIN_S
 
 
-def test_without_an_elected_controller_it_waits() -> None:
+def test_without_a_dc_it_waits() -> None:
     assert Site([None, None, cib(OFF)]).fence() == FENCED
     waits = Site([None])
     assert waits.fence() == UNKNOWN
-    assert "no quorum, or no elected controller" in waits.told[0]
+    assert "no quorum, or no DC" in waits.told[0]
 
 
-def test_who_is_well_is_barred_only_if_it_answers() -> None:
+def test_an_online_peer_is_banned_only_if_it_responds() -> None:
     assert Site([cib(WELL)]).fence() == BARRED
     silent = Site([cib(WELL)], answers=False)   # lost a moment ago, and the token has not run out yet
     assert (silent.fence(), silent.placed) == (UNKNOWN, [])
@@ -103,36 +103,36 @@ def test_who_is_well_is_barred_only_if_it_answers() -> None:
 @pytest.mark.parametrize(("own", "state", "answer"), [
     ("Consistent", OFF, TOO_OLD), ("Consistent", WELL, BARRED), ("Outdated", WELL, TOO_OLD),
     ("Inconsistent", OFF, TOO_OLD), ("Unconfigured", OFF, TOO_OLD)])
-def test_a_side_that_may_lack_something_does_not_go_on(own: str, state: str, answer: int) -> None:
+def test_a_possibly_outdated_replica_does_not_continue(own: str, state: str, answer: int) -> None:
     site = Site([cib(state)], [(own, "DUnknown")])
     assert site.fence() == answer
     assert bool(site.placed) == (answer == BARRED)
 
 
-def test_a_side_that_is_back_is_not_barred() -> None:
+def test_a_reconnected_peer_is_not_banned() -> None:
     back = Site([cib(WELL)], [("UpToDate", "UpToDate")])
     assert (back.fence(), back.placed) == (UNKNOWN, [])
     meanwhile = Site([cib(WELL)], [("UpToDate", "DUnknown"), ("UpToDate", "UpToDate")])
     assert (meanwhile.fence(), meanwhile.removed) == (UNKNOWN, [NAME])
 
 
-def test_what_bars_already_is_kept() -> None:
+def test_an_existing_constraint_is_kept() -> None:
     ours = Site([cib(OFF, constraint("node1"))])
     assert (ours.fence(), ours.placed) == (FENCED, [])
     theirs = Site([cib(WELL, constraint("node2"))])
     assert (theirs.fence(), theirs.placed) == (UNKNOWN, [])
-    assert "node2 alone may be promoted already" in theirs.told[-1]
+    assert "already restricted to node2" in theirs.told[-1]
     strange = Site([cib(OFF, f'<rsc_location id="{NAME}" rsc="{CLONE}" node="node1" score="1"/>')])
     assert strange.fence() == UNKNOWN
 
 
-def test_who_cannot_place_it_looks_again() -> None:
+def test_a_failed_constraint_is_retried() -> None:
     assert Site([cib(OFF)], may_place=[False, False, True]).fence() == FENCED
     beaten = Site([cib(WELL), cib(WELL, constraint("node2"))], may_place=[False])
     assert (beaten.fence(), beaten.placed) == (UNKNOWN, [])
 
 
-def test_a_copy_without_quorum_says_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_cib_without_quorum_is_ignored(monkeypatch: pytest.MonkeyPatch) -> None:
     printed = ""
     monkeypatch.setattr(fence_peer, "tool", lambda *_: printed)
     assert fence_peer.cib() is None
@@ -142,7 +142,7 @@ def test_a_copy_without_quorum_says_nothing(monkeypatch: pytest.MonkeyPatch) -> 
         assert (fence_peer.cib() is not None) is is_known
 
 
-def test_the_disks_are_read_without_the_kernels_help() -> None:
+def test_disk_states_are_read_from_proc_drbd() -> None:
     text = """version: 8.4.11 (api:1/proto:86-101)
 srcversion: 0
 

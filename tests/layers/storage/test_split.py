@@ -1,4 +1,4 @@
-"""Split brain: told from generation identifiers, and resolved only where there is something to choose."""
+"""A split-brain is detected from generation identifiers, and only a real one is resolved."""
 
 from __future__ import annotations
 
@@ -43,12 +43,12 @@ def seen(one: Device, other: Device) -> Snapshot:
     (LATER, ALONE_TOO, Relation.SPLIT),
     (ALONE, replace(SIDE, current="FF", base="EE", history=()), Relation.STRANGERS),
 ])
-def test_what_two_sides_are_to_each_other(one: Device, other: Device, expected: Relation) -> None:
+def test_the_relation_of_two_replicas(one: Device, other: Device, expected: Relation) -> None:
     assert relation(one, other) is expected
     assert relation(other, one) is expected
 
 
-def test_a_split_is_told_with_both_sides_identifiers() -> None:
+def test_a_split_is_reported_with_both_identifiers() -> None:
     judged = OneHistory("mysql", NODES).judge(seen(ALONE, ALONE_TOO), "node1")
     assert judged.truth is False
     for side in (ALONE, ALONE_TOO):
@@ -59,7 +59,7 @@ def test_a_split_is_told_with_both_sides_identifiers() -> None:
     assert OneHistory("mysql", NODES).judge(gone, "node1").truth is None
 
 
-def test_the_chosen_side_asks_for_the_others_data_and_nothing_else_happens_there() -> None:
+def test_only_the_discarded_replica_resyncs() -> None:
     made = resolution(MYSQL, NODES, seen(ALONE, ALONE_TOO), "node2")
     assert (made.keeper, made.loser, made.lost_kib) == ("node1", "node2", 96)
     assert [(node, request.argv[-3:]) for node, request in made.requests] == [
@@ -71,7 +71,7 @@ def test_the_chosen_side_asks_for_the_others_data_and_nothing_else_happens_there
     ({"current": "77"}, {}, False),
     ({"role": "Secondary"}, {}, False),
     ({}, {"out_of_sync_kib": 97}, False)])
-def test_the_side_that_is_kept_may_be_written_to_while_somebody_decides(
+def test_the_kept_replica_may_be_written_while_the_operator_decides(
         keeper: dict[str, Any], loser: dict[str, Any], same: bool) -> None:
     used = replace(ALONE, role="Primary")
     shown = resolution(MYSQL, NODES, seen(used, ALONE_TOO), "node2")
@@ -82,17 +82,16 @@ def test_the_side_that_is_kept_may_be_written_to_while_somebody_decides(
 @pytest.mark.parametrize(("one", "other", "loser", "why"), [
     (SIDE, SIDE, "node2", "not split: the same data"),
     (ALONE, SIDE, "node2", "not split: one side is ahead"),
-    (ALONE, ALONE_TOO, "node3", "has no side"),
+    (ALONE, ALONE_TOO, "node3", "has no replica"),
     (ALONE, replace(ALONE_TOO, role="Primary"), "node2", "in use on node2"),
     (ALONE, replace(SIDE, current="FF", base="EE", history=()), "node2", "nothing in common"),
 ])
-def test_where_there_is_nothing_to_choose_it_is_refused(one: Device, other: Device, loser: str,
-                                                        why: str) -> None:
+def test_without_a_split_brain_it_is_refused(one: Device, other: Device, loser: str, why: str) -> None:
     with pytest.raises(Refused, match=why):
         resolution(MYSQL, NODES, seen(one, other), loser)
 
 
-def test_a_side_that_cannot_be_seen_is_not_given_up() -> None:
+def test_an_unreadable_replica_is_not_discarded() -> None:
     gone = Snapshot({"node1": {health.DEVICES: {"mysql": ALONE}}}, {"node2": Gone("no route")})
     with pytest.raises(Refused, match="node2: unreachable"):
         resolution(MYSQL, NODES, gone, "node2")

@@ -1,4 +1,4 @@
-"""The storage layer: DRBD's files, what Pacemaker is asked for, and when something may be made anew."""
+"""The storage layer: DRBD's files, its Pacemaker resources, and when something may be created."""
 
 from __future__ import annotations
 
@@ -64,7 +64,7 @@ def seen(one: health.Device, other: health.Device) -> Snapshot:
 
 def verdicts(name: str, snapshot: Snapshot,
              settings: Mapping[str, str] | None = None) -> list[tuple[bool | None, bool | None]]:
-    """Of the step on each node: nothing to do, and may be done."""
+    """For each node, whether the step is already done and whether it is allowed."""
     steps = procedures.steps((MYSQL, RABBITMQ), NODES, settings or {})
     step = next(each for each in steps if each.name == name)
     assert step.unless is not None
@@ -72,14 +72,14 @@ def verdicts(name: str, snapshot: Snapshot,
              step.only_if.judge(snapshot, node).truth if step.only_if else True) for node in NODES]
 
 
-def test_the_resource_is_the_guides(site: Site) -> None:
+def test_the_resource_matches_the_ha_guide(site: Site) -> None:
     assert drbd.emit(artifacts.resource(site, MYSQL)).splitlines()[1:] == [
         "resource mysql {", "    device minor 0;", "    disk /dev/data/mysql;", "    meta-disk internal;",
         "    on node1 {", "        address ipv4 10.0.42.100:7700;", "    }",
         "    on node2 {", "        address ipv4 10.0.42.254:7700;", "    }", "}"]
 
 
-def test_a_write_is_on_both_disks_and_a_lost_side_is_fenced(site: Site) -> None:
+def test_writes_are_synchronous_and_a_lost_peer_is_fenced(site: Site) -> None:
     (_, common) = artifacts.common(site, StorageSpec((MYSQL,))).sections
     (net,), (disk,), (handlers,) = (common.all(name) for name in ("net", "disk", "handlers"))
     written = {each.keyword: each.value for each in (*net.statements, *disk.statements)}
@@ -114,7 +114,7 @@ def test_metadata_are_written_on_a_blank_disk_only() -> None:
     assert verdicts(write, seen(USED, missing)) == [(True, False), (False, False)]
 
 
-def test_a_side_that_is_new_beside_one_in_use_never_fills_it() -> None:
+def test_a_new_replica_never_overwrites_a_used_one() -> None:
     fill = "storage: fill mysql from one side"
     assert verdicts(fill, seen(NEW, NEW)) == [(False, True)] * 2
     assert verdicts(fill, seen(NEW, USED))[0][0] is True
@@ -132,7 +132,7 @@ def test_nothing_is_copied_where_both_disks_held_zeros() -> None:
     assert verdicts(equal, seen(BLANK, BLANK))[0] == (False, False), "it is known once there are metadata"
 
 
-def test_a_file_system_is_made_once_on_an_up_to_date_side() -> None:
+def test_a_file_system_is_made_once_on_an_up_to_date_replica() -> None:
     filled = replace(USED, filesystem="")
     target = replace(filled, disk="Inconsistent")
     assert verdicts(MYSQL.ready, seen(filled, target)) == [(False, True), (False, False)]
@@ -145,10 +145,10 @@ def test_a_file_system_is_made_once_on_an_up_to_date_side() -> None:
     (replace(USED, role="Primary"), replace(USED, role="Primary"), ["at most one node is primary of mysql"]),
     (replace(USED, connection="StandAlone", current="AA", base=USED.current),
      replace(USED, connection="WFConnection", current="BB", base=USED.current),
-     ["the two sides of mysql have one history", "the two sides of mysql talk to each other",
-      "both sides of mysql are up to date"]),
+     ["mysql has no split-brain", "the replicas of mysql are connected",
+      "both replicas of mysql are up to date"]),
     (replace(USED, connection="SyncSource", peer_disk="Inconsistent"), replace(USED, connection="SyncTarget"),
-     ["both sides of mysql are up to date"]),
+     ["both replicas of mysql are up to date"]),
 ])
 def test_invariants(one: health.Device, other: health.Device, broken: list[str]) -> None:
     judged = {each.name: each.holds.judge(seen(one, other), "node1").truth
@@ -165,11 +165,11 @@ CIB = """<cib epoch="1" num_updates="0" admin_epoch="0" have-quorum="1" dc-uuid=
 
 
 @pytest.mark.tool("crm_mon", "pacemaker-cli-utils")
-def test_a_bar_that_outlives_its_reason_is_told(tool: str, tmp_path: Path) -> None:
+def test_a_stale_promotion_ban_is_reported(tool: str, tmp_path: Path) -> None:
     """As Pacemaker shows what the handler has written."""
     name = fence_peer.constraint_name("mysql", MYSQL.promoted_id)
     bar = fence_peer.constraint(name, "mysql", MYSQL.promoted_id, "node1")
-    (free,) = [each for each in invariants((MYSQL,), NODES) if "nobody is barred" in each.name]
+    (free,) = [each for each in invariants((MYSQL,), NODES) if "no node is banned" in each.name]
 
     def holds(constraints: str, one: health.Device, other: health.Device) -> bool | None:
         (tmp_path / "cib.xml").write_text(CIB % constraints)
@@ -185,8 +185,8 @@ def test_a_bar_that_outlives_its_reason_is_told(tool: str, tmp_path: Path) -> No
                  replace(USED, connection="SyncTarget", disk="Inconsistent")) is True
 
 
-def test_what_has_changed_is_put_in_force_where_the_volume_is_up(site: Site) -> None:
-    """Not where the two sides were parted: they would talk again. Nor where a disk was lost."""
+def test_changed_settings_are_applied_to_a_running_volume(site: Site) -> None:
+    """Not to a StandAlone one, which would reconnect, and not to a diskless one."""
     name = "storage: put the settings of mysql in force"
     wanted = artifacts.options(site, StorageSpec((MYSQL,)))
     assert wanted == wanted | {"ping-int": "1", "resync-rate": "102400k", "c-plan-ahead": "0"}
@@ -199,7 +199,7 @@ def test_what_has_changed_is_put_in_force_where_the_volume_is_up(site: Site) -> 
     assert verdicts(name, seen(replace(old, disk="Diskless"), now), wanted) == [(True, True), (True, True)]
 
 
-def test_what_a_node_tells_is_read() -> None:
+def test_the_scripts_output_is_parsed() -> None:
     told = ('{"mysql": {"holds": "DRBD metadata", "used": true, "generations": ["7A0AC9D698AE5EE4", '
             '"0000000000000000", "A4B2C74994E79264", "0000000000000004"], "filesystem": "xfs", "connection": '
             '"Connected", "role": "Primary", "peer_role": "Secondary", "disk": "UpToDate", "peer_disk": '
@@ -217,15 +217,15 @@ def test_what_drbd_cannot_do_is_refused() -> None:
     without = replace(without, layers={"storage": without.layers["storage"]})
     with pytest.raises(ClusterFileError) as refused:
         LAYER.exchange(without, derive(without))
-    assert ["membership" in each.summary or "2 nodes" in each.summary for each in refused.value.findings] == [
-        True, True]
+    assert ["membership" in each.summary or "2 controllers" in each.summary
+            for each in refused.value.findings] == [True, True]
 
 
 @pytest.mark.parametrize("change", [
     {"name": "my sql"}, {"minor": 256}, {"port": 0}, {"disk": "data"}, {"disk": "/dev/../etc"},
     {"mount": "/"}, {"disk": "/var/x"}, {"name": "rabbitmq"}, {"minor": 1}, {"port": 7701},
     {"mount": "/var/lib/rabbitmq"}])
-def test_settings_that_cannot_be_are_refused(change: dict[str, str | int]) -> None:
+def test_invalid_settings_are_refused(change: dict[str, str | int]) -> None:
     with pytest.raises(Wrong):
         StorageSpec((replace(MYSQL, **change), RABBITMQ))  # type: ignore[arg-type]
 

@@ -1,8 +1,8 @@
-"""Timers from one promise: ``derive`` turns ``recovery.recover_within`` and the topology into every timeout
-of the system, each with its formula, source and reason, and into the bounds that follow for each failure.
+"""Derive every timeout from ``recovery.recover_within`` and the topology. No I/O.
 
-One file per component holds its table of definitions; ``waits`` and ``chains`` say what the values cost,
-``stalls`` what false alarms they risk, ``relations`` what they must keep among each other. No I/O here.
+Each component has one file of definitions with formula, source and reason. ``waits`` and ``chains`` give the
+recovery time for each failure, ``stalls`` the risk of false alarms, and ``relations`` the constraints between
+timers.
 """
 
 from __future__ import annotations

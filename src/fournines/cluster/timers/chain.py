@@ -1,4 +1,4 @@
-"""Chain: how long one client path stands still after one failure, as sums of named timers."""
+"""Chain: how long one client path is unavailable after one failure, as a sum of timers."""
 
 from __future__ import annotations
 
@@ -7,26 +7,28 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Term:
-    """One wait in a chain: what is waited for, which timers decide it, and its bounds in seconds."""
+    """One wait in a chain."""
 
     what: str
+    """The event that ends it."""
     timers: tuple[str, ...]
+    """The timers that determine it."""
     lower_s: float
     upper_s: float
 
     @property
     def component(self) -> str:
-        """The component that makes one wait: ``galera`` of ``galera.suspect_timeout``."""
+        """The component that causes the wait: ``galera`` for ``galera.suspect_timeout``."""
         return self.timers[0].partition(".")[0] if self.timers else "tcp"
 
 
 @dataclass(frozen=True, slots=True)
 class Branch:
-    """Waits one after the other. ``certain``: every such failure goes through it, so its lower bound holds;
-    otherwise it depends on where the client and the roles were."""
+    """Consecutive waits."""
 
     terms: tuple[Term, ...]
     certain: bool = False
+    """Every such failure takes this branch, wherever the roles are, so its lower bound holds."""
 
     @property
     def lower_s(self) -> float:
@@ -39,14 +41,16 @@ class Branch:
 
 @dataclass(frozen=True, slots=True)
 class Chain:
-    """``fault`` as seen on ``path``: its branches run side by side, so the longest decides. ``layer`` is the
-    layer that has to be in the cluster file for this path to exist, in this ``pattern`` if that is given."""
+    """The effect of a fault on a client path."""
 
     fault: str
     path: str
     layer: str
+    """The layer that the path needs."""
     branches: tuple[Branch, ...]
+    """They run in parallel, so the longest decides."""
     pattern: str = ""
+    """The pattern that the layer must have, or empty for any."""
 
     @property
     def name(self) -> str:
@@ -70,5 +74,5 @@ class Chain:
 
     @property
     def limit(self) -> Term:
-        """The longest wait of the deciding branch: what to look at when the chain is too long."""
+        """The longest wait of the longest branch."""
         return max(self.terms, key=lambda term: term.upper_s)

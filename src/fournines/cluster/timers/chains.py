@@ -1,4 +1,4 @@
-"""Every single failure on every client path, as chains: what the promise means, wait by wait."""
+"""The chain of waits for every single failure on every client path."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ API, AMQP, IMAGE, OTHER = "API request", "AMQP publisher", "image data", "any ot
 
 
 def chains(timers: Timers) -> tuple[Chain, ...]:
-    """All of them, whichever layers the cluster has, in whichever pattern."""
+    """All chains, regardless of the cluster's layers and patterns."""
     of_many = (*_node_gone("node power loss", timers), *_node_gone("silent drop", timers),
                *_link_cut(timers), *_one_network(timers), *_process_crash(timers), *_hang(timers))
     return (*(replace(chain, pattern=ACTIVE_ACTIVE) if chain.layer in ("database", "messaging") else chain
@@ -27,20 +27,21 @@ def chains(timers: Timers) -> tuple[Chain, ...]:
 
 
 def _one_at_a_time(timers: Timers) -> tuple[Chain, ...]:
-    """Pattern active-passive: whatever is lost, Pacemaker starts it once it is certain that it runs nowhere.
-    What hangs and does not die when told has no chain: it is waited for as long as a stop may take."""
+    """Active-passive: Pacemaker starts a lost resource once it is certain that it runs nowhere.
+
+    A hung process that ignores signals has no chain: Pacemaker waits for the stop timeout."""
     lost = Branch((waits.left_out(timers), waits.fenced(timers), waits.address_started(timers),
                    waits.service_started(timers)), certain=True)
     crashed = Branch((waits.resource_found_dead(timers), waits.service_started(timers)))
-    # Its Corosync or Pacemaker is gone, and clients are served until its power is.
+    # Its Corosync or Pacemaker is dead, and it serves clients until it is powered off.
     alive = Branch((waits.fenced(timers), waits.address_started(timers), waits.service_started(timers)))
-    # Who waits for a disk that hangs cannot be stopped.
+    # A process that is blocked on a hung disk cannot be stopped.
     stuck = Branch((waits.disk_found_hung(timers), waits.fenced(timers), waits.address_started(timers),
                     waits.service_started(timers)), certain=True)
     paths = ((SQL_STANDING, "database"), (SQL_NEW, "database"), (AMQP, "messaging"))
     service = {"database": "database", "messaging": "broker"}
-    # Keystone only, which starts first: how long the others take side by side is the programs' to say.
-    # Where database and broker are clusters of their own, the lost node need not be that of the APIs.
+    # Only Keystone, which starts first, has a chain. The start times of the other services are not modelled.
+    # If database and broker are clustered, the lost node need not be the one with the APIs.
     elsewhere = replace(lost, certain=False)
     gone = ("node power loss", "silent drop")
     return (*(Chain(fault, path, layer, (lost,), ACTIVE_PASSIVE) for fault in gone for path, layer in paths),
@@ -52,10 +53,10 @@ def _one_at_a_time(timers: Timers) -> tuple[Chain, ...]:
 
 
 def _node_gone(fault: str, timers: Timers) -> tuple[Chain, ...]:
-    """The node that holds the VIP, and perhaps every other role, stops answering: for its clients and peers
-    a power loss and dropped packets are the same silence."""
+    """The VIP's holder, which may have every other role too, goes silent. Clients and peers cannot tell a
+    power loss from dropped packets."""
     vip_moves = (waits.takeover(timers), waits.syn_again(timers))
-    standing = (waits.takeover(timers), waits.data_again(timers))   # a connection from before
+    standing = (waits.takeover(timers), waits.data_again(timers))   # an established connection
     commits = Branch(waits.given_up(timers), certain=True)
     writer = (waits.marked_down(timers, "database", "silent"), waits.connect_in_vain(timers))
     cache = (waits.marked_down(timers, "cache", "silent"), waits.connect_in_vain(timers))
@@ -66,7 +67,7 @@ def _node_gone(fault: str, timers: Timers) -> tuple[Chain, ...]:
         Chain(fault, SQL_NEW, "database", (commits, Branch(writer), Branch(vip_moves))),
         Chain(fault, API, "api", (
             Branch((*vip_moves, waits.connect_in_vain(timers)), certain=True),
-            # A request that only reads does not wait for the group, see api.settings.database.
+            # A read does not wait for the group, see api.settings.database.
             Branch(writer), Branch(cache), Branch(waits.given_up(timers)),
             Branch(standing)), ACTIVE_ACTIVE),   # the last is a cache lookup
         Chain(fault, AMQP, "messaging", (
@@ -82,7 +83,7 @@ def _node_gone(fault: str, timers: Timers) -> tuple[Chain, ...]:
 
 
 def _link_cut(timers: Timers) -> tuple[Chain, ...]:
-    """A member is out of the clients' reach only: its heartbeats go on over the other link."""
+    """A member loses only its client link. Its heartbeats continue on the other one."""
     if not timers.seconds("pacemaker.reach_timeout"):
         return ()
     return (Chain("link of clients cut", HELD, "membership", (
@@ -90,10 +91,10 @@ def _link_cut(timers: Timers) -> tuple[Chain, ...]:
 
 
 def _one_network(timers: Timers) -> tuple[Chain, ...]:
-    """Of what follows a silent node, what hangs on that network. Nothing of it is certain: roles that are on
-    other nodes go on."""
+    """The waits after a silent node that depend on one network. None is certain, because the roles may be on
+    other nodes."""
     without = {MANAGEMENT_CUT: ("galera", "rabbitmq"), REPLICATION_CUT: ("vrrp",)}
-    # A writer that is cut off from its group answers the balancers' checks until it knows that.
+    # A writer that is cut off from its group passes HAProxy's checks until it detects that.
     stranded = Branch((*waits.given_up(timers), waits.marked_down(timers, "database", "refused")))
     found = []
     for fault, components in without.items():
@@ -108,7 +109,7 @@ def _one_network(timers: Timers) -> tuple[Chain, ...]:
 
 
 def _process_crash(timers: Timers) -> tuple[Chain, ...]:
-    """A process is killed; its node answers for it with refusals."""
+    """A process is killed, and its node refuses connections."""
     commits = Branch(waits.given_up(timers), certain=True)
     writer = Branch((waits.marked_down(timers, "database", "refused"),))
     return (
@@ -131,7 +132,7 @@ def _process_crash(timers: Timers) -> tuple[Chain, ...]:
 
 
 def _hang(timers: Timers) -> tuple[Chain, ...]:
-    """A process accepts and never answers."""
+    """A process accepts connections and never responds."""
     commits = Branch(waits.given_up(timers), certain=True)
     writer = Branch((waits.database_hung(timers),))
     return (

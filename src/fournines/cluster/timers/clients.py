@@ -1,4 +1,4 @@
-"""What OpenStack's libraries wait for (oslo.db, oslo.messaging, oslo.cache), then images and restarts."""
+"""Timeouts of OpenStack's libraries (oslo.db, oslo.messaging, oslo.cache), GlusterFS and systemd."""
 
 from __future__ import annotations
 
@@ -20,54 +20,54 @@ def _heartbeat(given: Given) -> tuple[float, str]:
 DEFINITIONS: tuple[Definition, ...] = (
     Share("oslo.db.connect_timeout", 0.4, at_least=2, at_most=10, grain=1,
           source="PyMySQL connect(connect_timeout), default 10, whole seconds in SQLAlchemy's URL",
-          because="A first SYN lost while the VIP moves is sent again after 1 s, which has to fit in."),
+          because="A SYN that is lost while the VIP moves is retransmitted after 1 s, which must fit in."),
     Fixed("oslo.db.read_timeout", 300,
           source="PyMySQL connect(read_timeout, write_timeout), default none, whole seconds in "
                  "SQLAlchemy's URL",
           because="A last resort, far above InnoDB's lock wait of 50 s. Failover does not depend on it."),
     Fixed("oslo.db.recycle", 300, source=f"{_DB}, connection_recycle_time (default 3600)",
-          because="Pools must renew their connections well before the balancer's idle limit cuts them."),
+          because="Pools must renew their connections well before HAProxy's idle timeout closes them."),
     Fixed("oslo.db.max_retries", -1, unit=Unit.COUNT, least=-1, source=f"{_DB}, max_retries (-1: for ever)",
-          because="A service that starts before its database must wait for it, not give up until a person "
-                  "comes."),
+          because="A service that starts before its database must keep waiting for it."),
     Share("oslo.db.retry_interval", 1 / 5, at_least=1, at_most=10, grain=1, source=f"{_DB}, retry_interval",
-          because="How late a starting service notices that its database is there."),
+          because="How soon a starting service notices that its database is up."),
     Calculated("oslo.messaging.heartbeat_timeout", _heartbeat, unit=Unit.SECONDS,
                source=f"{_RABBIT}, heartbeat_timeout_threshold; also the connection's TCP_USER_TIMEOUT",
                because="A publisher leaves a silent broker after one timeout. The broker drops the consumers "
                        "of a lost node after two to three, and then redelivers their messages."),
     Fixed("oslo.messaging.heartbeat_rate", 3, unit=Unit.COUNT,
           source=f"{_RABBIT}, heartbeat_rate (default 3)",
-          because="Three looks in each heartbeat timeout, so that one late thread is no failure."),
+          because="Three checks per heartbeat timeout, so that one late check is not a failure."),
     Fixed("oslo.messaging.retry_interval", 1, source=f"{_RABBIT}, rabbit_retry_interval; guide line 1878",
-          because="Counts once every address was tried in vain: where there is a list of brokers, a single "
-                  "failure never gets there."),
+          because="The pause after every broker address has failed. With a list of brokers, a single failure "
+                  "never reaches it."),
     Share("oslo.messaging.retry_backoff", 1 / 5, at_least=1, at_most=2, grain=1,
           source=f"{_RABBIT}, rabbit_retry_backoff; guide line 1880",
-          because="How much later each further round of attempts comes."),
+          because="How much the pause grows with each further round."),
     Fixed("oslo.messaging.interval_max", 1,
           source=f"{_RABBIT}, rabbit_interval_max (default 30); kombu adds rabbit_retry_interval to it",
-          because="Written where there is one address, a broker's or the balancers': clients try in vain "
-                  "until it serves, and have to notice soon."),
+          because="Set when there is a single broker address, such as the VIP. Clients retry it until it "
+                  "serves, and must notice that soon."),
     Fixed("oslo.messaging.rpc_response_timeout", 60, source=f"{_RABBIT}, rpc_response_timeout (default 60)",
-          because="Calls may take long; lost ones are found by the connection, not by this."),
+          because="Calls may take long. Lost connections are detected by heartbeats, not by this."),
     Share("oslo.messaging.kombu_reconnect_delay", 1 / 10, at_least=0.1, at_most=1.0,
           source=f"{_RABBIT}, kombu_reconnect_delay (default 1.0)",
-          because="A pause before the next broker, so that a thousand clients do not arrive at once."),
+          because="A pause before reconnecting, so that a thousand clients do not arrive at once."),
     Share("amqp.confirm_timeout", 0.15, at_least=0.5, at_most=10.0,
           source="RabbitMQ consumer acknowledgements and publisher confirms guide: no limit of its own",
-          because="A publisher that connected before the brokers gave the lost one up may never hear of its "
-                  "message: it has to try another connection. Drills do; your own publishers should."),
+          because="A publisher that reconnects before the brokers drop the lost node may never get a "
+                  "confirm, and must try another connection. Drills do that, and your own publishers "
+                  "should."),
     Share("oslo.cache.socket_timeout", 0.7, at_least=2, at_most=40, grain=1,
           source=f"{_CACHE}, memcache_socket_timeout (default 1.0); whole seconds in keystonemiddleware",
-          because="Longer than the balancer takes to leave a hung memcached: who gives up sooner computes "
-                  "all anew, and a busy machine gets busier by it."),
+          because="Longer than HAProxy needs to leave a hung memcached. A client that gives up sooner "
+                  "recomputes everything, which adds load to a busy node."),
     Fixed("oslo.cache.dead_retry", 1, source=f"{_CACHE}, memcache_dead_retry (default 300)",
-          because="There is one address, and the balancer behind it finds another memcached: leaving it out "
-                  "for long would mean no cache."),
+          because="The only cache address is the VIP, and HAProxy switches to another memcached. Skipping it "
+                  "for long would disable the cache."),
     Share("oslo.cache.pool_connection_get_timeout", 1 / 5, at_least=1, at_most=10, grain=1,
           source=f"{_CACHE}, memcache_pool_connection_get_timeout (default 10, whole seconds)",
-          because="When others hold every cache connection, going on without the cache is faster."),
+          because="When all cache connections are in use, continuing without the cache is faster."),
     Share("oslo.auth.http_timeout", 0.8, at_least=20, at_most=60, grain=1,
           source="keystonemiddleware 10.1 configuration options, http_connect_timeout (default none, whole "
                  "seconds)",
@@ -75,12 +75,12 @@ DEFINITIONS: tuple[Definition, ...] = (
                   "validation that was in flight when the VIP's holder died is retried after this time."),
     Share("images.ping_timeout", 0.4, at_least=1, at_most=42, grain=1,
           source="Gluster administrator guide, network.ping-timeout (default 42, whole seconds)",
-          because="Reads and writes of images wait so long for a silent replica, up to twice as it began."),
+          because="Image reads and writes block for one to two of these when a replica goes silent."),
     Share("images.heal_interval", 1, at_least=5, at_most=600, grain=1, refused_below=5,
           source="gluster volume set help, cluster.heal-timeout (default 600, whole seconds, at least 5)",
-          because="So late a replica that missed writes is found; until it is healed, the loss of another "
-                  "one may take the images away."),
+          because="How soon a replica that missed writes is found. Until it is healed, losing another "
+                  "replica may make images unavailable."),
     Share("systemd.restart_delay", 1 / 5, at_least=0.5, at_most=5.0, source="systemd.service(5) RestartSec",
-          because="A crashed process comes back by itself, but not so fast that it takes the machine "
-                  "along."),
+          because="A crashed process restarts by itself, but not so fast that a crash loop overloads the "
+                  "node."),
 )

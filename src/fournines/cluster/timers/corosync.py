@@ -1,4 +1,4 @@
-"""Corosync: how long the members wait for a silent one before they form a cluster without it."""
+"""Corosync: how long the members wait for a silent node before they form a new membership."""
 
 from __future__ import annotations
 
@@ -8,17 +8,17 @@ from fournines.cluster.timers.definition import Calculated, Definition, Fixed, G
 from fournines.cluster.timers.timer import Unit, shown
 
 CONSENSUS_FACTOR = 1.2
-JOIN_S = 0.05          # how long for join messages; its default, which stays
+JOIN_S = 0.05          # the default of join, which is not changed
 _MANUAL = "corosync.conf(5)"
 _DEVICE = "corosync-qdevice(8)"
-_OF_TWO, _SHORTEST_OF_TWO_S, _LONGEST_OF_TWO_S = 0.2, 0.2, 2.0     # as cman had it for pairs
+_OF_TWO, _SHORTEST_OF_TWO_S, _LONGEST_OF_TWO_S = 0.2, 0.2, 2.0     # cman's values for two nodes
 _OF_DETECTION = 0.8
-_SHORTEST_S, _LONGEST_S = 1.25, 10.0   # a heartbeat is 0.8 of it, and no less than 1 s; the default
+_SHORTEST_S, _LONGEST_S = 1.25, 10.0   # a heartbeat is 0.8 of it and at least 1 s; the default
 _NO_ARBITRATOR = (0.0, "none: no arbitrator")
 
 
 def _consensus(given: Given) -> tuple[float, str]:
-    """Of two members each sees at once whether the other agrees; more of them have to be of one mind."""
+    """Two members need almost no time to agree. More need 1.2 times the token timeout."""
     token, pair = given.of("corosync.token"), given.controllers == 2
     factor = _OF_TWO if pair else CONSENSUS_FACTOR
     exact = ceil(factor * token * 1000 - 1e-6) / 1000
@@ -48,25 +48,23 @@ def _device_sync_timeout(given: Given) -> tuple[float, str]:
 DEFINITIONS: tuple[Definition, ...] = (
     Share("corosync.token", 1 / 10, at_least=1.0, at_most=3.0, source=f"{_MANUAL}, token (default 3 s, plus "
           "650 ms for each node beyond two, which is switched off: token_coefficient 0)",
-          because="A silent member is lost after this; who is merely paused for longer is fenced, so it is "
-                  "no less than a second. The guide's 10 s makes it 22 s until anything moves."),
+          because="A silent member is lost after this. A node that is merely paused for longer is fenced, so "
+                  "the floor is 1 s. With the HA Guide's 10 s, a failover starts after 22 s."),
     Calculated("corosync.consensus", _consensus, unit=Unit.SECONDS, grain=0.001, least=JOIN_S,
-               source=f"{_MANUAL}, consensus: at least 1.2 of token, of two members more than join",
-               because="The survivors agree on the new membership within this, and it is waited for in full "
-                       "after the token: detection is the sum of both, not token times retransmits as the "
-                       "guide counts. Two members need no time for it: who answers has agreed."),
+               source=f"{_MANUAL}, consensus: at least 1.2 x token; for two members, more than join",
+               because="The time for the survivors to agree on a new membership. It runs in full after the "
+                       "token timeout, so detection takes the sum of both. Two members need almost none."),
     Fixed("corosync.token_retransmits", 4, unit=Unit.COUNT,
           source=f"{_MANUAL}, token_retransmits_before_loss_const (default 4)",
-          because="The token is sent again this often within its own time: more of them would not make the "
-                  "time longer."),
+          because="The token is retransmitted this often within the token timeout. A higher count does not "
+                  "lengthen the timeout."),
     Calculated("corosync.device_timeout", _device_timeout, unit=Unit.SECONDS, grain=0.01, least=0,
                source=f"{_DEVICE}, timeout (default 10 s); corosync-qnetd(8), dpd_interval_coefficient",
-               because="The arbitrator gives a silent member up after 1.2 of this (1.5 heartbeats of 0.8), "
-                       "and votes only then: a little less than the token and the consensus, so that nobody "
-                       "waits for it. With the default a failover would wait for 12 s."),
+               because="The arbitrator drops a silent member after 1.2 times this (1.5 heartbeats of 0.8), "
+                       "and votes only then. That is just below token plus consensus, so it adds no delay. "
+                       "With the default a failover would wait 12 s."),
     Calculated("corosync.device_sync_timeout", _device_sync_timeout, unit=Unit.SECONDS, grain=0.01, least=0,
                source=f"{_DEVICE}, sync_timeout (default 30 s)",
-               because="A new membership waits so long for the arbitrator's vote before it goes on without. "
-                       "It is needed in full only where the arbitrator and a member are lost at once, and "
-                       "quorum with them."),
+               because="How long a new membership waits for the arbitrator's vote. It runs in full only if "
+                       "the arbitrator and a member are lost together, which loses quorum anyway."),
 )

@@ -1,7 +1,7 @@
-"""How a timer gets its value: the four kinds of definition that the components' tables are made of.
+"""The four kinds of timer definition.
 
-A definition sees the promise, the number of controllers and the timers before it (``Given``), so that
-what the operator overrides is followed by everything derived from it.
+A definition sees the recovery target, the topology and the timers before it (``Given``), so an override also
+changes every timer that is derived from it.
 """
 
 from __future__ import annotations
@@ -17,25 +17,27 @@ from fournines.cluster.timers.timer import RECOVER_WITHIN, Unit, shown
 
 @dataclass(frozen=True, slots=True)
 class Given:
-    """What a definition may look at: the promise in seconds, how many controllers, the values so far, whether
-    Corosync has an arbitrator, whether members can tell who is cut off from clients, and how long a fencing
-    device needs."""
+    """The inputs of a definition."""
 
     target_s: float
     controllers: int
     values: Mapping[str, float]
+    """The timers derived so far."""
     arbitrated: bool = False
+    """Whether Corosync has an arbitrator."""
     knows_who_is_cut_off: bool = False
+    """Whether the members can tell which of them lost its client link."""
     power_action_s: float = LAB_BMC_S
+    """How long a fencing device needs for one action."""
 
     def of(self, name: str) -> float:
-        """The value of an earlier timer, or of the promise."""
+        """The value of an earlier timer, or the recovery target."""
         return self.target_s if name == RECOVER_WITHIN else self.values[name]
 
 
 class Definition(Protocol):
-    """What is known of a timer before its value: ``grain`` is the smallest step its component accepts, in its
-    unit; ``least`` the smallest value the component accepts at all."""
+    """A timer without its value. ``grain`` is the smallest step and ``least`` the smallest value that its
+    component accepts."""
 
     @property
     def name(self) -> str: ...
@@ -57,20 +59,22 @@ class Definition(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Share:
-    """``factor`` times the promise (or another duration), rounded down to ``grain``, never below ``at_least``
-    (where false alarms begin, or what the component can do) nor above ``at_most`` (the vendor's default).
-    ``refused_below``: what the component would not take from an override either."""
+    """A multiple of the recovery target or of another duration."""
 
     name: str
     factor: float
     at_least: float
+    """The floor, below which false alarms begin or the component fails."""
     at_most: float
+    """The ceiling, usually the vendor's default."""
     source: str
     because: str
     of: str = RECOVER_WITHIN
     grain: float = 0.01
+    """The value is rounded down to a multiple of this."""
     unit: Unit = Unit.SECONDS
     refused_below: float = 0.0
+    """The smallest value that the component accepts, even as an override."""
 
     @property
     def least(self) -> float:
@@ -89,7 +93,7 @@ class Share:
 
 @dataclass(frozen=True, slots=True)
 class Fixed:
-    """The same for every promise."""
+    """A value that does not depend on the recovery target."""
 
     name: str
     fixed: float
@@ -105,10 +109,11 @@ class Fixed:
 
 @dataclass(frozen=True, slots=True)
 class Steps:
-    """A count that grows with the promise: ``steps`` are (from this promise on in seconds, count)."""
+    """A count that grows with the recovery target."""
 
     name: str
     steps: tuple[tuple[float, int], ...]
+    """Pairs of the target in seconds from which a count applies, and that count."""
     source: str
     because: str
     unit: Unit = Unit.COUNT
@@ -138,10 +143,10 @@ class Calculated:
 
 
 def limited(value: float, exact: float) -> str:
-    """What a formula ends with where its result was below the least, or above the most, that is allowed."""
+    """The suffix of a formula whose result was raised to the floor or lowered to the ceiling."""
     return "" if value == exact else f", but at {'least' if value > exact else 'most'} {shown(value)}"
 
 
 def to_grain(value: float, grain: float) -> float:
-    """Rounded down to a multiple of ``grain``, without the noise of binary fractions."""
+    """Round down to a multiple of ``grain``, ignoring floating-point noise."""
     return round(floor(value / grain + 1e-9) * grain, 6)

@@ -1,4 +1,4 @@
-"""From one promise to every timer: the derivation, its refusals and its warnings. Pure."""
+"""Derive every timer from the recovery target, with errors and warnings."""
 
 from __future__ import annotations
 
@@ -36,11 +36,10 @@ BY_NAME: Mapping[str, Definition] = {definition.name: definition for definition 
 
 
 def derive(cluster: Cluster) -> Timers:
-    """Every timer of the cluster, with the bounds that follow from it.
+    """Every timer of the cluster, and the recovery times that follow.
 
-    Raises ClusterFileError with all findings: overrides that cannot be used, values that contradict each
-    other, and a promise below what the components can keep (naming the limit and the smallest promise).
-    """
+    Raises ClusterFileError for invalid overrides, conflicting values, and a target that the components cannot
+    meet."""
     overrides, findings = read_overrides(cluster.overrides, BY_NAME)
     target_s, controllers = cluster.recovery.recover_within_s, len(cluster.controllers)
     device_s = power_action_s(cluster)
@@ -48,7 +47,7 @@ def derive(cluster: Cluster) -> Timers:
     broken = broken_relations(timers, controllers)
     findings = (*findings, *(each for each in broken if each.severity is Severity.ERROR))
     after = _chains(cluster, timers)
-    # A slow fencing device is a warning, never an error: the target is judged as if the device were fast.
+    # A slow fencing device causes a warning, never an error, so the target is checked with a fast one.
     fast = timers if device_s == LAB_BMC_S else _timers(cluster, target_s, overrides)
     after_fast = after if fast is timers else _chains(cluster, fast)
     plain = _chains(cluster, _timers(cluster, target_s, {})) if overrides else after_fast
@@ -57,7 +56,7 @@ def derive(cluster: Cluster) -> Timers:
         findings = (*findings, _out_of_reach(cluster, max(impossible, key=lambda chain: chain.upper_s)))
     if findings:
         raise ClusterFileError(findings)
-    warnings = (*broken, *_broken_promises(cluster, fast, after_fast),
+    warnings = (*broken, *_missed_targets(cluster, fast, after_fast),
                 *_slow_fencing(cluster, timers, after, after_fast))
     return Timers(target_s, timers.values(), after, warnings)
 
@@ -80,7 +79,7 @@ def _timers(cluster: Cluster, target_s: float, overrides: Mapping[str, float],
 
 
 def _chains(cluster: Cluster, timers: Timers) -> tuple[Chain, ...]:
-    """Who has one network only loses a node with it."""
+    """The chains that apply. With a single network, a link cut is the same as a lost node."""
     cannot_be = () if "replication" in cluster.networks else (MANAGEMENT_CUT, REPLICATION_CUT)
     return tuple(chain for chain in chains(timers) if chain.layer in cluster.layers
                  and chain.fault not in cannot_be
@@ -91,7 +90,8 @@ def _out_of_reach(cluster: Cluster, chain: Chain) -> Finding:
     target_s, limit = cluster.recovery.recover_within_s, chain.limit
     return Finding(
         Severity.ERROR,
-        f"recover_within is {shown(target_s)}, but after {chain.name} up to {shown(chain.upper_s)} may pass",
+        f"recover_within is {shown(target_s)}, but recovery after {chain.name} may take "
+        f"{shown(chain.upper_s)}",
         f"write at least {smallest_promise_s(cluster):g}s",
         detail=f"{limit.component} is the limit: {limit.what}, {shown(limit.upper_s)}"
                + (f" ({', '.join(limit.timers)})" if limit.timers else ""),
@@ -99,7 +99,7 @@ def _out_of_reach(cluster: Cluster, chain: Chain) -> Finding:
 
 
 def smallest_promise_s(cluster: Cluster) -> float:
-    """The smallest recover_within, in tenths of a second, that the derivation can keep for this cluster."""
+    """The smallest recover_within that this cluster can meet, rounded up to a tenth of a second."""
     tenths = int(cluster.recovery.recover_within_s * 10)
     while True:
         tenths += 1
@@ -128,36 +128,37 @@ def _slow_fencing(cluster: Cluster, timers: Timers, after: Sequence[Chain],
         yield Finding(
             Severity.WARNING,
             f"pacemaker.fence_delay is {delay.shown}, but a fencing device needs {shown(device_s)}: the two "
-            "nodes can power each other off", "leave the override out",
+            "nodes can power each other off", "remove the override",
             where="overrides.pacemaker.fence_delay")
 
 
-def _broken_promises(cluster: Cluster, timers: Timers, after: Iterable[Chain]) -> Iterator[Finding]:
-    """One finding for the same overrides, however many failures they make too long."""
+def _missed_targets(cluster: Cluster, timers: Timers, after: Iterable[Chain]) -> Iterator[Finding]:
+    """One finding per set of overrides, however many chains they make too long."""
     late: dict[tuple[str, ...], list[Chain]] = {}
     for chain in after:
         if chain.upper_s > cluster.recovery.recover_within_s:
             late.setdefault(_blamed(cluster, timers, chain), []).append(chain)
     for names, found in late.items():
-        yield _broken_promise(cluster, names, sorted(found, key=lambda chain: -chain.upper_s))
+        yield _missed_target(cluster, names, sorted(found, key=lambda chain: -chain.upper_s))
 
 
 def _blamed(cluster: Cluster, timers: Timers, chain: Chain) -> tuple[str, ...]:
-    """The overrides that the waits of the chain are made of; without any, the first one of all."""
+    """The overrides in the chain's slow branches. If there are none, the file's first override."""
     waited = dict.fromkeys(name for branch in chain.branches
                            if branch.upper_s > cluster.recovery.recover_within_s
                            for term in branch.terms for name in term.timers)
     return tuple(name for name in waited if timers[name].overridden) or (next(iter(cluster.overrides)),)
 
 
-def _broken_promise(cluster: Cluster, names: Sequence[str], late: Sequence[Chain]) -> Finding:
+def _missed_target(cluster: Cluster, names: Sequence[str], late: Sequence[Chain]) -> Finding:
     target_s, worst, others = cluster.recovery.recover_within_s, late[0], late[1:]
     also = f"; also too long after {', '.join(f'{chain.name} ({shown(chain.upper_s)})' for chain in others)}"
     return Finding(
         Severity.WARNING,
-        f"{' and '.join(names)} breaks the promise: after {worst.name} up to {shown(worst.upper_s)} "
-        f"may pass, {shown(round(worst.upper_s - target_s, 6))} more than recover_within {shown(target_s)}",
-        "raise recover_within, or leave the override out",
+        f"{' and '.join(names)} misses the recovery target: recovery after {worst.name} may take "
+        f"{shown(worst.upper_s)}, {shown(round(worst.upper_s - target_s, 6))} more than recover_within "
+        f"{shown(target_s)}",
+        "raise recover_within, or remove the override",
         detail=" + ".join(f"{term.what} {shown(round(term.upper_s, 6))}" for term in worst.terms)
                + (also if others else ""),
         where=f"overrides.{names[0]}")

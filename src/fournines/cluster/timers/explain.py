@@ -1,4 +1,4 @@
-"""The derivation as rows for people: ``render --explain``."""
+"""The timers and chains as table rows, for ``render --explain``."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class Row:
 
 @dataclass(frozen=True, slots=True)
 class ChainRow:
-    """One failure on one path: its bounds, and the waits that make the upper one."""
+    """One failure on one path: its bounds, and the waits that add up to the upper bound."""
 
     name: str
     lower: str

@@ -1,7 +1,7 @@
-"""What a failure costs by the settings of one component: each detection formula once, in seconds.
+"""The detection time of each component, in seconds.
 
-``waits`` fills them in with derived timers, the audit with what it finds in files. Each answers (lower,
-upper): how soon it may be over, and how late. Sources are at the components' tables.
+``waits`` uses these formulas with derived timers, and the audit with values from files. Most return a lower
+and an upper bound. The components' definitions name the sources.
 """
 
 from __future__ import annotations
@@ -13,27 +13,27 @@ from fournines.cluster.timers.kernel import RTO_MIN_S
 Bounds: TypeAlias = tuple[float, float]
 
 FIRST_SYN_S, FIRST_DATA_S = 1.0, RTO_MIN_S
-"""When a lost SYN, or lost data, is sent again; every further wait is twice the one before (tcp(7))."""
+"""The first retransmission of a SYN and of data. Each further wait doubles (tcp(7))."""
 
 
 def vrrp_skew_s(advert_s: float, priority: int, version: int = 3) -> float:
-    """How long the next router lets a better one go first (RFC 5798, 6.1); before version 3 of a second."""
+    """VRRP's skew time (RFC 5798, 6.1). Before version 3 it is a fraction of a second."""
     return (256 - priority) / 256 * (advert_s if version >= 3 else 1.0)
 
 
 def vrrp_takeover_s(advert_s: float, skew_s: float) -> Bounds:
-    """A holder that falls silent: its last advert was up to one interval old; then the next one's skew."""
+    """Takeover from a silent holder, whose last advert was up to one interval old."""
     return 2 * advert_s, 3 * advert_s + skew_s
 
 
 def script_s(interval_s: float, fall: int, lasts_s: float) -> Bounds:
-    """Keepalived's script: ``fall`` runs in a row that fail, each after ``lasts_s``."""
+    """Keepalived's script: ``fall`` consecutive failures, each of which takes ``lasts_s``."""
     lower = (fall - 1) * max(interval_s, lasts_s) + lasts_s
     return lower, interval_s + lower
 
 
 def repeated_s(gap_s: float, first_s: float) -> float:
-    """How much later than the end of a gap TCP comes again with what was lost in it."""
+    """The time from the end of an outage to TCP's next retransmission."""
     elapsed, wait = 0.0, first_s
     while elapsed < gap_s:
         elapsed, wait = elapsed + wait, wait * 2
@@ -41,18 +41,18 @@ def repeated_s(gap_s: float, first_s: float) -> float:
 
 
 def keepalive_s(gap_s: float, first_s: float, interval_s: float) -> float:
-    """The first keepalive probe after a gap, at the latest: probes count from the connection's last packet,
-    which may be older than the gap."""
+    """The latest time of the first keepalive probe after an outage. Probes count from the connection's last
+    packet, which may be older than the outage."""
     return round(max(first_s, gap_s + interval_s), 6)
 
 
 def keepalives_s(first_s: float, interval_s: float, probes: int) -> float:
-    """All keepalive probes, none of them answered."""
+    """The time until keepalive drops a connection whose peer is silent."""
     return first_s + probes * interval_s
 
 
 def suspected_s(suspect_s: float, keepalive_s: float, check_s: float) -> Bounds:
-    """Galera: the last sign of life was up to a keepalive old, and the suspicion comes at a look."""
+    """Galera: the last message was up to one keepalive old, and suspicion is raised at a periodic check."""
     return suspect_s - keepalive_s, suspect_s + check_s
 
 
@@ -63,13 +63,13 @@ def checked_s(inter_s: float, fast_s: float, fall: int, lasts_s: float) -> Bound
 
 
 def left_out_s(token_s: float, consensus_s: float) -> Bounds:
-    """Corosync: the token is lost, then the silent member's agreement is waited for in vain."""
+    """Corosync: the token timeout, then the consensus timeout."""
     return token_s, round(token_s + consensus_s, 6)
 
 
 def arbitrated_s(device_timeout_s: float, known_s: float) -> Bounds:
-    """Corosync's arbitrator: a silent member is lost to it after 1.5 heartbeats, each after 0.8 of the
-    device's timeout (qnetd-client-dpd-timer.c of corosync-qdevice); ``known_s`` of that has gone by."""
+    """The arbitrator drops a silent member after 1.5 heartbeats of 0.8 x the device timeout
+    (qnetd-client-dpd-timer.c of corosync-qdevice). ``known_s`` of that has already passed."""
     return 0.0, round(max(0.0, 1.2 * device_timeout_s - known_s), 6)
 
 

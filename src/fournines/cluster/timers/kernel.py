@@ -14,22 +14,24 @@ from fournines.cluster.timers.definition import Calculated, Definition, Fixed, G
 from fournines.cluster.timers.timer import Unit, shown
 
 RTO_MIN_S, RTO_MAX_S = 0.2, 120.0
-RTO_S = RTO_MIN_S + 0.01    # between neighbours: the least, and a tick of a kernel that has 100 in a second
-_LINEAR_FROM = 10           # waits; RTO_S, doubled so often, is over RTO_MAX_S
+RTO_S = RTO_MIN_S + 0.01    # on a LAN: the minimum plus one tick at 100 Hz
+_LINEAR_FROM = 10           # after this many doublings RTO_S exceeds RTO_MAX_S
 _MOST_PROBES = 127          # MAX_TCP_KEEPCNT
 
 
 def silent_peer_s(retries2: int) -> float:
-    """Seconds after which ``tcp_retries2`` gives an established connection up, at the latest: a probe, then
-    retransmissions, each after twice the wait, up to 120 s. What ip-sysctl.rst calculates is a lower bound:
-    the kernel counts from the first retransmission, and looks only when the next is due (tcp_timer.c)."""
+    """The latest time at which ``tcp_retries2`` drops an established connection: one probe, then
+    retransmissions with doubling waits of up to 120 s.
+
+    The formula in ip-sysctl.rst is a lower bound, because the kernel counts from the first retransmission and
+    checks only when the next is due (tcp_timer.c)."""
     waits = retries2 + 2
     doubling = min(waits, _LINEAR_FROM)
     return round((1 << doubling) * RTO_S + (waits - doubling) * RTO_MAX_S, 3)
 
 
 def unanswered_syn_s(retries: int) -> float:
-    """Seconds after which ``tcp_syn_retries`` gives a connection attempt up: 1 s, doubling (tcp(7))."""
+    """The time at which ``tcp_syn_retries`` ends a connection attempt: 1 s, doubling (tcp(7))."""
     return float((2 << retries) - 1)
 
 

@@ -1,4 +1,4 @@
-"""Pacemaker: how soon a failure is seen, how long fencing and actions may take, when failures expire."""
+"""Pacemaker: how soon a failure is detected, how long fencing and actions may take, when failures expire."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from math import ceil
 from fournines.cluster.timers.definition import Calculated, Definition, Fixed, Given, Share
 from fournines.cluster.timers.timer import Unit
 
-SERVICE_S = 7.0     # for a volume that is promoted and mounted, and a database or a broker that starts on it
-TAKEOVER_S = 2.0    # from the end of fencing to an address that answers elsewhere
+SERVICE_S = 7.0     # to promote and mount a volume, and start a database or broker on it
+TAKEOVER_S = 2.0    # from the end of fencing until the address responds elsewhere
 DISK_EVERY_S = 1.0  # how often ocf/disk.py writes to a service's disk
 
 _EXPLAINED = "Pacemaker Explained 2.1"
@@ -37,19 +37,19 @@ def _covering_device(share: Share, actions: int) -> Calculated:
 _REACH = Share(
     "pacemaker.reach_timeout", 1 / 10, at_least=1, at_most=5, grain=1,
     source="ocf:openstack:reach: timeout (default 2 s)",
-    because="Who answers none of four questions in this time is not reached on the network of clients; who "
-            "reaches nobody gives up what clients ask for.")
+    because="A peer that answers none of four probes in this time is unreachable on the client network. A "
+            "member that reaches no peer gives up its client-facing resources.")
 
 
 def _reach_timeout(given: Given) -> tuple[float, str]:
     if not given.knows_who_is_cut_off:
-        return 0.0, "none where only two could ask each other: nobody could tell whose link is lost"
+        return 0.0, "none: two nodes alone cannot tell which one lost its link"
     return _REACH.value(given)
 
 
 def _reach_dampen(given: Given) -> tuple[float, str]:
     if not given.of("pacemaker.reach_timeout"):
-        return 0.0, "none where nobody looks whom he reaches"
+        return 0.0, "none: reachability is not monitored"
     interval_s = given.of("pacemaker.monitor_interval")
     return 2 * interval_s, f"2 x pacemaker.monitor_interval = 2 x {interval_s:g} s"
 
@@ -57,22 +57,22 @@ def _reach_dampen(given: Given) -> tuple[float, str]:
 DEFINITIONS: tuple[Definition, ...] = (
     Share("pacemaker.monitor_interval", 1 / 5, at_least=2, at_most=10, grain=1,
           source=f"{_EXPLAINED}, operations: interval (the agents advise 10 to 20 s)",
-          because="A resource that died is noticed at its next monitor; each costs a few processes, so not "
-                  "every second."),
+          because="A dead resource is detected at its next monitor. Each monitor starts a few processes, so "
+                  "it does not run every second."),
     Calculated(_REACH.name, _reach_timeout, unit=_REACH.unit, least=0, source=_REACH.source,
                because=_REACH.because),
     Calculated("pacemaker.reach_dampen", _reach_dampen, unit=Unit.SECONDS, least=0,
                source="ocf:openstack:reach: dampen (default 5 s); attrd_updater(8), --delay",
-               because="A look of every member has to be in before they are compared: without their switch "
-                       "all reach nobody, and the first to find that must not move what it has."),
+               because="Every member must report before the results are compared. If the switch fails, all "
+                       "lose their peers, and the first to notice must not give up its resources."),
     Share("pacemaker.write_within", 1 / 5, at_least=2, at_most=30, grain=1,
           source="the agents' parameter write_within; multipath.conf(5), no_path_retry",
-          because="A disk that takes longer for one write hangs, and its node is fenced, as nothing that "
-                  "waits for it can be ended. The next monitor comes no sooner, so less would gain nothing. "
-                  "An array whose controllers take longer to change over needs more."),
+          because="A disk that takes longer for one write counts as hung. Its node is fenced, because "
+                  "blocked processes cannot be killed. Less than the monitor interval gains nothing. An "
+                  "array with a slow controller failover needs more."),
     Fixed("pacemaker.operation_timeout", 60, source=f"{_EXPLAINED}, op_defaults: timeout (default 20 s)",
-          because="A start or monitor that takes longer counts as failed, and a stop that does ends in "
-                  "fencing: after a failover a machine is busy, and 20 s were too few for a database."),
+          because="A start or monitor that takes longer has failed, and such a stop leads to fencing. A node "
+                  "is busy after a failover, and 20 s were too short for a database."),
     _covering_device(Share(
         "pacemaker.fence_within", 0.3, at_least=4, at_most=30,
         source="the recovery target; no component is configured with it",
@@ -94,32 +94,31 @@ DEFINITIONS: tuple[Definition, ...] = (
     Share("pacemaker.stonith_watchdog_timeout", 2, of="sbd.watchdog_timeout", at_least=10, at_most=600,
           grain=1,
           source=f"{_EXPLAINED}, cluster options: stonith-watchdog-timeout (0: none); sbd(8)",
-          because="A lost member is taken for reset after this, with nobody to confirm it: twice the time of "
-                  "its watchdog. The last level of fencing, where no power switch answers."),
+          because="After this a lost member is assumed to be reset, without confirmation. It is twice the "
+                  "watchdog timeout, and the last fencing level when no power switch responds."),
     Fixed("pacemaker.fencing_interval", 60, source=f"{_EXPLAINED}, operations: interval",
-          because="A fencing device that has stopped answering has to be known before it is needed; BMCs are "
-                  "slow and some take few sessions, so once a minute."),
+          because="A failed fencing device must be noticed before it is needed. BMCs are slow and some allow "
+                  "few sessions, so the check runs once a minute."),
     Share("pacemaker.dc_deadtime", 1 / 3, at_least=5, at_most=20, grain=1,
           source=f"{_EXPLAINED}, cluster options: dc-deadtime (default 20 s)",
-          because="A cluster that starts waits so long for other members before it elects its controller."),
+          because="A starting cluster waits this long for other members before it elects its DC."),
     Fixed("pacemaker.transition_delay", 0.1,
           source=f"{_EXPLAINED}, cluster options: transition-delay (default 0 s)",
-          because="The loss of a member is told in several messages. A controller that plans at the first of "
-                  "them finds the others unfinished, and sleeps for a second or two."),
+          because="The loss of a member arrives as several messages. A DC that schedules at the first one "
+                  "finds the others pending, and sleeps for a second or two."),
     Fixed("pacemaker.recheck_interval", 900,
           source=f"{_EXPLAINED}, cluster options: cluster-recheck-interval (default 15 min); guide line 479",
-          because="Since Pacemaker 2.0.3 failures expire by timers of their own, and this is a safety net "
-                  "only; the guide's 5 min was for version 1.1."),
+          because="Since Pacemaker 2.0.3 failures expire by their own timers, so this is only a safety net. "
+                  "The HA Guide's 5 min was for version 1.1."),
     Fixed("pacemaker.failure_timeout", 600, source=f"{_EXPLAINED}, resource meta-attributes: failure-timeout "
           "(default: never)",
-          because="A failure is forgotten well after the longest action, so that those which repeat add up, "
-                  "and a node that was repaired may be used again without anybody's clean-up."),
+          because="Failures expire well after the longest action. Repeated ones add up, and a repaired node "
+                  "is used again without a manual cleanup."),
     Fixed("pacemaker.migration_threshold", 3, unit=Unit.COUNT,
           source=f"{_EXPLAINED}, resource meta-attributes: migration-threshold (default: without limit)",
-          because="A resource that fails again and again where it is moves to another node; one failure is "
-                  "cured faster by a restart in place."),
+          because="A resource that fails repeatedly moves to another node. After a single failure, a restart "
+                  "in place is faster."),
     Fixed("pacemaker.stickiness", 100, unit=Unit.COUNT,
           source=f"{_EXPLAINED}, resource meta-attributes: resource-stickiness (default 0)",
-          because="A node that comes back does not take its resources back: a repair would be a second "
-                  "outage."),
+          because="A returning node does not take its resources back, which would be a second outage."),
 )

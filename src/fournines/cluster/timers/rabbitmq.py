@@ -1,4 +1,4 @@
-"""RabbitMQ: how soon peers and clients give up on a silent broker."""
+"""RabbitMQ: how soon peers and clients detect a silent broker."""
 
 from __future__ import annotations
 

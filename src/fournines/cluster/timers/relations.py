@@ -1,7 +1,7 @@
-"""Rules between timers: what the components refuse at start-up, and combinations that defeat each other.
+"""Constraints between timers. Derived values always meet them.
 
-The derivation always keeps them. An override that breaks one of the first kind is an error; one of the second
-kind is what others ship, and a warning.
+An override is an error if a component would refuse it at start-up. A combination that only works badly is a
+warning, because other deployment tools ship such values.
 """
 
 from __future__ import annotations
@@ -21,17 +21,19 @@ _NOISE = 1e-9
 
 @dataclass(frozen=True, slots=True)
 class _AtMost:
-    """``smaller`` is at most ``share`` of ``larger`` (with ``times`` naming a count that multiplies it);
-    ``strict``: below it. ``severity``: what it is to break it; ``members``: of how many it holds at least."""
+    """The constraint ``smaller <= share x larger``."""
 
     smaller: str
     larger: str
     consequence: str
     share: float = 1.0
     times: str = ""
+    """The name of a count that also multiplies ``larger``."""
     strict: bool = False
+    """Equality violates the constraint."""
     severity: Severity = Severity.WARNING
     members: int = 1
+    """The number of controllers from which it applies."""
 
 
 def _galera(smaller: str, larger: str, share: float = 1.0) -> _AtMost:
@@ -43,42 +45,42 @@ _RULES = (
     _galera("galera.inactive_check_period", "galera.suspect_timeout", share=1 / 2),
     _galera("galera.suspect_timeout", "galera.inactive_timeout"),
     _AtMost("galera.silence", "galera.suspect_timeout",
-            "clients would be kept at a silent writer after the group has gone on without it", strict=True),
+            "clients would stay on a silent writer after the group has evicted it", strict=True),
     _galera("galera.keepalive_period", "galera.install_timeout"),
     _galera("galera.install_timeout", "galera.inactive_timeout"),
     *(rule for kind in ("api", "database", "cache", "messaging") for rule in (
         _AtMost(f"haproxy.{kind}.fastinter", f"haproxy.{kind}.inter",
-                "a member that failed once would be asked less often, not more"),
+                "a server that failed once would be checked less often, not more"),
         _AtMost(f"haproxy.{kind}.inter", f"haproxy.{kind}.downinter",
-                "a member that is down would be asked more often than one that is up"),
+                "a server that is down would be checked more often than one that is up"),
         _AtMost(f"haproxy.{kind}.check", f"haproxy.{kind}.inter",
-                "a hung member would be found much later than a crashed one",
+                "a hung server would be detected much later than a crashed one",
                 times=f"haproxy.{kind}.fall", strict=True))),
     _AtMost("vrrp.check_timeout", "vrrp.check_interval", "keepalived would skip checks while one still runs"),
-    *(_AtMost("vrrp.check_interval", watchdog, "systemd would kill a Keepalived that is well", share=1 / 2,
+    *(_AtMost("vrrp.check_interval", watchdog, "systemd would kill a healthy Keepalived", share=1 / 2,
               severity=Severity.ERROR) for watchdog in ("vrrp.watchdog", "vrrp.watchdog_witnessed")),
     *(_AtMost("oslo.db.recycle", f"haproxy.tunnel.{side}",
-              "the balancer would cut connections that pools still hold", strict=True)
+              "HAProxy would close connections that pools still hold", strict=True)
       for side in ("server", "client")),
     _AtMost("oslo.messaging.heartbeat_timeout", "haproxy.tunnel.server",
-            "the balancer would cut connections before their heartbeat", share=1 / 2),
+            "HAProxy would close connections before their heartbeat", share=1 / 2),
     _AtMost("corosync.token", "corosync.consensus",
-            "under load the membership would fall apart and form again",
+            "under load the membership would keep re-forming",
             share=1 / CONSENSUS_FACTOR, members=3),
     _AtMost("corosync.device_timeout", "corosync.device_sync_timeout",
-            "the members would go on without the arbitrator before it has given the silent one up",
+            "the members would stop waiting for the arbitrator before it has dropped the silent node",
             share=1 / 1.2),
     _AtMost("corosync.device_sync_timeout", "sbd.watchdog_timeout",
             "a member would be reset while the arbitrator decides", strict=True),
     _AtMost("sbd.watchdog_timeout", "pacemaker.stonith_watchdog_timeout",
-            "what a lost member ran would be started elsewhere before it is reset", share=1 / 2,
+            "a lost member's resources would start elsewhere before it is reset", share=1 / 2,
             severity=Severity.ERROR),
     _AtMost("pacemaker.fence_timeout", "pacemaker.stonith_timeout",
-            "Pacemaker would give fencing up before its device does"),
+            "Pacemaker would abort fencing before its device times out"),
     _AtMost("pacemaker.write_within", "pacemaker.operation_timeout",
-            "Pacemaker would end the monitor before it knows whether the disk hangs", strict=True),
-    _AtMost("drbd.timeout", "drbd.ping_interval", "DRBD asks for it to be below", strict=True),
-    _AtMost("drbd.timeout", "drbd.connect_interval", "DRBD asks for it to be below", strict=True),
+            "Pacemaker would abort the monitor before it detects a hung disk", strict=True),
+    _AtMost("drbd.timeout", "drbd.ping_interval", "DRBD requires a lower value", strict=True),
+    _AtMost("drbd.timeout", "drbd.connect_interval", "DRBD requires a lower value", strict=True),
 )
 _LONGEST_ADVERT_S = 40.95   # VRRPv3 carries it as 12 bits of centiseconds
 _OWNER_PRIORITY = 255
@@ -86,7 +88,7 @@ _BRIEF_OUTAGE_S = 15.0      # a bond or a spanning tree that reconverges
 
 
 def broken_relations(timers: Timers, controllers: int) -> tuple[Finding, ...]:
-    """A finding for each rule that does not hold."""
+    """A finding for each violated constraint."""
     return (*_broken_limits(timers, controllers), *_broken_vrrp(timers, controllers),
             *_harms_slow_work(timers))
 
@@ -138,5 +140,5 @@ def _finding(timers: Timers, names: tuple[str, ...], summary: str, consequence: 
              severity: Severity = Severity.ERROR) -> Finding:
     culprits = [name for name in names if name and timers[name].overridden]
     culprit = culprits[0] if culprits else names[0]
-    return Finding(severity, summary, f"change overrides.{culprit}, or leave it out to have it derived",
+    return Finding(severity, summary, f"change overrides.{culprit}, or remove it to use the derived value",
                    detail=consequence, where=f"overrides.{culprit}")

@@ -1,4 +1,4 @@
-"""sbd: how long a member that has lost quorum, or hangs, may go on before its watchdog resets it."""
+"""sbd: how long a hung or inquorate member may run before its watchdog resets it."""
 
 from __future__ import annotations
 
@@ -20,6 +20,6 @@ def _watchdog_timeout(given: Given) -> tuple[float, str]:
 DEFINITIONS: tuple[Definition, ...] = (
     Calculated("sbd.watchdog_timeout", _watchdog_timeout, unit=Unit.SECONDS,
                source="sbd(8), SBD_WATCHDOG_TIMEOUT (default 5 s)",
-               because="A member whose sbd is not content for this long is reset by its own hardware. It "
-                       "has no quorum while the arbitrator decides, and must not be reset for that."),
+               because="The hardware resets a member whose sbd has not fed the watchdog for this long. A "
+                       "member has no quorum while the arbitrator decides, and must not be reset for that."),
 )

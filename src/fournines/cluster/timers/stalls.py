@@ -1,8 +1,8 @@
-"""Stalls: how long a healthy process may get no CPU before a detector takes it for dead.
+"""How long a healthy process may get no CPU before a detector declares it dead.
 
-The price of every short timer is the false alarm. These are the shortest stalls that could raise one, each
-from the worst moment of its detector's cycle; the floors in the components' tables keep all at 0.5 s or more,
-but for a Keepalived that stalls while its node goes on: its witness has to act before the peers do.
+Each value is the shortest stall that can raise a false alarm, at the worst moment of the detector's cycle.
+The timers' floors keep all at 0.5 s or more. The exception is a Keepalived that stalls while its node runs,
+because the VRRP quorum daemon must act before the peers do.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from fournines.cluster.timers.waits import noticed_s
 
 @dataclass(frozen=True, slots=True)
 class Stall:
-    """``seconds`` without CPU that ``process`` survives; beyond, ``detector`` may take it for dead."""
+    """``process`` survives ``seconds`` without CPU. After that, ``detector`` may declare it dead."""
 
     process: str
     detector: str
@@ -28,26 +28,27 @@ def tolerated_stalls(timers: Timers) -> tuple[Stall, ...]:
     second = timers.seconds
     return (
         Stall("keepalived", "VRRP peers", round(2 * second("vrrp.advert_int"), 6)),
-        Stall("keepalived alone", "its witness", round((LEASE_ADVERTS - 1) * second("vrrp.advert_int"), 6)),
+        Stall("keepalived alone", "the VRRP quorum "
+                                  "daemon", round((LEASE_ADVERTS - 1) * second("vrrp.advert_int"), 6)),
         Stall("HAProxy", "keepalived's check", round(
             second("vrrp.check_timeout")
             + second("vrrp.check_interval") * (timers.count("vrrp.check_fall") - 1), 6)),
         *(Stall(process, "HAProxy's check", _checks(timers, kind)) for kind, process in (
             ("api", "API"), ("database", "database health endpoint"), ("cache", "memcached"),
             ("messaging", "RabbitMQ"))),
-        Stall("a whole member, kernel and all", "HAProxy's check", min(
+        Stall("a node, kernel included", "HAProxy's check", min(
             _silent_checks(timers, kind) for kind in ("api", "database", "cache", "messaging"))),
         Stall("mariadbd", "its health endpoint", noticed_s(timers)[0]),
-        # Its peers close their links first, and gcomm makes none anew within 1 s: suspicion may come sooner.
+        # Peers close their links first, and gcomm needs 1 s to reopen them, so suspicion may come sooner.
         Stall("mariadbd", "Galera peers", round(
             min(second("galera.suspect_timeout"), second("galera.peer_timeout"))
             - second("galera.keepalive_period"), 6)),
-        Stall("the kernel of a broker's machine", "TCP of its peers",
+        Stall("the kernel of a broker's node", "TCP of its peers",
               second("rabbitmq.peer_user_timeout")),
         Stall("RabbitMQ", "quorum queues on its peers", second("rabbitmq.aten_poll_interval")),
         Stall("RabbitMQ", "net ticks of its peers", 0.75 * second("rabbitmq.net_ticktime")),
-        Stall("a whole member, kernel and all", "Corosync of its peers", second("corosync.token")),
-        Stall("the disk of a service that Pacemaker moves", "the service's monitor",
+        Stall("a node, kernel included", "Corosync of its peers", second("corosync.token")),
+        Stall("the disk of a Pacemaker resource", "the service's monitor",
               second("pacemaker.write_within")),
         Stall("AMQP client", "heartbeats of its broker",
               min(second("rabbitmq.heartbeat"), second("oslo.messaging.heartbeat_timeout"))),
@@ -56,12 +57,12 @@ def tolerated_stalls(timers: Timers) -> tuple[Stall, ...]:
 
 
 def _checks(timers: Timers, kind: str) -> float:
-    """All of the checks in a row have to fall into the stall; its kernel still takes the connections."""
+    """All consecutive checks must fall within the stall. The kernel still accepts their connections."""
     return _in_a_row(timers, kind, timers.seconds(f"haproxy.{kind}.check"))
 
 
 def _silent_checks(timers: Timers, kind: str) -> float:
-    """The same where nobody takes the connections: a connect may last min(inter, connect)."""
+    """The same if connections are not accepted. A connect may take min(inter, connect)."""
     return _in_a_row(timers, kind, min(timers.seconds(f"haproxy.{kind}.inter"),
                                        timers.seconds("haproxy.connect")))
 

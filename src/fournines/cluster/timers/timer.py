@@ -1,4 +1,4 @@
-"""Timer and Timers: one value in the cluster's timing, and all of them by name."""
+"""Timer, one derived value, and Timers, all of them by name."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from fournines.findings import Finding
 if TYPE_CHECKING:
     from fournines.cluster.timers.chain import Chain
 
-RECOVER_WITHIN = "recover_within"   # the promise itself, as formulas name it
+RECOVER_WITHIN = "recover_within"   # the recovery target, as formulas name it
 
 
 class Unit(StrEnum):
@@ -24,16 +24,19 @@ class Unit(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Timer:
-    """One derived value. ``formula`` has its numbers filled in, ``source`` says where option and formula are
-    documented, ``because`` is the reason in one sentence. ``overridden``: the operator set it."""
+    """One derived value."""
 
     name: str
     value: float
     unit: Unit
     formula: str
+    """The calculation, with its numbers filled in."""
     source: str
+    """Where the option and the formula are documented."""
     because: str
+    """The reason for the value."""
     overridden: bool = False
+    """Whether the cluster file sets it."""
 
     @property
     def seconds(self) -> float:
@@ -51,7 +54,7 @@ class Timer:
 
     @property
     def shown(self) -> str:
-        """The value as people read it: ``1.5 s``, ``300 ms``, ``3``."""
+        """The formatted value: ``1.5 s``, ``300 ms``, ``3``."""
         return shown(self.value, self.unit)
 
 
@@ -63,8 +66,9 @@ def shown(value: float, unit: Unit = Unit.SECONDS) -> str:
 
 
 class Timers(Mapping[str, Timer]):
-    """Every timer by name, in the order of derivation; ``chains`` are the bounds that follow for each single
-    failure, ``warnings`` what the operator's overrides do to the promise. Immutable."""
+    """Every timer by name, in the order of derivation. Immutable.
+
+    ``chains`` has the recovery time of each single failure, and ``warnings`` the risks of the overrides."""
 
     __slots__ = ("_by_name", "chains", "target_s", "warnings")
 

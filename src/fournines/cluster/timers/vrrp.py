@@ -1,4 +1,4 @@
-"""Keepalived: how soon another node takes the VIP over, or a node without a load balancer gives it up."""
+"""Keepalived: how soon a backup takes the VIP, and how soon a node with a failed HAProxy releases it."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from fournines.cluster.timers.definition import Calculated, Definition, Fixed, G
 from fournines.cluster.timers.timer import Unit
 
 HIGHEST_PRIORITY = 250
-LEASE_ADVERTS = 2.5   # how long an advert counts for a witness: one may be lost, and VRRP acts after three
+LEASE_ADVERTS = 2.5   # for the VRRP quorum daemon: one advert may be lost, and VRRP acts after three
 
 
 def _priority_step(given: Given) -> tuple[float, str]:
@@ -18,40 +18,38 @@ def _priority_step(given: Given) -> tuple[float, str]:
 DEFINITIONS: tuple[Definition, ...] = (
     Share("vrrp.advert_int", 1 / 20, at_least=0.25, at_most=1.0,
           source="keepalived.conf(5) advert_int; RFC 5798 section 5.2.7 (centiseconds, at most 40.95 s)",
-          because="Three missed adverts move the VIP, so at 0.25 s a client's first repeated SYN, after 1 "
-                  "s, already finds the new holder, and the holder may still stall for half a second "
-                  "unpunished."),
+          because="Three missed adverts move the VIP. At 0.25 s, a client's first SYN retransmission after 1 "
+                  "s reaches the new holder, and the holder may still stall for half a second."),
     Fixed("vrrp.first_priority", HIGHEST_PRIORITY, unit=Unit.COUNT,
           source="RFC 5798 section 5.2.4; keepalived.conf(5) priority",
-          because="The wait for the takeover grows by (256 - priority)/256 of an advert: high priorities "
-                  "make that next to nothing, and 255 is reserved for the owner of the address."),
+          because="A takeover waits an extra (256 - priority)/256 of an advert, which is negligible at high "
+                  "priorities. 255 is reserved for the address owner."),
     Calculated("vrrp.priority_step", _priority_step,
                source="RFC 5798 section 6.1 Skew_Time",
-               because="Two nodes with one priority would both take over; ten apart keeps their turns "
-                       "apart."),
+               because="Two nodes with the same priority would take over together. A step of ten separates "
+                       "their skew times."),
     Share("vrrp.check_interval", 1 / 10, at_least=1, at_most=2, grain=1,
           source="keepalived.conf(5) vrrp_script interval (keepalived 2.2: whole seconds)",
-          because="A VIP on a node whose load balancer is gone serves nobody; asking costs one short "
+          because="A VIP on a node without a working HAProxy is useless. Each check costs one short "
                   "process."),
     Share("vrrp.check_timeout", 1, of="vrrp.check_interval", at_least=1, at_most=2, grain=1,
           source="keepalived.conf(5) vrrp_script timeout (keepalived 2.2: whole seconds)",
-          because="A load balancer that accepts and never answers fails the check within the same "
-                  "interval."),
+          because="A hung HAProxy fails the check within the same interval."),
     Share("vrrp.watchdog", 3, of="vrrp.check_interval", at_least=3, at_most=60, grain=1,
           source="systemd.service(5) WatchdogSec",
-          because="A Keepalived that hangs takes no address over and gives none up: it is killed once no "
-                  "check was started for so long, and so is a witness that hangs. Three checks, as a node "
-                  "that stalls starts them late."),
+          because="A hung Keepalived neither takes nor releases a VIP. systemd kills it when it has started "
+                  "no check for this long, and likewise a hung VRRP quorum daemon. Three intervals allow for "
+                  "a node that stalls."),
     Share("vrrp.watchdog_witnessed", 3, of="vrrp.watchdog", at_least=9, at_most=180, grain=1,
           source="systemd.service(5) WatchdogSec",
-          because="Where a witness removes the address of a Keepalived that hangs, no client waits for the "
-                  "kill, and a stall that all nodes share must not have every Keepalived killed at once."),
+          because="Where the VRRP quorum daemon removes a hung Keepalived's VIP, no client waits for the "
+                  "kill. A stall of all nodes must not kill every Keepalived at once."),
     Share("vrrp.witness_forget", 2, at_least=10, at_most=120, grain=1,
           source="systemd.service(5) WatchdogSec",
-          because="A node that hears no majority takes no VIP for so long. By then its database knows "
-                  "whether it is cut off or the last one left, and the check of the load balancer says so."),
+          because="A node that hears no majority takes no VIP for this long. By then its database knows "
+                  "whether it is cut off or the last member, and the HAProxy check reports that."),
     Steps("vrrp.check_fall", ((0, 1), (4, 2), (20, 3)),
           source="keepalived.conf(5) vrrp_script fall",
-          because="Two failures in a row outlast a restart of the load balancer and a stalled machine; "
-                  "a promise below 4 s leaves time for one only."),
+          because="Two consecutive failures outlast a restart of HAProxy and a brief stall. A target below 4 "
+                  "s has time for only one."),
 )

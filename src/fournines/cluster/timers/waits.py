@@ -1,4 +1,4 @@
-"""The waits that chains are made of: each component's detection formula, with bounds, from its timers."""
+"""The waits that chains consist of: each component's detection formula, filled in with the timers."""
 
 from __future__ import annotations
 
@@ -25,51 +25,51 @@ from fournines.cluster.timers.kernel import silent_peer_s
 from fournines.cluster.timers.pacemaker import DISK_EVERY_S, SERVICE_S, TAKEOVER_S
 from fournines.cluster.timers.timer import Timers
 
-POLL_SHARE = 0.2    # of the shortest wait that hangs on it: how often the health endpoint asks its mariadbd
+POLL_SHARE = 0.2    # the health endpoint's poll interval, as a fraction of the shortest dependent wait
 VOTE_S = 0.5        # from an arbitrator's decision to quorum, over TLS
-ELECTION_S = 0.5    # a quorum queue's election once its leader is given up; 0.34 to 0.37 s were measured
+ELECTION_S = 0.5    # a quorum queue's election after its leader is suspected; measured: 0.34 to 0.37 s
 
 
 def takeover(timers: Timers) -> Term:
-    """VRRP: the holder falls silent, and the next one takes over."""
-    return Term("the VIP's holder falls silent and another takes it over",
+    """VRRP: the holder goes silent, and the next node takes over."""
+    return Term("a backup takes the VIP from the silent holder",
                 ("vrrp.advert_int", "vrrp.priority_step"),
                 *vrrp_takeover_s(timers.seconds("vrrp.advert_int"), _skew(timers)))
 
 
 def _skew(timers: Timers) -> float:
-    """Of the second priority: whoever fails, one of the two highest is left."""
+    """The skew of the second priority: after a single failure one of the two highest is left."""
     priority = timers.count("vrrp.first_priority") - timers.count("vrrp.priority_step")
     return vrrp_skew_s(timers.seconds("vrrp.advert_int"), priority)
 
 
 def handover(timers: Timers) -> Term:
-    """The holder gives the VIP up (priority 0): only the skew is waited for."""
-    return Term("the next node takes the VIP that was given up", ("vrrp.advert_int", "vrrp.priority_step"),
+    """The holder releases the VIP with priority 0, so only the skew time passes."""
+    return Term("a backup takes the released VIP", ("vrrp.advert_int", "vrrp.priority_step"),
                 0.0, _skew(timers))
 
 
 def balancer_check(timers: Timers, *, hung: bool) -> Term:
-    """Keepalived's script on a load balancer that is gone, or that accepts and never answers."""
+    """Keepalived's script detects a dead or hung HAProxy."""
     lasts = timers.seconds("vrrp.check_timeout") if hung else 0.0
-    return Term("keepalived finds its load balancer failed",
+    return Term("keepalived detects the failed HAProxy",
                 ("vrrp.check_interval", "vrrp.check_fall", "vrrp.check_timeout"),
                 *script_s(timers.seconds("vrrp.check_interval"), timers.count("vrrp.check_fall"), lasts))
 
 
 def syn_again(timers: Timers) -> Term:
-    """A client whose SYN went into the gap repeats it 1, 3, 7... s later (tcp(7) tcp_syn_retries)."""
-    return Term("the client's SYN is repeated", (), 0.0, repeated_s(takeover(timers).upper_s, FIRST_SYN_S))
+    """A lost SYN is retransmitted after 1, 3, 7... s (tcp(7) tcp_syn_retries)."""
+    return Term("the client retransmits its SYN", (), 0.0, repeated_s(takeover(timers).upper_s, FIRST_SYN_S))
 
 
 def data_again(timers: Timers) -> Term:
-    """Unacknowledged data is repeated 0.2, 0.6, 1.4, 3.0... s after the first; the new holder answers RST."""
-    return Term("the client's data is repeated and refused", (), 0.0,
+    """Lost data is retransmitted after 0.2, 0.6, 1.4, 3.0... s, and the new holder resets the connection."""
+    return Term("the client retransmits its data and gets a reset", (), 0.0,
                 repeated_s(takeover(timers).upper_s, FIRST_DATA_S))
 
 
 def probed(timers: Timers) -> Term:
-    """A client that waits for an answer which died: the first keepalive probe after the VIP has moved."""
+    """A client that waits for a lost response: its first keepalive probe after the VIP has moved."""
     return Term("a keepalive probe finds the connection dead",
                 ("tcp.keepalive_time", "tcp.keepalive_interval"), 0.0,
                 keepalive_s(takeover(timers).upper_s, timers.seconds("tcp.keepalive_time"),
@@ -77,7 +77,7 @@ def probed(timers: Timers) -> Term:
 
 
 def given_up(timers: Timers) -> tuple[Term, Term]:
-    """Galera: the silent member is suspected at a look, and the survivors agree on the new membership."""
+    """Galera suspects the silent member, and the survivors agree on a new membership."""
     return (
         Term("Galera suspects the silent member", ("galera.suspect_timeout", "galera.inactive_check_period"),
              *suspected_s(timers.seconds("galera.suspect_timeout"), timers.seconds("galera.keepalive_period"),
@@ -87,12 +87,12 @@ def given_up(timers: Timers) -> tuple[Term, Term]:
 
 
 def give_up_s(timers: Timers) -> float:
-    """Until every member has given a silent one up, at the latest."""
+    """The latest time at which every member has evicted a silent one."""
     return sum(term.upper_s for term in given_up(timers))
 
 
 def marked_down(timers: Timers, kind: str, how: str) -> Term:
-    """HAProxy's checks of a member that is ``refused``, ``silent`` or ``hung``: a connect may last min(inter,
+    """HAProxy's checks of a ``refused``, ``silent`` or ``hung`` server. A connect may take min(inter,
     connect)."""
     inter, fast = timers.seconds(f"haproxy.{kind}.inter"), timers.seconds(f"haproxy.{kind}.fastinter")
     check = timers.seconds(f"haproxy.{kind}.check")
@@ -104,17 +104,16 @@ def marked_down(timers: Timers, kind: str, how: str) -> Term:
 
 
 def unserved(timers: Timers) -> tuple[Term, Term]:
-    """An API that fails at once whatever clients ask of it: errands come at intervals, and so does HAProxy's
-    question how they went."""
-    return (Term("errands fail", ("errand.interval", "errand.fastinterval", "errand.fall"),
+    """An API that fails every request: the synthetic checks, then HAProxy's agent-check."""
+    return (Term("synthetic checks fail", ("errand.interval", "errand.fastinterval", "errand.fall"),
                  *checked_s(timers.seconds("errand.interval"), timers.seconds("errand.fastinterval"),
                             timers.count("errand.fall"), 0.0)),
-            Term("HAProxy asks how they went", ("haproxy.api.inter",), 0.0,
+            Term("HAProxy's agent-check reads the result", ("haproxy.api.inter",), 0.0,
                  timers.seconds("haproxy.api.inter")))
 
 
 def database_hung(timers: Timers) -> Term:
-    """A mariadbd that says nothing: once its health endpoint says so, it does at once, as a refusal comes."""
+    """A hung mariadbd. Once its health endpoint detects that, checks fail as fast as refused ones."""
     told = marked_down(timers, "database", "refused")
     least_s, most_s = noticed_s(timers)
     return Term("HAProxy marks the hung database member down", ("galera.silence", *told.timers),
@@ -122,21 +121,20 @@ def database_hung(timers: Timers) -> Term:
 
 
 def noticed_s(timers: Timers) -> Bounds:
-    """How long without an answer makes a health endpoint call its mariadbd silent: the last one may be as old
-    as the time between two questions."""
+    """How soon the health endpoint reports a silent mariadbd. The last reply may be one poll old."""
     silence_s = timers.seconds("galera.silence")
     return round(silence_s - health_poll_s(timers), 6), silence_s
 
 
 def health_poll_s(timers: Timers) -> float:
-    """From one question of a health endpoint to the next. One that asked more seldom than its mariadbd may be
-    silent would call a healthy one silent: a check of HAProxy's may be set to last that long."""
+    """The health endpoint's poll interval. It must stay well below ``galera.silence`` even if HAProxy's check
+    timeout is overridden, or a healthy mariadbd would count as silent."""
     return POLL_SHARE * min(timers.seconds(name) for name in ("haproxy.database.check", "galera.silence",
                                                               "galera.suspect_timeout"))
 
 
 def connect_in_vain(timers: Timers) -> Term:
-    """A request still sent to a silent member, before it goes to another."""
+    """A request that still goes to the silent server, before it is redispatched."""
     return Term("a connect to the silent member times out", ("haproxy.connect",), 0.0,
                 timers.seconds("haproxy.connect"))
 
@@ -155,36 +153,36 @@ def elected(timers: Timers) -> tuple[Term, Term]:
 
 
 def broker_lost(timers: Timers) -> Term:
-    """The kernels of the others: data that stays unacknowledged is sent at least every aten poll."""
+    """TCP_USER_TIMEOUT on the other brokers, which send data at least once per aten poll."""
     limit = timers.seconds("rabbitmq.peer_user_timeout")
-    return Term("the other brokers give the lost one up",
+    return Term("the other brokers drop the lost one",
                 ("rabbitmq.peer_user_timeout", "rabbitmq.aten_poll_interval"),
                 0.0, limit + timers.seconds("rabbitmq.aten_poll_interval"))
 
 
 def broker_hung(timers: Timers) -> Term:
     """Erlang's net tick: 0.75 to 1.25 of it."""
-    return Term("the other brokers give the hung one up", ("rabbitmq.net_ticktime",),
+    return Term("the other brokers drop the hung one", ("rabbitmq.net_ticktime",),
                 *net_tick_s(timers.seconds("rabbitmq.net_ticktime")))
 
 
 def unconfirmed(timers: Timers) -> tuple[Term, Term]:
-    """A publisher that connected anew before the brokers gave the lost one up: RabbitMQ 3.10 reads who leads
-    a queue from Mnesia, where the new leader can note itself only then."""
-    return (Term("a publisher gives a message up that is not confirmed", ("amqp.confirm_timeout",), 0.0,
+    """A publisher that reconnected before the brokers dropped the lost one. RabbitMQ 3.10 reads a queue's
+    leader from Mnesia, which the new leader can update only after that."""
+    return (Term("a publisher's confirm times out", ("amqp.confirm_timeout",), 0.0,
                  timers.seconds("amqp.confirm_timeout")), next_broker(timers))
 
 
 def publisher_leaves(timers: Timers) -> tuple[Term, Term]:
-    """A publisher's connection to a silent broker: unacknowledged data, then the pause before the next."""
-    return (Term("the publisher gives its silent broker up", ("oslo.messaging.heartbeat_timeout",), 0.0,
+    """A publisher's connection to a silent broker times out, and it pauses before reconnecting."""
+    return (Term("the publisher drops its silent broker", ("oslo.messaging.heartbeat_timeout",), 0.0,
                  timers.seconds("oslo.messaging.heartbeat_timeout")), next_broker(timers))
 
 
 def next_broker(timers: Timers) -> Term:
     """The pause before another broker is tried."""
     delay = timers.seconds("oslo.messaging.kombu_reconnect_delay")
-    return Term("the publisher turns to another broker", ("oslo.messaging.kombu_reconnect_delay",),
+    return Term("the publisher reconnects", ("oslo.messaging.kombu_reconnect_delay",),
                 0.0, delay)
 
 
@@ -195,13 +193,14 @@ def replica_dropped(timers: Timers) -> Term:
 
 
 def left_out(timers: Timers) -> Term:
-    """Corosync: the token is lost, then the survivors wait for the silent member's agreement in vain."""
-    return Term("Corosync goes on without the silent member", ("corosync.token", "corosync.consensus"),
+    """Corosync: the token timeout, then the consensus timeout."""
+    return Term("Corosync forms a membership without the silent "
+                "member", ("corosync.token", "corosync.consensus"),
                 *left_out_s(timers.seconds("corosync.token"), timers.seconds("corosync.consensus")))
 
 
 def arbitrated(timers: Timers) -> tuple[Term, ...]:
-    """The arbitrator has to have lost the silent member too; then it votes. Nothing where there is none."""
+    """The arbitrator must also drop the silent member before it votes. Empty without an arbitrator."""
     timeout = timers.seconds("corosync.device_timeout")
     if not timeout:
         return ()
@@ -210,20 +209,20 @@ def arbitrated(timers: Timers) -> tuple[Term, ...]:
 
 
 def fenced(timers: Timers) -> Term:
-    """Pacemaker: a device of the first level, as fast as the promise expects."""
+    """Pacemaker: a first-level device that acts within ``pacemaker.fence_within``."""
     within, delay = timers.seconds("pacemaker.fence_within"), timers.seconds("pacemaker.fence_delay")
     return Term("the silent member is fenced", ("pacemaker.fence_within", "pacemaker.fence_delay"), 0.0,
                 within + delay)
 
 
 def resource_found_dead(timers: Timers) -> Term:
-    """Pacemaker: the next monitor of a resource that is gone."""
+    """Pacemaker: the next monitor of a dead resource."""
     return Term("a monitor finds the resource dead", ("pacemaker.monitor_interval",), 0.0,
                 timers.seconds("pacemaker.monitor_interval"))
 
 
 def disk_found_hung(timers: Timers) -> Term:
-    """Pacemaker: the next write, and the first monitor that sees it last for too long."""
+    """Pacemaker: the next test write, and the first monitor that finds it overdue."""
     within_s = timers.seconds("pacemaker.write_within")
     return Term("a monitor finds that the disk hangs",
                 ("pacemaker.write_within", "pacemaker.monitor_interval"), within_s,
@@ -231,33 +230,32 @@ def disk_found_hung(timers: Timers) -> Term:
 
 
 def isolation_found(timers: Timers) -> Term:
-    """Pacemaker: the next look of a member whom it reaches, of four questions, and the wait for the looks of
-    the others."""
+    """Pacemaker: the next reachability monitor with its four probes, then the dampening delay."""
     timeout_s = timers.seconds("pacemaker.reach_timeout")
-    return Term("a member finds that it reaches nobody",
+    return Term("a member finds all peers unreachable",
                 ("pacemaker.monitor_interval", "pacemaker.reach_timeout", "pacemaker.reach_dampen"), 0.0,
                 timers.seconds("pacemaker.monitor_interval") + timeout_s
                 + timers.seconds("pacemaker.reach_dampen"))
 
 
 def address_started(timers: Timers) -> Term:
-    """Pacemaker: an address alone; what stands on it takes its own time."""
+    """Pacemaker starts the address. The services behind it take their own time."""
     return Term("the address is started", ("pacemaker.operation_timeout",), 0.0, TAKEOVER_S)
 
 
 def service_started(timers: Timers) -> Term:
-    """Pacemaker: its volume promoted and mounted, and a database or broker brought up on it."""
-    return Term("what stands on the address is started", ("pacemaker.operation_timeout",), 0.0, SERVICE_S)
+    """Pacemaker promotes and mounts the volume, and starts the database or broker."""
+    return Term("the service behind the address is started", ("pacemaker.operation_timeout",), 0.0, SERVICE_S)
 
 
 def given_up_by_kernel(timers: Timers) -> Term:
-    """Any other connection to a silent peer with data under way."""
+    """The kernel drops a connection with unacknowledged data."""
     return Term("the kernel gives the connection up", ("tcp.retries2",), 0.0,
                 silent_peer_s(timers.count("tcp.retries2")))
 
 
 def found_idle(timers: Timers) -> Term:
-    """Any other connection to a silent peer on which somebody only waits."""
+    """The kernel drops an idle connection to a silent peer."""
     return Term("the kernel's keepalive gives the connection up",
                 ("tcp.keepalive_time", "tcp.keepalive_interval", "tcp.keepalive_probes"), 0.0,
                 keepalives_s(timers.seconds("tcp.keepalive_time"), timers.seconds("tcp.keepalive_interval"),

@@ -1,4 +1,4 @@
-"""Cache: a memcached on every controller, of which the load balancer gives all clients one at a time."""
+"""memcached on every controller. The load balancer sends all clients to one of them."""
 
 from __future__ import annotations
 
@@ -15,9 +15,10 @@ _READY_S = 20.0
 
 
 def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
-    """One listener that leads everybody to the same memcached: where there are three, at first to one that is
-    neither beside the first VIP nor beside the first writer. Who loses two of them at once has to compute
-    anew what was cached, for everybody who waited."""
+    """One listener that sends all clients to the same memcached.
+
+    With three controllers it starts on the one that has neither the VIP nor the database writer. Losing two
+    of these roles at once would refill the cache while requests are queued."""
     first, *others = (node.name for node in cluster.controllers)
     members = (*reversed(others[:-1]), *others[-1:], first)
     return Exchange(listeners=(Listener("cache", cluster.service_vip.name, artifacts.PORT, "cache", members,

@@ -18,13 +18,13 @@ GUARD_FILES = (f"/etc/systemd/system/{GUARD_UNIT}", GUARD)
 
 
 def guarded(site: Site) -> tuple[str, ...]:
-    """The nodes that have a guard: none without a load balancer, which alone turns from one to another."""
+    """The nodes that run the cache flusher. Only a load balancer switches between instances."""
     return site.controllers if "loadbalancer" in site.cluster.layers else ()
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
-    """The unit's command, in place of the wrapper that reads /etc/memcached.conf; the script of the probe;
-    the guard."""
+    """A drop-in that replaces Debian's wrapper for /etc/memcached.conf, the probe's script, and the cache
+    flusher."""
     return (NodeFile(DROP_IN, systemd.emit(_drop_in(site, node)).encode()),
             script("cache", STATS_SCRIPT),
             *((NodeFile(GUARD_FILES[0], systemd.emit(_guard_unit(site, node)).encode()),
@@ -32,7 +32,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 
 
 def _drop_in(site: Site, node: Node) -> systemd.Document:
-    """TCP on the management address and nothing else: over UDP a memcached can be made to flood others."""
+    """Listen only on the management address and only on TCP. UDP allows amplification attacks."""
     spec = site.cluster.spec(CacheSpec) or CacheSpec()
     command = ("/usr/bin/memcached", "-u", site.distro.layout.memcached_user, "-l", node.management,
                "-p", PORT, "-U", 0, "-m", spec.memory_mb, "-c", spec.connections)
@@ -45,7 +45,7 @@ def _drop_in(site: Site, node: Node) -> systemd.Document:
 
 
 def _guard_unit(site: Site, node: Node) -> systemd.Document:
-    """It needs no right but to connect."""
+    """The cache flusher needs no privileges."""
     command = (GUARD, node.management, site.cluster.service_vip.address, PORT)
     return systemd.document({
         "Unit": {"Description": "Empties this node's memcached when another is in use",

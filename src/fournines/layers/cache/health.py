@@ -1,4 +1,4 @@
-"""What each memcached says of itself, and what must hold."""
+"""Probes and invariants for memcached."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ MEMCACHED, GUARD = "cache.memcached", "cache.guard"
 
 @dataclass(frozen=True, slots=True)
 class Memcached:
-    """What does not change while it runs: its version, and its limits as it took them."""
+    """The version and the limits of a running memcached."""
 
     version: str
     memory_mb: int
@@ -25,7 +25,7 @@ class Memcached:
 
 
 def parse_memcached(reply: JsonValue) -> Memcached:
-    """The answer to ``stats``: lines of ``STAT name value``."""
+    """Parse the ``STAT name value`` lines of ``stats``."""
     text = reply.get("stdout") if isinstance(reply, dict) else None
     lines = [line.split(" ", 2) for line in text.splitlines()] if isinstance(text, str) else []
     stats = {words[1]: words[2] for words in lines if len(words) == 3 and words[0] == "STAT"}
@@ -36,7 +36,7 @@ def parse_memcached(reply: JsonValue) -> Memcached:
 
 
 def probes(site: Site) -> tuple[Probe, ...]:
-    """A memcached is asked on the address that clients use, from the node itself."""
+    """Each node queries its memcached on the address that clients use."""
     stats = {node.name: Run((STATS_SCRIPT, str(node.management), str(PORT)), timeout_s=3.0)
              for node in site.cluster.controllers}
     return (Probe(MEMCACHED, stats, parse_memcached),
@@ -44,15 +44,16 @@ def probes(site: Site) -> tuple[Probe, ...]:
 
 
 def members(site: Site) -> Members:
-    """One is enough: what is not in the cache is computed again."""
+    """One is enough, because missing entries are recomputed."""
     return Members("cache", Answers(MEMCACHED), site.controllers, needs=1)
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
-    """What ``verify`` judges."""
+    """What ``verify`` checks."""
     answers = Invariant("every memcached answers", OnEvery(site.controllers, Answers(MEMCACHED)),
-                        "look at journalctl -u memcached on that node; then: fournines apply")
+                        "see journalctl -u memcached on that node; then: fournines apply")
     if not guarded(site):
         return (answers,)
-    return (answers, Invariant("every memcached has its guard", OnEvery(guarded(site), Fact(GUARD)),
-                               f"look at journalctl -u {GUARD_UNIT} on that node; then: fournines apply"))
+    return (answers, Invariant("the cache flusher runs beside every "
+                               "memcached", OnEvery(guarded(site), Fact(GUARD)),
+                               f"see journalctl -u {GUARD_UNIT} on that node; then: fournines apply"))

@@ -9,10 +9,9 @@ from fournines.cluster.notation import Wrong
 
 @dataclass(frozen=True, slots=True)
 class CacheSpec:
-    """memcached on every controller; all clients use the same one, which the load balancer chooses.
+    """memcached on every controller. All clients use the one that the load balancer chooses.
 
-    memory_mb: what each may hold. connections: how many clients each serves at a time.
-    """
+    memory_mb: the memory limit of each instance. connections: its limit of concurrent clients."""
 
     memory_mb: int = 256
     connections: int = 4096

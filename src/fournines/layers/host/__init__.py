@@ -1,4 +1,4 @@
-"""The host: what every node needs before anything else. Names, time, kernel settings, directories."""
+"""The base of every node: host names, time, kernel settings and directories."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fournines.layers.layer import Layer, Site
 
 
 def exchange(cluster: Cluster, timers: Timers) -> Exchange:
-    """Nothing is needed from others."""
+    """Only the secret that identifies the deployment."""
     return Exchange(secrets=(SecretNeed(artifacts.OWNER_SECRET, SecretKind.PASSWORD),))
 
 
@@ -31,7 +31,7 @@ def contribute(site: Site) -> Contribution:
                           ready=Gate(Answers(health.TIMEKEEPER), 30.0)),),
         steps=(Step("host: load the kernel settings", On.EACH,
                     {name: (Run(("sysctl", "--load", artifacts.SYSCTL_FILE)),) for name in nodes},
-                    why="they are read from the file only when a node starts",
+                    why="the kernel reads the file only at boot",
                     unless=health.kernel_as(kernel)),),
         probes=health.probes(site.cluster, kernel),
         invariants=health.invariants(site.cluster, kernel))

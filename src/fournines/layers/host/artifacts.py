@@ -50,8 +50,10 @@ def _own_files(cluster: Cluster, spec: HostSpec, node: Node) -> tuple[NodeFile, 
 
 
 def _known_by(owner: str) -> bytes:
-    """Whose secrets are on the node, without saying one. With a copy of the cluster file and not of its
-    secrets new ones would be made, and every password, key and cookie of a cluster that serves replaced."""
+    """A hash that identifies the secret store without revealing it.
+
+    Applying a copy of the cluster file without its store would create new secrets, and replace every
+    password, key and cookie of a running cluster."""
     return hashlib.sha256(owner.encode()).hexdigest().encode() + b"\n"
 
 
@@ -67,9 +69,9 @@ def names(cluster: Cluster, spec: HostSpec, node: Node | None = None) -> hosts.D
 
 
 def kernel(timers: Timers) -> Mapping[str, int]:
-    """Only what belongs to a network namespace, so that containers can have it too; sysctl name to value."""
+    """Values by sysctl name. All belong to the network namespace, so they work in containers too."""
     return {
-        # HAProxy listens on the VIP also where the VIP is not, and members bind addresses before they are up.
+        # HAProxy binds the VIP on every node, and services bind addresses before they are up.
         "net.ipv4.ip_nonlocal_bind": 1,
         # See cluster/timers/kernel.py: none of these is short enough to end an SSH session at a brief outage.
         "net.ipv4.tcp_retries2": timers.count("tcp.retries2"),
@@ -78,7 +80,7 @@ def kernel(timers: Timers) -> Mapping[str, int]:
         "net.ipv4.tcp_keepalive_time": round(timers.seconds("tcp.keepalive_time")),
         "net.ipv4.tcp_keepalive_intvl": round(timers.seconds("tcp.keepalive_interval")),
         "net.ipv4.tcp_keepalive_probes": timers.count("tcp.keepalive_probes"),
-        # After a failover all clients connect at once; those that find the queue full wait a second.
+        # After a failover all clients connect at once, and a full queue costs each a second.
         "net.core.somaxconn": 4096,
     }
 
@@ -91,7 +93,7 @@ def time(cluster: Cluster, spec: HostSpec, node: Node) -> str:
         ("keyfile", "/etc/chrony/chrony.keys"),
         ("driftfile", "/var/lib/chrony/chrony.drift"),
         ("rtcsync",),
-        # Clocks are set by a leap only while a node starts; later they are slewed, as databases like it.
+        # Step the clock only at boot. Later it is slewed, which is safer for databases.
         ("makestep", "1", "3"),
         ("leapsectz", "right/UTC"),
     ]
@@ -115,8 +117,8 @@ def _sources(nodes: Iterable[Node]) -> Iterator[tuple[str, ...]]:
 
 
 def time_drop_in() -> systemd.Document:
-    """In a container the clock belongs to the host: chronyd then only measures (-x). systemd itself leaves a
-    file to tell. The package's condition would skip the unit where the capability is missing."""
+    """In a container, which systemd marks with a file, the clock belongs to the host and chronyd only
+    measures (-x). The package's condition would skip the unit there for lack of the capability."""
     only_measure = "$([ -e /run/systemd/container ] && echo -x)"
     return systemd.document({
         "Unit": {"ConditionCapability": ""},

@@ -1,4 +1,4 @@
-"""What a node says of its name, its kernel settings and its clock."""
+"""Probes and invariants for a node's host name, kernel settings and clock."""
 
 from __future__ import annotations
 
@@ -14,39 +14,40 @@ from fournines.findings import Severity
 
 NAME, KERNEL, CLOCK, TIMEKEEPER = "host.name", "host.kernel", "host.clock", "host.timekeeper"
 OWN_STRATUM = 10
-_OWN_REFERENCE = "7F7F0101"   # as chronyc(1) has it: 127.127.1.1
-OFFSET_LIMIT_S = 0.5   # tokens are dated in whole seconds: one from a node ahead is not valid yet elsewhere
+_OWN_REFERENCE = "7F7F0101"   # 127.127.1.1, see chronyc(1)
+OFFSET_LIMIT_S = 0.5   # tokens have whole-second timestamps, and one from the future is invalid
 
 
 @dataclass(frozen=True, slots=True)
 class Clock:
-    """``offset_s``: how far the clock is from its sources, unsigned. ``own``: it has none, and chronyd gives
-    out its own time (``local stratum 10``)."""
+    """The state of chronyd."""
 
     offset_s: float
+    """The absolute offset from its sources."""
     stratum: int
     own: bool = False
+    """It has no source and serves its local time (``local stratum 10``)."""
 
     @property
     def outside(self) -> bool:
-        """Its time comes from beyond the nodes: one that follows a node's own time is of a higher stratum."""
+        """Whether it follows an external server. Following a node's local time gives a higher stratum."""
         return not self.own and self.stratum <= OWN_STRATUM
 
 
 def as_key(setting: str) -> str:
-    """``net/ipv4/tcp_retries2``: sysctl's other notation, which facts can name."""
+    """The sysctl name with slashes, because a dot separates the parts of a fact's path."""
     return setting.replace(".", "/")
 
 
 def parse_text(reply: JsonValue) -> str:
-    """What a command printed, on one line."""
+    """A command's output, stripped."""
     if not isinstance(reply, dict) or not isinstance(printed := reply.get("stdout"), str):
         raise Unreadable("no output")
     return printed.strip()
 
 
 def parse_kernel(reply: JsonValue) -> dict[str, str]:
-    """Setting (with slashes) to value, from ``sysctl``'s lines."""
+    """Parse the output of ``sysctl`` into values by name, with slashes."""
     pairs = (line.partition("=") for line in parse_text(reply).splitlines())
     return {as_key(name.strip()): value.strip() for name, equals, value in pairs if equals}
 
@@ -66,8 +67,9 @@ def parse_clock(reply: JsonValue) -> Clock:
 
 @dataclass(frozen=True, slots=True)
 class OneTime:
-    """All of ``nodes`` follow one time. Only one of them may keep its own, and only where all others follow
-    that: chronyd calls such a clock synchronised, and its offset is 0."""
+    """All ``nodes`` have a common time source. One may use its local clock if all others follow it.
+
+    The offset cannot show this: chronyd reports a local clock as synchronised with offset 0."""
 
     nodes: tuple[str, ...]
 
@@ -79,15 +81,15 @@ class OneTime:
         unknown = [f"{each}: {CLOCK}: {clock}" for each, clock in seen.items() if each not in clocks]
         consulted = tuple((each, CLOCK, str(clock)) for each, clock in seen.items())
         if len(own) > 1 or (own and outside):
-            others = f"; with a source outside: {', '.join(outside)}" if outside else ""
-            return Judgement(False, f"without any source, on time of their own: {', '.join(own)}{others}",
+            others = f"; with an external source: {', '.join(outside)}" if outside else ""
+            return Judgement(False, f"no time source, using the local clock: {', '.join(own)}{others}",
                              consulted)
         if unknown:
             return Judgement(None, "; ".join(unknown), consulted)
-        return Judgement(True, f"all follow {own[0] if own else 'sources outside'}", consulted)
+        return Judgement(True, f"all follow {own[0] if own else 'external sources'}", consulted)
 
     def __str__(self) -> str:
-        return f"{', '.join(self.nodes)} follow one time"
+        return f"{', '.join(self.nodes)} have a common time source"
 
 
 def kernel_as(wanted: Mapping[str, int]) -> All:
@@ -96,7 +98,7 @@ def kernel_as(wanted: Mapping[str, int]) -> All:
 
 
 def probes(cluster: Cluster, wanted: Mapping[str, int]) -> tuple[Probe, ...]:
-    """Asked of every node."""
+    """The probes for every node."""
     nodes = [node.name for node in cluster.nodes]
     return (
         Probe(NAME, dict.fromkeys(nodes, Run(("uname", "-n"))), parse_text),
@@ -107,7 +109,7 @@ def probes(cluster: Cluster, wanted: Mapping[str, int]) -> tuple[Probe, ...]:
 
 
 def invariants(cluster: Cluster, wanted: Mapping[str, int]) -> tuple[Invariant, ...]:
-    """What ``verify`` judges."""
+    """What ``verify`` checks."""
     nodes = tuple(node.name for node in cluster.nodes)
     return (
         Invariant("every node has the name that the cluster file gives it",
@@ -115,12 +117,13 @@ def invariants(cluster: Cluster, wanted: Mapping[str, int]) -> tuple[Invariant, 
                   "hostnamectl set-hostname NAME on the node, or correct the cluster file"),
         Invariant("every node's kernel has the settings that the timers need",
                   OnEvery(nodes, kernel_as(wanted)),
-                  "look for a later file in /etc/sysctl.d that sets them otherwise, then apply again"),
+                  "check whether a later file in /etc/sysctl.d overrides them, then apply again"),
         Invariant(f"every clock is within {OFFSET_LIMIT_S:g} s of its sources",
                   OnEvery(nodes, Fact(CLOCK, "offset_s", Test.LE, OFFSET_LIMIT_S)),
-                  "look at `chronyc sources` on the node", Severity.WARNING),
-        # No error: clocks that drift apart are wrong only in hours.
-        Invariant("all clocks follow one time", OneTime(tuple(node.name for node in cluster.voters)),
-                  "look at `chronyc sources` on the node: are the time servers reachable, and UDP port 123 "
-                  "of the other nodes? After a boot give it some seconds", Severity.WARNING),
+                  "run `chronyc sources` on the node", Severity.WARNING),
+        # Only a warning: clocks take hours to drift far enough apart to matter.
+        Invariant("all clocks have a common time "
+                  "source", OneTime(tuple(node.name for node in cluster.voters)),
+                  "run `chronyc sources` on the node, and check that it reaches the time servers and UDP "
+                  "port 123 of the controllers; after a boot, wait a few seconds", Severity.WARNING),
     )

@@ -12,11 +12,11 @@ from fournines.cluster.notation import HOST_PATTERN, Wrong
 
 @dataclass(frozen=True, slots=True)
 class HostSpec:
-    """What every node needs before anything else: names, time, kernel settings.
+    """The base of every node: host names, time and kernel settings.
 
-    ``time_servers`` are NTP servers of your own; without any, ``time_pool`` is asked. ``hosts`` are further
-    names for /etc/hosts, which Fournines writes as a whole.
-    """
+    ``time_servers`` are your own NTP servers. Without any, ``time_pool`` is used. Nodes other than
+    controllers and arbitrators take their time from the controllers. ``hosts`` are further entries for
+    /etc/hosts, which Fournines replaces."""
 
     time_servers: tuple[str, ...] = ()
     time_pool: str = "2.debian.pool.ntp.org"
@@ -28,4 +28,5 @@ class HostSpec:
                 raise Wrong(f'has time server "{server}"', "write a host name or an address and nothing else")
         for name in self.hosts:
             if not re.fullmatch(HOST_PATTERN, name):
-                raise Wrong(f'has "{name}" under hosts', "write one name for each, as in mail: 192.168.42.9")
+                raise Wrong(f'has "{name}" under hosts', "write one name per entry, such as mail: "
+                                                         "192.168.42.9")

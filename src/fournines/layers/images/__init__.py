@@ -1,4 +1,4 @@
-"""The images: one directory, the same on every node, so that it does not matter which took the upload."""
+"""A replicated directory for Glance, so that every controller has every image."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def exchange(cluster: Cluster, timers: Timers) -> Exchange:
 
 
 def contribute(site: Site) -> Contribution:
-    """A mount on every controller, a copy on the first three."""
+    """A mount on every controller, and a brick on the first three."""
     spec = site.cluster.spec(ImagesSpec) or ImagesSpec()
     members = tuple(node.name for node in artifacts.copies(site.cluster))
     return Contribution(

@@ -1,4 +1,4 @@
-"""The files of the images layer: glusterd's configuration, the units of mount and guard, their scripts."""
+"""The files of the images layer: glusterd's configuration, the mount, and the brick watchdog."""
 
 from __future__ import annotations
 
@@ -22,21 +22,21 @@ SCRIPT = "/usr/lib/fournines/images_volume.py"
 SETTINGS_FILE = "/etc/fournines/images.json"
 GUARD_UNIT, GUARD = "fournines-copy-guard.service", "/usr/lib/fournines/copy_guard.py"
 GUARD_FILES = (f"/etc/systemd/system/{GUARD_UNIT}", GUARD)
-PORTS = (49152, 49251)   # of the copies; below 49152 the kernel gives ports to anybody
+PORTS = (49152, 49251)   # of the bricks; lower ones may be taken as ephemeral ports
 
 
 def copies(cluster: Cluster) -> tuple[Node, ...]:
-    """The nodes that keep a copy; further controllers only mount the volume."""
+    """The nodes with a brick. Further controllers only mount the volume."""
     return cluster.controllers[:COPIES]
 
 
 def brick(spec: ImagesSpec) -> str:
-    """A directory inside the file system, not its root: where that is not mounted, there is no brick."""
+    """A subdirectory, so that the brick is missing while its file system is not mounted."""
     return f"{spec.brick}/brick"
 
 
 def directories(spec: ImagesSpec) -> tuple[NodeDirectory, ...]:
-    """On a node that keeps a copy."""
+    """The directories on a node with a brick."""
     return (NodeDirectory(spec.brick, 0o750),)
 
 
@@ -54,7 +54,7 @@ def files(site: Site, spec: ImagesSpec, node: Node) -> tuple[NodeFile, ...]:
 
 
 def glusterd(node: Node) -> str:
-    """glusterd.vol: management and copies on the replication network only."""
+    """glusterd.vol: management and bricks listen on the replication network only."""
     options = {
         "working-directory": "/var/lib/glusterd",
         "transport-type": "socket",
@@ -76,29 +76,30 @@ def glusterd(node: Node) -> str:
 def volume_options(site: Site) -> dict[str, str]:
     """``gluster volume set``: name to value, as glusterd stores them."""
     return {
-        # Reads and writes stand still for this long when a copy vanishes without a word.
+        # Reads and writes block for this long when a brick goes silent.
         "network.ping-timeout": f"{site.timers.seconds('images.ping_timeout'):g}",
-        # Who heals is idle, does not notice a short loss of the network, and would look after ten minutes.
+        # An idle self-heal daemon misses a brief outage, and by default crawls only every ten minutes.
         "cluster.heal-timeout": f"{site.timers.seconds('images.heal_interval'):g}",
-        # More than half of the copies, or the client only reads: two halves can never both be written.
+        # Writes need a majority of the bricks, so two halves can never both be written.
         "cluster.quorum-type": "auto",
-        # What Glance has closed, and then calls an image, is on the copies and not on its way to them.
+        # When Glance closes a file and activates the image, the data must be on the bricks.
         "performance.flush-behind": "off",
         "auth.allow": ",".join(str(node.replication) for node in site.cluster.controllers),
     }
 
 
 def glusterd_drop_in(site: Site, spec: ImagesSpec) -> systemd.Document:
-    """The package's unit gives up after six attempts; this one goes on. It must not wait for
-    network-online.target: the package puts glusterd before it, and systemd breaks such a circle by leaving
-    one of the two out, so that glusterd was missing after some boots."""
+    """Restart without the package's limit of six attempts.
+
+    It must not wait for network-online.target. The package orders glusterd before that, and systemd broke the
+    cycle by sometimes not starting glusterd."""
     return systemd.document({
         "Unit": {"StartLimitIntervalSec": 0, "RequiresMountsFor": spec.brick},
         "Service": {"Restart": "on-failure", "RestartSec": site.timers.seconds("systemd.restart_delay")}})
 
 
 def guard_unit(site: Site) -> systemd.Document:
-    """On a node that keeps a copy."""
+    """The brick watchdog's unit."""
     return systemd.document({
         "Unit": {"Description": "Restarts glusterd when the process of this node's copy of the images died",
                  "After": GLUSTERD_UNIT, "StartLimitIntervalSec": 0},
@@ -108,8 +109,8 @@ def guard_unit(site: Site) -> systemd.Document:
 
 
 def mount_unit(site: Site, node: Node) -> systemd.Document:
-    """A service and not a .mount unit, because that is never tried again. Any node can tell the client what
-    the volume looks like; its own is asked first."""
+    """The mount is a service, because systemd never retries a .mount unit. Any node can serve the volume
+    file, and the local one is tried first."""
     others = [each for each in copies(site.cluster) if each != node]
     servers = [node, *others] if node in copies(site.cluster) else others
     # Stock Glance never calls fsync, so an image would be acknowledged before it is on the disks.

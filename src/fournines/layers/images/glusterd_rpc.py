@@ -1,7 +1,7 @@
-"""Whether glusterd answers: one ONC RPC message (RFC 5531) to the socket of its command line.
+"""Check that glusterd responds, with one ONC RPC call (RFC 5531) to its CLI socket.
 
-It asks which programs glusterd serves, as GlusterFS's own clients begin. The ``gluster`` command would tell
-the same, at a hundred times the processor time for every plan.
+The call lists glusterd's programs, as GlusterFS's own clients do first. The ``gluster`` command would cost a
+hundred times the CPU time in every plan.
 """
 
 from __future__ import annotations
@@ -32,5 +32,5 @@ def is_answer(record: bytes) -> bool:
 
 
 def asked() -> UnixAsk:
-    """The whole conversation as a request."""
+    """The call as a request to a node."""
     return UnixAsk(SOCKET, question(), ANSWER_BYTES, TIMEOUT_S)

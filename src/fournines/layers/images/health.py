@@ -1,4 +1,4 @@
-"""What a node says of the images' volume, and what has to be true of it."""
+"""Probes and invariants for the GlusterFS volume."""
 
 from __future__ import annotations
 
@@ -21,21 +21,23 @@ LOCAL_FILES, BRICK_FILES = "images.local files", "images.brick files"
 
 @dataclass(frozen=True, slots=True)
 class Volume:
-    """The volume seen from one node. ``peers``: members of the pool besides it; ``copies``: copies that its
-    mount reaches; ``pending``: files of its own copy that wait to be healed. Options have ``/`` for ``.`` in
-    their names."""
+    """The volume as one node sees it."""
 
     created: bool
     started: bool
     peers: int
+    """The other members of the pool."""
     mounted: bool
     copies: int
+    """The bricks that its mount is connected to."""
     pending: int
+    """Files on its own brick that need healing."""
     options: Mapping[str, str] = field(default_factory=dict)
+    """Volume options, with ``/`` for ``.`` in their names."""
 
 
 def as_key(option: str) -> str:
-    """An option's name as facts can name it."""
+    """An option's name with slashes, because a dot separates the parts of a fact's path."""
     return option.replace(".", "/")
 
 
@@ -48,13 +50,13 @@ def parse_volume(reply: JsonValue) -> Volume:
         return Volume(bool(said["created"]), bool(said["started"]), int(said["peers"]), bool(said["mounted"]),
                       int(said["copies"]), int(said["pending"]), options)
     except (ValueError, KeyError, TypeError, AttributeError) as error:
-        raise Unreadable(f"not what images_volume.py tells: {error}") from None
+        raise Unreadable(f"unexpected output of images_volume.py: {error}") from None
 
 
 def parse_daemon(reply: JsonValue) -> bool:
-    """Whether this is an answer of glusterd's."""
+    """Whether glusterd responded."""
     if not glusterd_rpc.is_answer(UnixAsk.answer(reply)):
-        raise Unreadable("not the answer of a glusterd")
+        raise Unreadable("not a reply from glusterd")
     return True
 
 
@@ -65,19 +67,19 @@ def options_as(wanted: Mapping[str, str]) -> All:
 
 
 def all_copies(count: int) -> All:
-    """Mounted, every copy within reach, nothing left to heal: this node could spare any other."""
+    """Mounted, connected to every brick, and nothing to heal, so any other node may be lost."""
     return All((Fact(VOLUME, "mounted"), Fact(VOLUME, "copies", Test.EQ, count),
                 Fact(VOLUME, "pending", Test.EQ, 0)))
 
 
 def usable(count: int) -> All:
-    """Mounted, with enough copies in reach to write."""
+    """Mounted, and connected to enough bricks to write."""
     return All((Fact(VOLUME, "mounted"), Fact(VOLUME, "copies", Test.GE, count // 2 + 1)))
 
 
 def probes(nodes: tuple[str, ...], keepers: tuple[str, ...]) -> tuple[Probe, ...]:
-    """Asked of every controller; ``keepers`` have a copy. A mount that lost all copies hangs, so the answer
-    is not waited for long."""
+    """The probes for every controller. ``keepers`` have a brick. The timeout is short, because a mount
+    without bricks hangs."""
     return (
         Probe(VOLUME, dict.fromkeys(nodes, Run((*NODE_PYTHON, SCRIPT, "facts"), timeout_s=5)),
               parse_volume),
@@ -88,21 +90,21 @@ def probes(nodes: tuple[str, ...], keepers: tuple[str, ...]) -> tuple[Probe, ...
 
 
 def invariants(nodes: tuple[str, ...], keepers: tuple[str, ...]) -> tuple[Invariant, ...]:
-    """What ``verify`` judges."""
+    """What ``verify`` checks."""
     copies = len(keepers)
-    look = "look at `gluster volume status images` and `journalctl -u glusterd -u fournines-images` there"
+    look = "see `gluster volume status images` and `journalctl -u glusterd -u fournines-images` there"
     return (
         Invariant(f"every node has the images mounted at {MOUNT}",
                   OnEvery(nodes, Fact(VOLUME, "mounted")), look),
-        Invariant(f"every node reaches all {copies} copies of the images",
+        Invariant(f"every node is connected to all {copies} bricks of the images",
                   OnEvery(nodes, Fact(VOLUME, "copies", Test.EQ, copies)), look),
-        Invariant("no image waits to be healed", OnEvery(nodes, Fact(VOLUME, "pending", Test.EQ, 0)),
-                  "healing goes on by itself; see `gluster volume heal images info`"),
-        Invariant("every copy of the images has its guard", OnEvery(keepers, Fact(GUARD)),
-                  f"look at journalctl -u {GUARD_UNIT} on that node; then: fournines apply"),
+        Invariant("no image needs healing", OnEvery(nodes, Fact(VOLUME, "pending", Test.EQ, 0)),
+                  "self-heal runs by itself; see `gluster volume heal images info`"),
+        Invariant("the brick watchdog runs beside every brick", OnEvery(keepers, Fact(GUARD)),
+                  f"see journalctl -u {GUARD_UNIT} on that node; then: fournines apply"),
     )
 
 
 def membership(nodes: tuple[str, ...], copies: int) -> Members:
-    """A majority of the copies has to stay, or images can only be read."""
+    """Without a majority of the bricks, images are read-only."""
     return Members("images", usable(copies), nodes, copies // 2 + 1)

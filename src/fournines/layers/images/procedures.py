@@ -1,4 +1,4 @@
-"""How the images' volume comes into being: daemons, introduction, volume, options, start, mount."""
+"""The steps that create the volume: start glusterd, probe peers, create, set options, start, mount."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ START_DAEMON = f"images: start {artifacts.GLUSTERD_UNIT}"
 
 
 def gluster(*words: str) -> Run:
-    """A command for glusterd, which coordinates it with the other members; slow when one of them is."""
+    """A ``gluster`` command. It involves all members, so one slow member delays it."""
     return Run(("gluster", "--mode=script", *words), timeout_s=120.0)
 
 
 def services(site: Site) -> tuple[Service, ...]:
-    """A restart of glusterd stops the node's copy for a moment: only while all others are whole."""
+    """Restarting glusterd briefly stops the node's brick, so all other bricks must be healthy."""
     members = tuple(node.name for node in artifacts.copies(site.cluster))
     return (
         Service(artifacts.GLUSTERD_UNIT, members, (artifacts.GLUSTERD_FILE, artifacts.GLUSTERD_DROP_IN),
@@ -43,7 +43,7 @@ def services(site: Site) -> tuple[Service, ...]:
 
 
 def steps(site: Site, spec: ImagesSpec) -> tuple[Step, ...]:
-    """All on the first member; glusterd carries them to the others."""
+    """The commands run on the first member, and glusterd propagates them."""
     members = artifacts.copies(site.cluster)
     names, first = tuple(node.name for node in members), members[0].name
     bricks = [f"{node.replication}:{artifacts.brick(spec)}" for node in members]
@@ -57,18 +57,18 @@ def steps(site: Site, spec: ImagesSpec) -> tuple[Step, ...]:
                     needs=(needs,))
 
     probing = tuple(gluster("peer", "probe", str(node.replication)) for node in members[1:])
-    introduce = step(INTRODUCE, "glusterd takes orders only from members of its pool", OnEvery(names, known),
+    introduce = step(INTRODUCE, "glusterd accepts commands only from members of its "
+                                "pool", OnEvery(names, known),
                      probing, START_DAEMON)
     reach = Step(REACH, On.EACH, {
         name: (Run((*NODE_PYTHON, artifacts.SCRIPT, "reached", str(len(members))), timeout_s=REACH_S),)
-        for name in names}, "a member that has not connected to another refuses the volume", unless=created,
+        for name in names}, "creating the volume fails until all members are connected", unless=created,
         needs=(INTRODUCE,))
-    # force: a copy may lie on the root file system; glusterd would refuse that, Fournines only advises
-    # against it.
+    # force: glusterd would refuse a brick on the root file system, which Fournines only advises against.
     copies = ("replica", str(len(members))) if len(members) > 1 else ()
     request = gluster("volume", "create", artifacts.VOLUME, *copies, *bricks, "force")
     create = Step(CREATE, On.FIRST, {first: (request,)},
-                  "a full copy of the images on each member", unless=created,
+                  "each member gets a full replica of the images", unless=created,
                   only_if=OnEvery(names, All((Fact(health.VOLUME, "created", Test.EQ, False),
                                               no_entry(health.BRICK_FILES)))),
                   refusal="if another member already has the volume, bring this node back into its pool "
@@ -77,7 +77,7 @@ def steps(site: Site, spec: ImagesSpec) -> tuple[Step, ...]:
                   until=Gate(OnEvery(names, created), 60.0), needs=(REACH,))
     words = [word for option in options.items() for word in option]
     return (introduce, reach, create,
-            step(SET, "how long it stands still, and who may use it", as_wanted,
+            step(SET, "they set its timeouts and quorum, and which nodes may mount it", as_wanted,
                  (gluster("volume", "set", artifacts.VOLUME, *words),), CREATE),
-            step(START, "a volume serves only once it was started", started,
+            step(START, "a volume can be mounted only after it is started", started,
                  (gluster("volume", "start", artifacts.VOLUME),), SET))

@@ -1,9 +1,8 @@
-"""What Keepalived asks HAProxy: whether this node may hold an address. HAProxy answers from what it knows
-by its checks of every member; no process is started for it.
+"""HAProxy's ``/alive`` page, which tells Keepalived whether this node may hold a VIP.
 
-It says that this process serves, not that members do: were it to fail with them, every node would give up
-the VIPs at once. Two things make it fail nevertheless, for two nodes would have an address else: that a
-node is cut off from the majority, and that a senior is out of its reach while others reach it.
+HAProxy answers from its own health checks, so no process is started. The page does not fail when backends are
+down, or all nodes would release the VIPs at once. It fails in two cases that would give a VIP two holders:
+the node is cut off from the majority, or it cannot reach a higher-priority node that others still reach.
 """
 
 from __future__ import annotations
@@ -19,22 +18,22 @@ from fournines.layers.loadbalancer.source_address import checked_by
 
 ALIVE_PORT, REACH_PORT = 8404, 8405
 ALIVE_PATH = "/alive"
-FRONTENDS = 2   # at those ports
+FRONTENDS = 2   # the frontends on those two ports
 
 Line = tuple[Scalar, ...]
-# Without a format of its own a frontend logs every connection as it accepts it, before anything is normal.
+# Without its own log format, a frontend logs every connection on accept and ignores dontlog-normal.
 _QUIET: tuple[Line, ...] = (("option", "httplog"), ("option", "dontlog-normal"))
 
 
 def sections(site: Site, node: Node) -> Iterator[haproxy.Section]:
-    """What Keepalived asks, what the other nodes ask, and what those two answers need."""
+    """The frontends for Keepalived and for the other nodes, and the backends that they need."""
     yield haproxy.section("frontend", "alive", _alive(site, node))
     if not _can_compare(site):
         return
     yield haproxy.section("frontend", "reach", _reach(site, node))
-    for senior in _seniors(site, node):
-        yield haproxy.section("backend", f"reached_{senior}", _reached(site, node, senior))
-        yield haproxy.section("backend", f"with_{senior}", _with(site, senior))
+    for higher in _higher_priorities(site, node):
+        yield haproxy.section("backend", f"reached_{higher}", _reached(site, node, higher))
+        yield haproxy.section("backend", f"with_{higher}", _partition_timer(site, higher))
 
 
 def _alive(site: Site, node: Node) -> Iterator[Line]:
@@ -42,51 +41,53 @@ def _alive(site: Site, node: Node) -> Iterator[Line]:
     yield ("monitor-uri", ALIVE_PATH)
     database = next((checked_by(site, each) for each in site.exchange.listeners
                      if each.kind == "database" and node.name in each.members), "")
-    if _can_compare(site) and (database or _seniors(site, node)):
+    if _can_compare(site) and (database or _higher_priorities(site, node)):
         if database:
             yield ("acl", "own_database", f"srv_is_up({database}/{node.name})")
         yield from _reaches(site, node)
         if database:
             yield from _cut_off(_others(site, node))
-        yield from _apart(site, node)
+        yield from _partitioned(site, node)
     yield from _QUIET
 
 
 def _reaches(site: Site, node: Node) -> Iterator[Line]:
-    """Another node is reached while any service of it is up."""
-    for other in _others(site, node):   # lines of one name are alternatives
+    """Another node is reachable while any of its services is up."""
+    for other in _others(site, node):   # ACL lines with the same name are ORed
         for listener in site.exchange.listeners:
             if other in listener.members:
                 yield ("acl", f"reaches_{other}", f"srv_is_up({checked_by(site, listener)}/{other})")
 
 
 def _cut_off(others: Sequence[str]) -> Iterator[Line]:
-    """This node reaches no majority, not one service on so many others, and its own database, which asks the
-    others, serves nobody. Both halves of a partition would have the VIP else. Either alone is no reason: a
-    database may fail by itself, and others may be down for maintenance."""
+    """Fail if this node reaches no majority and its own database is down, which is the minority side of a
+    partition. Neither alone is enough: a database may fail by itself, and other nodes may be down for
+    maintenance."""
     majority = (len(others) + 1) // 2 + 1
-    too_many = len(others) + 1 - majority + 1   # of them away leave no majority with this one
+    too_many = len(others) + 1 - majority + 1   # this many unreachable nodes leave no majority
     for away in combinations(others, too_many):
         yield ("monitor", "fail", "if", "!own_database", *(f"!reaches_{other}" for other in away))
 
 
-def _apart(site: Site, node: Node) -> Iterator[Line]:
-    """A senior is not reached from here, while another node says that it reaches it. Each would take the
-    address, for neither hears the other's adverts; the junior gives it up. Whoever is lost is lost to all
-    within the promise, so what lasts for all of it is no loss: this asks itself, and HAProxy counts."""
-    seniors = _seniors(site, node)
-    for senior in seniors:
-        yield ("acl", f"others_reach_{senior}", f"nbsrv(reached_{senior})", "gt", 0)
-        yield ("acl", f"with_{senior}", f"srv_is_up(with_{senior}/{senior})")
-        yield ("monitor", "fail", "if", f"!with_{senior}")
-    for senior in seniors:
-        yield ("http-request", "return", "status", 404, "if", "{", "path", f"/with/{senior}", "}",
-               f"!reaches_{senior}", f"others_reach_{senior}")
-        yield ("http-request", "return", "status", 200, "if", "{", "path", f"/with/{senior}", "}")
+def _partitioned(site: Site, node: Node) -> Iterator[Line]:
+    """Fail if a higher-priority node is unreachable from here while another node reaches it.
+
+    Neither would hear the other's adverts, so the lower priority must yield. All nodes detect a dead one
+    within the recovery target, so only a disagreement that lasts that long counts. To time it, HAProxy runs a
+    health check against itself."""
+    seniors = _higher_priorities(site, node)
+    for higher in seniors:
+        yield ("acl", f"others_reach_{higher}", f"nbsrv(reached_{higher})", "gt", 0)
+        yield ("acl", f"with_{higher}", f"srv_is_up(with_{higher}/{higher})")
+        yield ("monitor", "fail", "if", f"!with_{higher}")
+    for higher in seniors:
+        yield ("http-request", "return", "status", 404, "if", "{", "path", f"/with/{higher}", "}",
+               f"!reaches_{higher}", f"others_reach_{higher}")
+        yield ("http-request", "return", "status", 200, "if", "{", "path", f"/with/{higher}", "}")
 
 
 def _reach(site: Site, node: Node) -> Iterator[Line]:
-    """What the others ask: whom this node reaches. 404, and not 503, which would be logged every time."""
+    """Reports which nodes this one reaches. It uses 404, because every 503 would be logged."""
     yield ("bind", f"{node.management}:{REACH_PORT}")
     yield from _reaches(site, node)
     for other in _others(site, node):
@@ -96,28 +97,28 @@ def _reach(site: Site, node: Node) -> Iterator[Line]:
     yield from _QUIET
 
 
-def _reached(site: Site, node: Node, senior: str) -> Iterator[Line]:
-    """The others, up while they reach the senior."""
-    yield from _asks(site, f"/reaches/{senior}", fall=1)
+def _reached(site: Site, node: Node, higher: str) -> Iterator[Line]:
+    """The other nodes, each up while it reaches the higher-priority node."""
+    yield from _checks(site, f"/reaches/{higher}", fall=1)
     for other in _others(site, node):
-        if other != senior:
+        if other != higher:
             yield ("server", other, f"{site.cluster.node(other).management}:{REACH_PORT}")
 
 
-def _with(site: Site, senior: str) -> Iterator[Line]:
-    """Up unless this node is apart from the senior, and has been for long enough."""
-    yield from _asks(site, f"/with/{senior}", fall=site.timers.count("haproxy.apart.fall"))
-    yield ("server", senior, f"127.0.0.1:{ALIVE_PORT}")
+def _partition_timer(site: Site, higher: str) -> Iterator[Line]:
+    """Up unless this node has been partitioned from the higher-priority node for long enough."""
+    yield from _checks(site, f"/with/{higher}", fall=site.timers.count("haproxy.apart.fall"))
+    yield ("server", higher, f"127.0.0.1:{ALIVE_PORT}")
 
 
-def _asks(site: Site, path: str, *, fall: int) -> Iterator[Line]:
+def _checks(site: Site, path: str, *, fall: int) -> Iterator[Line]:
     yield from http_check(path, "alive")
     yield ("default-server", "check", "inter", f"{site.timers.ms('haproxy.apart.inter')}ms", "fall", fall,
            "rise", 1)
 
 
 def http_check(path: str, host: str, accept: str = "") -> Iterator[Line]:
-    """A server is well while it answers 200 there; ``accept`` is the type of answer that is asked for."""
+    """A check that expects status 200 from ``path``. ``accept`` is the Accept header, if any."""
     yield ("option", "httpchk")
     yield ("http-check", "send", "meth", "GET", "uri", path, "ver", "HTTP/1.1", "hdr", "Host", host,
            *(("hdr", "Accept", accept) if accept else ()))
@@ -125,7 +126,7 @@ def http_check(path: str, host: str, accept: str = "") -> Iterator[Line]:
 
 
 def _can_compare(site: Site) -> bool:
-    """Whether there is a third to be asked, and something that is looked at."""
+    """Whether there is a third controller, and at least one listener with health checks."""
     return len(site.cluster.controllers) > 2 and bool(site.exchange.listeners)
 
 
@@ -133,7 +134,7 @@ def _others(site: Site, node: Node) -> list[str]:
     return [each.name for each in site.cluster.controllers if each.name != node.name]
 
 
-def _seniors(site: Site, node: Node) -> list[str]:
-    """Those whose VRRP priority is higher."""
+def _higher_priorities(site: Site, node: Node) -> list[str]:
+    """The controllers with a higher VRRP priority."""
     names = [each.name for each in site.cluster.controllers]
     return names[:names.index(node.name)]

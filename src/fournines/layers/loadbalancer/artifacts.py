@@ -21,9 +21,9 @@ HAPROXY_FILES = (HAPROXY, HAPROXY_DROP_IN)
 KEEPALIVED_FILES = (KEEPALIVED, KEEPALIVED_DROP_IN)
 
 _KEEPALIVED = "/usr/sbin/keepalived"
-# Adverts go out where processors are short, as Corosync's token does. Not by Keepalived's vrrp_rt_priority: a
-# reload takes that back, limit and all, and who may not raise a limit again (a container) is killed.
-_AHEAD = 'exec chrt --rr --reset-on-fork --pid 20 "$(pgrep --parent "$MAINPID")"'
+# Real-time priority, so that adverts go out on a busy node. Keepalived's own vrrp_rt_priority does not work:
+# a reload lowers the limit again, and in a container, which cannot raise it, the process is killed.
+_REAL_TIME = 'exec chrt --rr --reset-on-fork --pid 20 "$(pgrep --parent "$MAINPID")"'
 _STOP_S = 5
 
 
@@ -34,7 +34,7 @@ def haproxy_text(site: Site, node: Node) -> str:
 
 @lru_cache(maxsize=1)
 def haproxy_texts(site: Site) -> Mapping[str, str]:
-    """Node -> its haproxy.cfg."""
+    """haproxy.cfg by node name."""
     return {node.name: haproxy.emit(haproxy_config.document(site, node)) for node in site.cluster.controllers}
 
 
@@ -57,7 +57,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 
 
 def prepare_command(site: Site, node: Node) -> tuple[str, ...]:
-    """Notes on the node the interfaces that keepalived.conf includes."""
+    """The command that writes the interface files which keepalived.conf includes."""
     networks = dict.fromkeys(vip.network for vip in _all_vips(site, node))
     return (ADDRESSES_SCRIPT, "prepare", *(f"{network}={node.addresses[network]}" for network in networks))
 
@@ -68,30 +68,28 @@ def _all_vips(site: Site, node: Node) -> tuple[Vip, ...]:
 
 
 def try_keepalived_command(path: str) -> tuple[str, ...]:
-    """Ends with 0 where Keepalived accepts the file, and with 5 where not.
+    """The command that exits with 0 if Keepalived accepts the file, and with 5 if not.
 
-    In a test, Keepalived 2.2.7 takes itself for a child that has lost its parent unless that has number 0,
-    and ends itself by SIGTERM whatever the file holds. In a process namespace of its own it has.
-    """
+    In test mode, Keepalived 2.2.7 ends itself with SIGTERM unless its parent has PID 0. That is the case in a
+    new PID namespace."""
     return ("/usr/bin/unshare", "--pid", "--fork", _KEEPALIVED, "--config-test", f"--use-file={path}")
 
 
 def _haproxy_drop_in() -> systemd.Document:
-    """Debian's unit restarts HAProxy whatever it died of, and reloads only what ``haproxy -c`` accepts."""
+    """Debian's unit already restarts HAProxy after any exit, and validates before a reload."""
     return systemd.document({
         "Unit": {"StartLimitIntervalSec": 0},
-        # Every client goes through it: it must be asked last when memory or processors run short.
+        # Every client depends on it, so it must be the last to suffer when memory or CPU run short.
         "Service": {"Nice": -10, "OOMScoreAdjust": -500},
     })
 
 
 def _keepalived_drop_in(site: Site, node: Node) -> systemd.Document:
-    """However Keepalived ends, also by ``kill -9``, its VIPs are gone before another node takes them.
+    """However Keepalived ends, even by ``kill -9``, its VIPs are removed before another node takes them.
 
-    One child is enough (``--vrrp``), and when it dies everything ends (``--dont-respawn``): systemd then
-    takes the addresses away and starts afresh, where a new child would know nothing of the old one's. Who
-    hangs runs no check of HAProxy any more, which is what tells systemd that it lives (``haproxy_alive``).
-    """
+    It has one child (``--vrrp``) and exits with it (``--dont-respawn``), because a new child would not know
+    the old one's addresses. systemd then removes them and restarts it. ``haproxy_alive`` feeds the watchdog,
+    so a hung Keepalived, which starts no checks, is killed."""
     vips = [str(vip.address) for vip in _all_vips(site, node)]
     release = systemd.command((ADDRESSES_SCRIPT, "release", *vips))
     witnessed = keepalived_config.witnessed(site, node) == keepalived_config.vips_of(site, node)
@@ -100,18 +98,18 @@ def _keepalived_drop_in(site: Site, node: Node) -> systemd.Document:
         "Service": {
             "ExecStartPre": [release, systemd.command(prepare_command(site, node))],
             "ExecStart": ["", systemd.command((_KEEPALIVED, "--dont-fork", "--dont-respawn", "--vrrp"))],
-            "ExecStartPost": "-" + systemd.command(("/bin/sh", "-c", _AHEAD)),
+            "ExecStartPost": "-" + systemd.command(("/bin/sh", "-c", _REAL_TIME)),
             "LimitRTTIME": "1s",
             "ExecReload": ["", systemd.command(try_keepalived_command(KEEPALIVED)),
                            "/bin/kill -HUP $MAINPID"],
             "ExecStopPost": release,
             "NotifyAccess": "all",
             "WatchdogSec": site.timers.seconds("vrrp.watchdog_witnessed" if witnessed else "vrrp.watchdog"),
-            "WatchdogSignal": "SIGKILL",   # whoever stands still hears no other
+            "WatchdogSignal": "SIGKILL",   # a stopped process handles no other signal
             "Restart": "always",
             "RestartSec": site.timers.seconds("systemd.restart_delay"),
             "TimeoutStopSec": _STOP_S,
-            "Nice": -20,   # where the kernel refuses it real-time scheduling
+            "Nice": -20,   # in case real-time scheduling is refused
             "OOMScoreAdjust": -500,
         },
     })

@@ -1,7 +1,7 @@
-"""haproxy.cfg of a controller: a section for each listener that the layers asked for.
+"""haproxy.cfg of a controller, with a section for each listener that the layers requested.
 
-Every HAProxy checks every member all the time, so the one that gets a VIP knows already who is alive.
-Source: HAProxy 2.6 configuration manual; section numbers are its.
+Every HAProxy checks every server all the time, so a new VIP holder already knows which are up. Section
+numbers refer to the HAProxy 2.6 configuration manual.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ PEERS_PORT = 10000
 SOCKET = "/run/haproxy/admin.sock"
 ONE_MEMBER_SCRIPT = "/usr/lib/fournines/one_member.lua"
 _PEERS = "controllers"
-_CACHE_QUESTION, _CACHE_ANSWER = b"version\r\n".hex(), "^VERSION "
+_CACHE_REQUEST, _CACHE_RESPONSE = b"version\r\n".hex(), "^VERSION "
 _AMQP_HEADER, _AMQP_ANSWER = "414d515000000901", "^0100"   # "AMQP" 0 0 9 1; a method frame: Connection.Start
 _OLD_WORKERS_END_S = 300
 
@@ -39,9 +39,10 @@ def document(site: Site, node: Node) -> haproxy.Document:
 
 
 def digest(site: Site, node: Node) -> str:
-    """Of all else that is in it, and of what it loads. A HAProxy that runs with it says so as its description
-    (``show info``, 9.3 of the management guide); one whose reload has failed still tells that of the
-    configuration before."""
+    """A hash of the rest of the configuration and of the Lua script.
+
+    HAProxy reports it as its description (``show info``). After a failed reload it still reports the old one.
+    """
     return _digests(site)[node.name]
 
 
@@ -74,14 +75,14 @@ def _global(site: Site, node: Node) -> Iterator[Line]:
            "level", "operator")
     yield ("lua-load", ONE_MEMBER_SCRIPT)
     yield ("localpeer", node.name)
-    # Room for every frontend when all are full, each connection with two descriptors. A process that is full
-    # accepts nobody, not Keepalived's question either: the VIP would go to the next node, which fills up as
-    # well. With a maxconn HAProxy would not start where the machine allows for less.
+    # Two descriptors per connection, with every frontend full. A full process would not accept Keepalived's
+    # check either, so the VIP would move to the next node and fill that too. A global maxconn would keep
+    # HAProxy from starting where the host's limit is lower.
     frontends = len(site.exchange.listeners) + alive.FRONTENDS
     yield ("fd-hard-limit", 2 * spec.connections * frontends)
-    # A worker that a reload has replaced checks nobody any more: its connections must not live on for days.
+    # An old worker runs no health checks after a reload, so its connections must not last for days.
     yield ("hard-stop-after", f"{_OLD_WORKERS_END_S}s")
-    # Checks of three HAProxies that were started together shall not come together.
+    # Keep the checks of HAProxies that started together from arriving together.
     yield ("spread-checks", 5)
 
 
@@ -100,7 +101,7 @@ def _defaults(site: Site) -> Iterator[Line]:
     yield ("timeout", "client", _ms(timers, "haproxy.api.client"))
     yield ("timeout", "server", _ms(timers, "haproxy.api.server"))
     yield ("timeout", "client-fin", _ms(timers, "haproxy.client_fin"))
-    for side in ("clitcpka", "srvtcpka"):   # 4.2: a peer that vanished while nobody was sending
+    for side in ("clitcpka", "srvtcpka"):   # 4.2: detect a dead peer of an idle connection
         yield ("option", side)
         yield (f"{side}-idle", _ms(timers, "tcp.keepalive_time"))
         yield (f"{side}-intvl", _ms(timers, "tcp.keepalive_interval"))
@@ -135,7 +136,7 @@ def _listener(site: Site, listener: Listener) -> Iterator[Line]:
     from_vip = connects_from_vip(site, listener)
     yield from [("source", str(vip.address))] if from_vip else _check(timers, listener)
     checks = () if from_vip else _check_options(timers, listener)
-    yield ("default-server", *checks, *_at_once(listener), *_when_gone(timers))
+    yield ("default-server", *checks, *_maxconn(listener), *_on_failure(timers))
     for number, name in enumerate(listener.members):
         spare = ("backup",) if listener.spread is Spread.ONE_ACTIVE and number else ()
         track = ("track", f"{checked_by(site, listener)}/{name}") if from_vip else ()
@@ -154,11 +155,11 @@ def _checking_backend(site: Site, listener: Listener) -> Iterator[Line]:
 
 
 def _members_running(site: Site, listener: Listener) -> Iterator[Line]:
-    """The same members, each up while it is up there (``track``), with a weight of its own."""
+    """The same servers, which track the listener's health checks but ignore its agent-check weights."""
     yield _RETRY_ON
-    yield from _waiting(listener)
+    yield from _abort_on_close(listener)
     yield from _spread(listener, site.cluster.spec(LoadbalancerSpec) or LoadbalancerSpec())
-    yield ("default-server", *_at_once(listener), *_when_gone(site.timers))
+    yield ("default-server", *_maxconn(listener), *_on_failure(site.timers))
     for name in listener.members:
         yield (*_server(site, listener, name), "track", f"{listener.name}/{name}")
 
@@ -167,21 +168,21 @@ def _http(timers: Timers, listener: Listener) -> Iterator[Line]:
     yield ("timeout", "tunnel", _ms(timers, "haproxy.tunnel.server"))   # a websocket, such as a console
     yield ("option", "httplog")
     yield ("option", "forwardfor")
-    yield from _waiting(listener)
-    # A request may be sent again when no byte of an answer came, but only one that changes nothing: METH_GET
-    # is GET or HEAD (7.4). Connections that failed are tried again whatever the method: nothing was sent.
+    yield from _abort_on_close(listener)
+    # Retry a request that got no response only if it changes nothing: METH_GET is GET or HEAD (7.4). A failed
+    # connect is retried for any method, because nothing was sent.
     yield _RETRY_ON
     again: Line = ("METH_GET",)
     if listener.repeatable_post:
-        # Whose body is still under way when its head is passed on cannot be sent again.
+        # A request can only be retried if its whole body was buffered.
         yield ("option", "http-buffer-request")
         again = (*again, "or", "METH_POST", "{", "path", listener.repeatable_post, "}")
     yield ("http-request", "disable-l7-retry", "unless", *again)
 
 
-def _waiting(listener: Listener) -> Iterator[Line]:
-    """4.2 abortonclose: a request whose client has left gives up its place. Else members work through what
-    nobody waits for, and meanwhile the clients behind it leave too."""
+def _abort_on_close(listener: Listener) -> Iterator[Line]:
+    """4.2 abortonclose: drop a queued request whose client has left. Otherwise the servers work on abandoned
+    requests while the clients behind them time out too."""
     if listener.at_once:
         yield ("option", "abortonclose")
 
@@ -197,7 +198,7 @@ def _tcp(timers: Timers, listener: Listener) -> Iterator[Line]:
 def _check(timers: Timers, listener: Listener) -> Iterator[Line]:
     yield ("timeout", "check", _ms(timers, f"haproxy.{listener.kind}.check"))
     if listener.check_path:
-        # For every answer in plain text oslo.middleware compiles a template: half of what a check costs.
+        # oslo.middleware compiles a template for every plain-text response, which is half of a check's cost.
         accept = "application/json" if listener.kind == "api" else ""
         yield from alive.http_check(listener.check_path, listener.name, accept)
     elif listener.kind == "messaging":
@@ -208,17 +209,18 @@ def _check(timers: Timers, listener: Listener) -> Iterator[Line]:
     elif listener.kind == "cache":
         yield ("option", "tcp-check")
         yield ("tcp-check", "connect")
-        yield ("tcp-check", "send-binary", _CACHE_QUESTION)
-        yield ("tcp-check", "expect", "rstring", _CACHE_ANSWER)
+        yield ("tcp-check", "send-binary", _CACHE_REQUEST)
+        yield ("tcp-check", "expect", "rstring", _CACHE_RESPONSE)
 
 
 def _spread(listener: Listener, spec: LoadbalancerSpec) -> Iterator[Line]:
     if listener.spread is not Spread.ONE_ACTIVE:
         yield ("balance", spec.balance if listener.mode == "http" else listener.spread.value)
         return
-    # One entry for everybody: the member chosen last, known to all HAProxies. It is kept while that member is
-    # up, so nothing moves when an older one returns, nor when the VIP moves. Each new connection takes
-    # room until its member has answered; without room, a new choice would not be noted at all.
+    # A single entry for all clients holds the server that was chosen last, and is shared between the
+    # HAProxies. It stays while that server is up, so nothing moves when another returns or the VIP moves.
+    # Each new connection occupies a slot until its server responds, and a full table would not record a new
+    # choice.
     yield ("stick-table", "type", "integer", "size", 2 * spec.connections, "nopurge", "peers", _PEERS)
     yield ("stick", "on", "int(1)")
 
@@ -229,24 +231,24 @@ def _check_options(timers: Timers, listener: Listener) -> Line:
     return ("check", *port,
             "inter", _ms(timers, f"{kind}.inter"), "fastinter", _ms(timers, f"{kind}.fastinter"),
             "downinter", _ms(timers, f"{kind}.downinter"), "fall", timers.count(f"{kind}.fall"),
-            "rise", timers.count(f"{kind}.rise"), *_errand_options(timers, listener))
+            "rise", timers.count(f"{kind}.rise"), *_agent_check(timers, listener))
 
 
-def _errand_options(timers: Timers, listener: Listener) -> Line:
-    """5.2 agent-check: the answer is a weight, and what is under way at a member of weight 0 goes on. An
-    agent that is gone changes nothing."""
+def _agent_check(timers: Timers, listener: Listener) -> Line:
+    """5.2 agent-check: the agent returns a weight. Requests in flight continue at weight 0, and an
+    unreachable agent changes nothing."""
     if not listener.errand_port:
         return ()
     return ("agent-check", "agent-port", listener.errand_port,
             "agent-inter", _ms(timers, f"haproxy.{listener.kind}.inter"), "agent-send", f"{listener.name}\n")
 
 
-def _at_once(listener: Listener) -> Line:
-    """5.2 maxconn: in HTTP mode a number of requests. Checks are not among them."""
+def _maxconn(listener: Listener) -> Line:
+    """5.2 maxconn: in HTTP mode it limits requests. Health checks do not count."""
     return ("maxconn", listener.at_once) if listener.at_once else ()
 
 
-def _when_gone(timers: Timers) -> Line:
+def _on_failure(timers: Timers) -> Line:
     return ("on-marked-down", "shutdown-sessions", *_user_timeout(timers))
 
 

@@ -1,4 +1,4 @@
-"""What HAProxy and Keepalived say of themselves, who holds each VIP, and what must hold of them together."""
+"""Probes and invariants for HAProxy, Keepalived and the VIPs."""
 
 from __future__ import annotations
 
@@ -29,26 +29,28 @@ from fournines.layers.loadbalancer import haproxy_config, keepalived_config
 from fournines.layers.loadbalancer.keepalived_config import instance_vips
 
 HAPROXY, VIPS, VRRP = "loadbalancer.haproxy", "loadbalancer.vips", "loadbalancer.vrrp"
-# 9.3 of HAProxy's management guide; of every proxy, only servers.
+# HAProxy's management guide, 9.3. The statistics cover only servers.
 _ITSELF, _SERVERS = "show info", "show stat -1 4 -1"
 
 
 @dataclass(frozen=True, slots=True)
 class Balancer:
-    """What one HAProxy sees. ``down``: members, as ``listener/member``, that it gives nothing to, or only for
-    want of one that serves; ``empty``: listeners without any member; ``active``: listener -> the member that
-    gets everything, or empty; ``unknown``: listeners that its running configuration does not have;
-    ``configuration``: the digest of that (``haproxy_config.digest``), empty where it is none of ours."""
+    """The state of one HAProxy."""
 
     down: tuple[str, ...]
+    """Servers, as ``listener/member``, that are down or have weight 0."""
     empty: tuple[str, ...]
+    """Listeners with no server up."""
     active: Mapping[str, str]
+    """For each single-server listener, the server in use, or empty."""
     unknown: tuple[str, ...] = ()
+    """Listeners that the running configuration lacks."""
     configuration: str = ""
+    """The running configuration's ``haproxy_config.digest``, or empty if Fournines did not write it."""
 
 
 def parse_haproxy(reply: JsonValue, listeners: Sequence[Listener]) -> Balancer:
-    """The answers to ``show info``, ``show stat`` and, for each listener with one writer, ``show table``."""
+    """Parse the output of ``show info``, ``show stat`` and one ``show table`` per single-server listener."""
     answer = UnixAsk.answer(reply).decode("utf-8", "replace")
     itself, found, rest = answer.partition("# pxname,")
     if not found:
@@ -73,19 +75,19 @@ def parse_haproxy(reply: JsonValue, listeners: Sequence[Listener]) -> Balancer:
 
 
 def _configuration(itself: str) -> str:
-    """The digest that its configuration gives it as its description."""
+    """The digest in the description."""
     found = re.search(r"^description: configuration (\w+)$", itself, re.MULTILINE)
     return found[1] if found else ""
 
 
 def _entry(table: str) -> str:
-    """The member that a stick table with one entry points to; empty while nobody has connected."""
+    """The server in a single-entry stick table. Empty until a client has connected."""
     found = re.search(r"\bserver_key=(\S+)", table)
     return found[1] if found else ""
 
 
 def _active(listener: Listener, chosen: str, up: Mapping[tuple[str, str], bool]) -> str:
-    """As HAProxy routes the next connection: the chosen member while it is up, else the first that is."""
+    """Where the next connection goes: the chosen server if it is up, else the first that is."""
     alive = [member for member in listener.members if up.get((listener.name, member))]
     return chosen if chosen in alive else next(iter(alive), "")
 
@@ -100,12 +102,12 @@ def parse_addresses(reply: JsonValue, vips: Mapping[str, Vip]) -> tuple[str, ...
 
 
 def parse_vrrp(reply: JsonValue) -> str:
-    """MASTER, BACKUP or FAULT, as Keepalived last noted it."""
-    return noted(reply, "Keepalived does not run, or has not reached a state yet")
+    """MASTER, BACKUP or FAULT, as Keepalived last recorded it."""
+    return noted(reply, "Keepalived is not running, or has no VRRP state yet")
 
 
 def noted(reply: JsonValue, missing: str) -> str:
-    """The line in a file under /run. Raises Unreadable with ``missing`` where there is none."""
+    """The line in a state file. Raises Unreadable with ``missing`` if there is no file."""
     content = reply.get("content") if isinstance(reply, dict) else None
     if not isinstance(content, str):
         raise Unreadable(missing)
@@ -113,7 +115,7 @@ def noted(reply: JsonValue, missing: str) -> str:
 
 
 def probes(site: Site) -> tuple[Probe, ...]:
-    """Three cheap questions to each controller, and one more for each further VIP."""
+    """Two cheap probes per controller, and one for each VRRP instance."""
     listeners = site.exchange.listeners
     tables = [f"show table {each.name}" for each in listeners if each.spread is Spread.ONE_ACTIVE]
     question = f"{';'.join((_ITSELF, _SERVERS, *tables))}\n".encode()
@@ -141,14 +143,15 @@ def holds(vip: str) -> Predicate:
 
 
 def takes_part(site: Site, node_vips: Sequence[str]) -> Predicate:
-    """Keepalived runs here and would take these VIPs over, or has them."""
+    """Keepalived runs on the node and is master or backup for these VIPs."""
     return All(tuple(Fact(f"{VRRP}.{vip}", test=Test.IN, wanted=("MASTER", "BACKUP")) for vip in node_vips))
 
 
 @dataclass(frozen=True, slots=True)
 class RunsWith:
-    """The HAProxy of the judged node runs with the configuration that is written for it; ``wanted`` maps node
-    to digest. That it answers does not say so: a reload that fails leaves the process of before in place."""
+    """The node's HAProxy runs its desired configuration. ``wanted`` maps node to digest.
+
+    A response alone does not show that, because a failed reload leaves the old process running."""
 
     wanted: Mapping[str, str]
 
@@ -156,22 +159,22 @@ class RunsWith:
         inner = Fact(HAPROXY, "configuration", wanted=self.wanted[node]).judge(snapshot, node)
         if inner.truth is None:
             return inner
-        which = "the wanted" if inner.truth else "another"
-        return Judgement(inner.truth, f"{node}: HAProxy runs with {which} configuration", inner.consulted)
+        which = "the desired" if inner.truth else "another"
+        return Judgement(inner.truth, f"{node}: HAProxy runs {which} configuration", inner.consulted)
 
     def __str__(self) -> str:
-        return "HAProxy runs with the wanted configuration"
+        return "HAProxy runs the desired configuration"
 
 
 def runs_with_wanted(site: Site) -> RunsWith:
-    """Every HAProxy with its own."""
+    """Each HAProxy runs the configuration that is rendered for its node."""
     return RunsWith({node.name: haproxy_config.digest(site, node) for node in site.cluster.controllers})
 
 
 @dataclass(frozen=True, slots=True)
 class RoutedByHolder:
-    """The judged node is where the HAProxy of the VIP's holder sends ``listener``; unknown while nobody, or
-    more than one node, holds the VIP."""
+    """The VIP holder's HAProxy sends ``listener`` to this node. Unknown unless there is exactly one holder.
+    """
 
     listener: Listener
     holders: tuple[str, ...]
@@ -189,10 +192,10 @@ class RoutedByHolder:
 
 @dataclass(frozen=True, slots=True)
 class Balanced:
-    """Every HAProxy that runs gives requests to the judged node again. A check or two after a member answers
-    its own health page, that is: whoever touches the next member sooner leaves clients with one less.
+    """Every running HAProxy sends requests to this node again.
 
-    A HAProxy that does not run yet, or not yet with this listener, has nothing to say."""
+    That happens a check or two after the node itself is healthy. Restarting the next node sooner would leave
+    clients one server short. A HAProxy that is not running, or lacks the listener, is ignored."""
 
     listener: str
     balancers: tuple[str, ...]
@@ -203,7 +206,7 @@ class Balanced:
         for truth in (False, None):
             if because := "; ".join(item.because for item in seen if item.truth is truth):
                 return Judgement(truth, because, consulted)
-        return Judgement(True, f"every HAProxy gives {self.listener} to {node}", consulted)
+        return Judgement(True, f"every HAProxy sends {self.listener} to {node}", consulted)
 
     def _seen_by(self, snapshot: Snapshot, balancer: str, node: str) -> Judgement:
         view = snapshot.value(balancer, HAPROXY)
@@ -213,20 +216,20 @@ class Balanced:
                              ((balancer, HAPROXY, str(view)),))
         member = f"{self.listener}/{node}"
         down = member in view.down and self.listener not in view.unknown
-        return Judgement(not down, f"{balancer}: HAProxy holds {member} for down",
+        return Judgement(not down, f"{balancer}: HAProxy has {member} marked down",
                          ((balancer, f"{HAPROXY}.down", str(view.down)),))
 
     def __str__(self) -> str:
-        return f"every HAProxy gives {self.listener} to it"
+        return f"every HAProxy sends {self.listener} to it"
 
 
 def gates(site: Site) -> dict[str, Predicate]:
-    """A member of a listener is back when every HAProxy has taken it back."""
+    """A restarted server is back when every HAProxy has marked it up."""
     return {each.unit: Balanced(each.name, site.controllers) for each in site.exchange.listeners if each.unit}
 
 
 def seats(site: Site) -> tuple[Seat, ...]:
-    """Who holds each VIP, and who gets everything of each listener that has one active member."""
+    """The holder of each VIP, and the active server of each single-server listener."""
     single = [each for each in site.exchange.listeners if each.spread is Spread.ONE_ACTIVE]
     return (*(Seat(f"vip {name}", holds(name), holders(site, name)) for name in site.free_vips),
             *(Seat(f"{each.name} {'writer' if each.kind == 'database' else 'in use'}",
@@ -234,7 +237,7 @@ def seats(site: Site) -> tuple[Seat, ...]:
 
 
 def members(site: Site) -> Members:
-    """One is enough: each can carry everything."""
+    """One controller can carry all traffic."""
     vips = tuple(instance_vips(site))
     well = All((Answers(HAPROXY), takes_part(site, vips)))
     return Members("loadbalancer", well, site.controllers, needs=1)
@@ -249,17 +252,17 @@ def _together(site: Site) -> tuple[Invariant, ...]:
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
-    """What ``verify`` judges."""
+    """What ``verify`` checks."""
     vips, names = site.free_vips, site.controllers
     one_holder = (Invariant(
         f"exactly one node holds the address {vip.name} ({vip.address})",
         OnExactly(1, site.controllers, holds(vip.name)),
-        "nobody: see journalctl -u keepalived on the controllers; several: restart keepalived on those that "
-        "should not have it") for vip in vips.values())
+        "if none does, see journalctl -u keepalived on the controllers; if several do, restart keepalived on "
+        "all but one") for vip in vips.values())
     ready = (Invariant(
-        f"every controller would take the address {name} over",
+        f"every controller is ready to take over the address {name}",
         OnEvery(holders(site, name), takes_part(site, (name,))),
-        "its Keepalived does not run, or HAProxy does not answer there: systemctl status keepalived haproxy")
+        "Keepalived is not running there, or HAProxy does not respond: systemctl status keepalived haproxy")
         for name in instance_vips(site))
     agreed = (Invariant(
         f"all HAProxies send {each.name} to the same member", Agree(names, HAPROXY, f"active.{each.name}"),
@@ -268,8 +271,8 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
     return (
         *one_holder, *ready, *_together(site),
         Invariant("every HAProxy sees every member up", OnEvery(names, Fact(HAPROXY, "down", wanted=())),
-                  "look at the service that is down, then at the network between it and that HAProxy"),
-        Invariant("no listener is without a member", OnEvery(names, Fact(HAPROXY, "empty", wanted=())),
+                  "check the service that is down, then the network between it and that HAProxy"),
+        Invariant("every listener has a member that is up", OnEvery(names, Fact(HAPROXY, "empty", wanted=())),
                   "start the service behind it: fournines apply"),
         *agreed,
     )

@@ -2,8 +2,9 @@
 
 The public VIP has no instance of its own. It moves with the service VIP, because a controller that is cut off
 from the management network could accept public requests but not serve them.
-Nobody starts as master and nobody takes a VIP back: a VIP moves only when its holder is gone or cannot serve.
-Source: keepalived.conf(5) of 2.2.7.
+
+No node starts as master or takes a VIP back, so a VIP moves only when its holder fails. Source:
+keepalived.conf(5) of 2.2.7.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ def document(site: Site, node: Node) -> keepalived.Document:
             ("router_id", node.name), ("vrrp_version", 3),
             "enable_script_security", ("script_user", *_SCRIPT_USER),
             ("vrrp_garp_master_delay", 1), ("vrrp_garp_master_repeat", 3),
-            # Neighbours that were cut off while the VIP moved learn of it once they are back.
+            # Repeated, for neighbours that were cut off while the VIP moved.
             ("vrrp_garp_master_refresh", 5), ("vrrp_garp_master_refresh_repeat", 1)]),
         block("vrrp_script", _SCRIPT, [
             ("script", ALIVE_SCRIPT),
@@ -40,7 +41,7 @@ def document(site: Site, node: Node) -> keepalived.Document:
             "init_fail"]),                     # no VIP before HAProxy has answered
         *(block("track_file", f"{vip.name}_aside", [
             ("file", f"{WITNESS_NOTES}/{vip.name}.aside"),
-            ("weight", 0)])                    # anything but 0 in it is a fault; no file is none
+            ("weight", 0)])                    # any value but 0 is a fault; a missing file is not
           for vip in witnessed(site, node)),
         *(_instance(site, node, vip, routers[vip.name]) for vip in vips_of(site, node)))
 
@@ -68,12 +69,12 @@ def peers_of(site: Site, node: Node, vip: Vip) -> tuple[Node, ...]:
 
 
 def witnessed(site: Site, node: Node) -> tuple[Vip, ...]:
-    """The VIPs of ``node`` about which there is a majority to be asked."""
+    """The VIPs of ``node`` that at least three controllers can hold, so that there is a majority."""
     return tuple(vip for vip in vips_of(site, node) if len(peers_of(site, node, vip)) > 1)
 
 
 def interface_file(network: str) -> str:
-    """Where a node says, when Keepalived starts, which of its interfaces that network is on."""
+    """The file that names the node's interface in a network. It is written when Keepalived starts."""
     return f"/run/fournines/interfaces/{network}.conf"
 
 
@@ -83,7 +84,7 @@ def device_file(network: str) -> str:
 
 
 def router_ids(vips: Sequence[Vip]) -> dict[str, int]:
-    """VIP name -> VRRP router id (1 to 255): the last byte of the address, or the next that is free."""
+    """The VRRP router id (1 to 255) by VIP name: the address's last byte, or the next free number."""
     taken: dict[str, int] = {}
     for vip in vips:
         wanted = vip.address.packed[-1] or 255
@@ -107,7 +108,7 @@ def _instance(site: Site, node: Node, vip: Vip, router_id: int) -> Block:
         block("unicast_peer", "", peers),
         block("virtual_ipaddress", "", [_address(site, vip)]),
         *(item for follower in followers(site, vip) for item in _follower(site, follower)),
-        "promote_secondaries",                 # where it is the primary after all, no other goes with it
+        "promote_secondaries",                 # if it is the primary address, keep the others
         block("track_script", "", [_SCRIPT]), *aside,
         ("notify", STATE_SCRIPT, "root", "root")])
 

@@ -1,6 +1,6 @@
-"""How HAProxy and Keepalived are started and changed: what one would refuse never takes its file's place.
+"""Start and reload HAProxy and Keepalived. An invalid configuration never replaces a working one.
 
-The files of a running member are replaced at the moment of its reload, and that waits for the checks here.
+A running service's files are replaced at its reload, which waits for the checks here.
 """
 
 from __future__ import annotations
@@ -28,29 +28,29 @@ _CHECK_S, _READY_S = 20.0, 30.0
 
 @dataclass(frozen=True, slots=True)
 class Configurations:
-    """SHA-256 of the files in place; empty where there is none."""
+    """The SHA-256 of the installed files, or empty for a missing one."""
 
     haproxy: str
     keepalived: str
 
 
 def parse_configurations(reply: JsonValue) -> Configurations:
-    """From the facts of the two files."""
+    """Parse the facts of the two files."""
     if not isinstance(reply, dict):
-        raise Unreadable("no table of files")
+        raise Unreadable("the reply has no file facts")
     facts = [reply.get(path) for path in (artifacts.HAPROXY, artifacts.KEEPALIVED)]
     return Configurations(*(str(each["sha256"]) if isinstance(each, dict) else "" for each in facts))
 
 
 def probe(site: Site) -> Probe:
-    """Which configurations are in place."""
+    """Which configurations are installed."""
     return Probe(CONFIGURATIONS, {name: FileFacts((artifacts.HAPROXY, artifacts.KEEPALIVED))
                                   for name in site.controllers}, parse_configurations)
 
 
 @dataclass(frozen=True, slots=True)
 class InPlace:
-    """The node has its configuration already, so it was checked before; ``wanted`` maps node to SHA-256."""
+    """The configuration is already installed, so it was checked before. ``wanted`` maps node to SHA-256."""
 
     program: str
     wanted: Mapping[str, str]
@@ -59,15 +59,15 @@ class InPlace:
         inner = Fact(CONFIGURATIONS, self.program, wanted=self.wanted[node]).judge(snapshot, node)
         if inner.truth is None:
             return inner
-        what = "is in place already" if inner.truth else "is a new one"
+        what = "is already installed" if inner.truth else "is new"
         return Judgement(inner.truth, f"{node}: the configuration of {self.program} {what}", inner.consulted)
 
     def __str__(self) -> str:
-        return f"the configuration of {self.program} is in place"
+        return f"the configuration of {self.program} is installed"
 
 
 def steps(site: Site) -> tuple[Step, ...]:
-    """Both programs read their next configuration before it is theirs."""
+    """Each program validates its new configuration before it is installed."""
     nodes = site.cluster.controllers
     haproxy = artifacts.haproxy_texts(site)
     keepalived = {node.name: artifacts.keepalived_text(site, node) for node in nodes}
@@ -75,11 +75,11 @@ def steps(site: Site) -> tuple[Step, ...]:
         Step(_HAPROXY_ACCEPTS, On.EACH,
              {name: (Run(("haproxy", "-c", "-f", "/dev/stdin"), stdin=text, timeout_s=_CHECK_S),)
               for name, text in haproxy.items()},
-             why="a configuration that HAProxy refuses must not take the place of one that works",
+             why="an invalid HAProxy configuration must not replace a working one",
              unless=_haproxy_in_place(site)),
         Step(_KEEPALIVED_ACCEPTS, On.EACH,
              {node.name: _try_keepalived(site, node, keepalived[node.name]) for node in nodes},
-             why="a configuration that Keepalived refuses must not take the place of one that works",
+             why="an invalid Keepalived configuration must not replace a working one",
              unless=InPlace("keepalived", _hashes(keepalived))),
     )
 
@@ -89,12 +89,12 @@ def _haproxy_in_place(site: Site) -> InPlace:
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
-    """A file that is not in place yet is a matter of the next apply, and not of HAProxy."""
+    """Only an installed file must be running. One that is not installed yet is left to the next apply."""
     runs = Either((Not(_haproxy_in_place(site)), health.runs_with_wanted(site)))
     return (Invariant(
-        "every HAProxy runs with the configuration that was written", OnEvery(site.controllers, runs),
-        f"journalctl -u {artifacts.HAPROXY_UNIT} on it says why not (an address that somebody else has, for "
-        "one): it would not start again; then: fournines apply, which reloads it"),)
+        "every HAProxy runs its installed configuration", OnEvery(site.controllers, runs),
+        f"its reload failed, and a restart would fail too: see journalctl -u {artifacts.HAPROXY_UNIT} there "
+        "(for example, an address in use), fix the cause, then run fournines apply"),)
 
 
 def _hashes(texts: Mapping[str, str]) -> dict[str, str]:
@@ -102,14 +102,14 @@ def _hashes(texts: Mapping[str, str]) -> dict[str, str]:
 
 
 def _try_keepalived(site: Site, node: Node, text: str) -> tuple[Request, ...]:
-    """It checks nothing but regular files, and reports success for anything else."""
+    """Keepalived tests only regular files, and reports success for anything else."""
     return (WriteFile(_CANDIDATE, text.encode()), Run(artifacts.prepare_command(site, node)),
             Run(artifacts.try_keepalived_command(_CANDIDATE), timeout_s=_CHECK_S),
             RemoveFile(_CANDIDATE))
 
 
 def services(site: Site) -> tuple[Service, ...]:
-    """HAProxy first: Keepalived takes no VIP where it does not answer."""
+    """HAProxy starts first, because Keepalived takes no VIP until it responds."""
     names = site.controllers
     balances, takes_part = Answers(health.HAPROXY), health.takes_part(site, tuple(instance_vips(site)))
     return (

@@ -12,10 +12,9 @@ from fournines.cluster.notation import Wrong
 class LoadbalancerSpec:
     """HAProxy on every controller, and Keepalived, which keeps each VIP on exactly one of them.
 
-    connections: how many clients of each listener one HAProxy serves at a time; further ones wait.
-    balance: which member of an API gets the next request. With leastconn one that hangs gets one and no more;
-    with roundrobin its share until its check fails, with source whatever comes from the same clients.
-    """
+    connections: the limit of concurrent clients per listener and HAProxy. Further clients wait.
+    balance: how API requests are distributed. With leastconn a hung server gets only one request. With
+    roundrobin it gets its share until its check fails, and with source all requests of its clients."""
 
     connections: int = 4000
     balance: Literal["leastconn", "roundrobin", "source"] = "leastconn"

@@ -1,6 +1,6 @@
-"""The witness beside each Keepalived (``node/vip_witness.py``): its files and unit, and what must hold of it.
+"""The VRRP quorum daemon beside each Keepalived (``node/vip_witness.py``): files, unit and invariant.
 
-Only for VIPs that three or more controllers can hold: of two, neither is a majority.
+It runs only for VIPs that three or more controllers can hold, because one of two is no majority.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ _READY_S = 30.0
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
-    """None where the node has no witness."""
+    """The daemon's files, if it runs on the node."""
     if not witnessed(site, node):
         return ()
     return (NodeFile(SETTINGS, settings_text(site, node).encode()),
@@ -44,8 +44,8 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 
 
 def settings_text(site: Site, node: Node) -> str:
-    """JSON. Reports go over management and replication, so that one cable silences nobody; ``links`` maps the
-    node's address in each to those of its peers, and these to their names."""
+    """The daemon's settings as JSON. Reports use both management and replication, so one failed link silences
+    no node. ``links`` maps each local address to the peers' addresses and names."""
     vips, routers = witnessed(site, node), router_ids(tuple(instance_vips(site).values()))
     links: dict[str, dict[str, str]] = {}
     for peer in (peer for vip in vips for peer in peers_of(site, node, vip)):
@@ -64,7 +64,8 @@ def settings_text(site: Site, node: Node) -> str:
 
 
 def _unit(site: Site) -> systemd.Document:
-    """However it ends, its notes go with it, and Keepalived is free. Their folder stays: that is watched."""
+    """However it ends, its state files are removed, which releases Keepalived. The directory stays, because
+    Keepalived watches it."""
     return systemd.document({
         "Unit": {"Description": "Makes Keepalived stand aside where a VIP would have two owners",
                  "Wants": "network-online.target", "After": "network-online.target",
@@ -85,25 +86,26 @@ def _unit(site: Site) -> systemd.Document:
 
 
 def services(site: Site) -> tuple[Service, ...]:
-    """Nothing waits for it, and it waits for nothing."""
+    """The daemon has no dependencies, and nothing depends on it."""
     nodes = _nodes(site)
     ready = Gate(Answers(UNHEARD), _READY_S)
     return (Service(UNIT, nodes, (SETTINGS, _UNIT_FILE, SCRIPT), ready),) if nodes else ()
 
 
 def probes(site: Site) -> tuple[Probe, ...]:
-    """The peers that each does not count."""
+    """The peers that each daemon has not heard from."""
     asked = {name: ReadFile(f"{WITNESS_NOTES}/unheard") for name in _nodes(site)}
-    probe = Probe(UNHEARD, asked, lambda reply: tuple(noted(reply, "the witness does not run").split()))
+    probe = Probe(UNHEARD, asked, lambda reply: tuple(noted(reply, "the VRRP quorum daemon is not "
+                                                            "running").split()))
     return (probe,) if asked else ()
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
-    """Witnesses that do not hear each other harm nobody, and protect nobody: only this tells."""
+    """Daemons that cannot hear each other do no harm and give no protection. Only this reveals it."""
     nodes = _nodes(site)
     return (Invariant(
-        "the witnesses of the addresses hear each other", OnEvery(nodes, Fact(UNHEARD, wanted=())),
-        f"systemctl status {UNIT}; where all run, let UDP port {PORT} pass between the controllers"),
+        "the VRRP quorum daemons hear each other", OnEvery(nodes, Fact(UNHEARD, wanted=())),
+        f"systemctl status {UNIT}; if all run, allow UDP port {PORT} between the controllers"),
     ) if nodes else ()
 
 

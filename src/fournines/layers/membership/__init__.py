@@ -1,6 +1,6 @@
-"""Membership: Corosync says who is there, Pacemaker runs what may run only once, fencing makes sure of it.
+"""Corosync tracks the members, and Pacemaker with fencing runs what must run only once.
 
-Other layers ask for resources in their ``Exchange``; the one configuration that Pacemaker gets is made here.
+Other layers request resources in their ``Exchange``. This layer combines them into one configuration.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The answers of Corosync and Pacemaker as values: what their tools print, typed."""
+"""Parse the output of Corosync's and Pacemaker's tools."""
 
 from __future__ import annotations
 
@@ -26,21 +26,22 @@ CONFIGURATION, FENCING, VERIFIED = ("membership.configuration", "membership.fenc
 
 
 class Vote(StrEnum):
-    """What a member has of the arbitrator's vote."""
+    """The state of the arbitrator's vote on a member."""
 
     GIVEN = "given"
     WITHHELD = "withheld"
-    NOT_ASKED = "not asked"   # no quorum device runs there, whether or not Corosync is told of one
+    NOT_ASKED = "not asked"   # no quorum device runs there, whether or not one is configured
 
 
 @dataclass(frozen=True, slots=True)
 class Quorum:
-    """Votes as this node counts them; ``needed`` are enough."""
+    """The votes as this node counts them."""
 
     quorate: bool
     expected: int
     votes: int
     needed: int
+    """The quorum."""
     arbitrator: Vote = Vote.NOT_ASKED
 
     @property
@@ -51,14 +52,15 @@ class Quorum:
 
 @dataclass(frozen=True, slots=True)
 class Arbitrator:
-    """What it says of itself: how many members are connected to it."""
+    """The state of corosync-qnetd."""
 
     members: int
+    """The number of connected members."""
 
 
 @dataclass(frozen=True, slots=True)
 class Sbd:
-    """What guards a member by its watchdog."""
+    """The state of sbd.service."""
 
     enabled: bool
     running: bool
@@ -66,57 +68,65 @@ class Sbd:
 
 @dataclass(frozen=True, slots=True)
 class Links:
-    """This node's links to the others: how many are connected, and in words those that are not."""
+    """This node's Corosync links."""
 
     connected: int
     broken: tuple[str, ...]
+    """A description of each link that is down."""
 
 
 @dataclass(frozen=True, slots=True)
 class Pacemaker:
-    """The cluster as this node sees it. ``nodes`` maps name to online, standby, maintenance, pending, offline
-    or unclean (lost, and not fenced yet). ``failures`` are actions that failed and are remembered;
-    ``barred`` are resources that failed so often on a node that they may not run there; ``fenced`` maps a
-    node to when it was last fenced, in seconds since the epoch. With ``maintenance``, that of the whole
-    cluster, Pacemaker starts, stops and recovers nothing; ``unmanaged`` are resources that it leaves be."""
+    """The cluster as this node sees it."""
 
     quorate: bool
     dc: str
     nodes: Mapping[str, str]
+    """By name: online, standby, maintenance, pending, offline, or unclean (lost and not yet fenced)."""
     failures: tuple[str, ...]
+    """The recorded failed actions."""
     barred: tuple[str, ...]
+    """Resources that reached their migration threshold on a node."""
     fenced: Mapping[str, float]
+    """When each node was last fenced, in seconds since the epoch."""
     maintenance: bool = False
+    """The cluster is in maintenance mode, so Pacemaker starts, stops and recovers nothing."""
     unmanaged: tuple[str, ...] = ()
+    """Resources that Pacemaker does not manage."""
 
 
 @dataclass(frozen=True, slots=True)
 class Difference:
-    """What differs from the wanted configuration, early or whole, and what Pacemaker would do about it.
-    ``digest`` is of the node's own copy of the configuration in force, with what others wrote into it."""
+    """How the running configuration differs from the desired one."""
 
     early: tuple[str, ...]
+    """Differences from the configuration without the services."""
     whole: tuple[str, ...]
+    """Differences from the complete configuration."""
     preview: tuple[str, ...]
+    """What Pacemaker would do after the change."""
     digest: str = ""
+    """A hash of this node's copy, including what other tools wrote."""
 
     def of(self, which: str) -> tuple[str, ...]:
-        """What differs from that one. A cluster that has the whole has the early too."""
+        """The differences from ``early`` or ``whole``. A cluster that has the whole has the early part too.
+        """
         return () if which == "early" and not self.whole else getattr(self, which)
 
 
 @dataclass(frozen=True, slots=True)
 class Proofs:
-    """Device -> the digest of what it was told when it last answered this node, and when that was in seconds
-    since the epoch."""
+    """The last successful fencing tests on this node, by device."""
 
     digests: Mapping[str, str] = field(default_factory=dict)
+    """The digest of the parameters that were tested."""
     at_s: Mapping[str, float] = field(default_factory=dict)
+    """The time, in seconds since the epoch."""
 
 
 @dataclass(frozen=True, slots=True)
 class Verified:
-    """What ``crm_verify`` says of the configuration in force."""
+    """The result of ``crm_verify`` for the running configuration."""
 
     clean: bool
     said: str
@@ -143,8 +153,7 @@ def parse_quorum(reply: JsonValue) -> Quorum:
 
 
 def _vote(text: str) -> Vote:
-    """The column ``Qdevice`` of this node's own line: A and V where it is alive and votes; NR where nobody
-    has registered."""
+    """Parse the ``Qdevice`` column of this node's line: A is alive, V is voting, NR is not registered."""
     own = next((line.split() for line in text.splitlines() if line.rstrip().endswith("(local)")), [])
     flags = own[2].split(",") if len(own) >= 5 else []
     if "A" in flags and "V" in flags:
@@ -153,8 +162,7 @@ def _vote(text: str) -> Vote:
 
 
 def parse_device(reply: JsonValue) -> bool:
-    """Whether the Corosync that runs is told of a quorum device: from ``corosync-cmapctl -g`` of its
-    model."""
+    """Whether the running Corosync has a quorum device configured, from ``corosync-cmapctl -g``."""
     if isinstance(reply, dict) and reply.get("rc") == 0:
         return True
     said = _printed(reply, "stderr").strip()
@@ -172,12 +180,12 @@ def parse_arbitrator(reply: JsonValue) -> Arbitrator:
 
 
 def parse_present(reply: JsonValue) -> bool:
-    """From ``test``, or ``fping`` of one host: by its exit code."""
+    """Whether ``test``, or ``fping`` of one host, succeeded."""
     return isinstance(reply, dict) and reply.get("rc") == 0
 
 
 def parse_sbd(reply: JsonValue) -> Sbd:
-    """Of the only unit that was asked for."""
+    """Parse the facts of a single unit."""
     facts = next(iter(reply.values()), None) if isinstance(reply, dict) else None
     if not isinstance(facts, dict):
         raise Unreadable("no unit")
@@ -185,7 +193,7 @@ def parse_sbd(reply: JsonValue) -> Sbd:
 
 
 def parse_digest(reply: JsonValue) -> str:
-    """The SHA-256 of the only file that was asked for; empty where there is none."""
+    """The SHA-256 of a single file, or empty if it is missing."""
     facts = next(iter(reply.values()), None) if isinstance(reply, dict) else None
     return str(facts["sha256"]) if isinstance(facts, dict) else ""
 
@@ -212,10 +220,11 @@ def _monitor(reply: JsonValue) -> etree._Element:
     try:
         root = etree.fromstring(_printed(reply).encode(), etree.XMLParser(resolve_entities=False))
     except etree.XMLSyntaxError:
-        raise Unreadable("not the XML of crm_mon") from None
+        raise Unreadable("the output of crm_mon is not XML") from None
     status = root.find("status")
     if status is None or status.get("code") != "0":
-        raise Unreadable("Pacemaker does not run" if status is None else f"crm_mon: {status.get('message')}")
+        raise Unreadable("Pacemaker is not "
+                         "running" if status is None else f"crm_mon: {status.get('message')}")
     return root
 
 
@@ -255,7 +264,7 @@ def parse_pacemaker(reply: JsonValue) -> Pacemaker:
 
 
 def _unmanaged(root: etree._Element) -> tuple[str, ...]:
-    """Each once, without the number of an instance."""
+    """The unmanaged resources, each once and without clone instance numbers."""
     return tuple(dict.fromkeys((each.get("id") or "").partition(":")[0]
                                for each in root.iterfind("resources//resource")
                                if each.get("managed") == "false"))
@@ -284,7 +293,7 @@ def _fenced(root: etree._Element) -> dict[str, float]:
 
 
 def parse_placements(reply: JsonValue) -> Placements:
-    """From the same."""
+    """From ``crm_mon --output-as=xml``."""
     root = _monitor(reply)
     nodes = _nodes(root)
     return Placements(
@@ -308,7 +317,7 @@ def _placed(root: etree._Element) -> Iterator[Placed]:
 def _json(reply: JsonValue) -> dict[str, object]:
     found = json.loads(_printed(reply))
     if not isinstance(found, dict):
-        raise Unreadable("no table")
+        raise Unreadable("the output is not a JSON object")
     return found
 
 

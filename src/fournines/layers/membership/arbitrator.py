@@ -1,8 +1,8 @@
-"""The arbitrator: one vote more, given to one side when members lose each other (Corosync's quorum device).
+"""The arbitrator: Corosync's quorum device, which gives one extra vote to one side of a partition.
 
-``corosync-qnetd`` runs on a node that runs nothing else, or on a machine of others; ``corosync-qdevice`` on
-each member keeps asking it. Both prove by certificates who they are. Sources: corosync-qdevice(8),
-corosync-qnetd(8), and their certutil scripts.
+``corosync-qnetd`` runs on a dedicated node or on an external host. ``corosync-qdevice`` on each member
+connects to it, and both authenticate with certificates. Sources: corosync-qdevice(8), corosync-qnetd(8) and
+their certutil scripts.
 """
 
 from __future__ import annotations
@@ -33,25 +33,24 @@ PACKAGES = ("corosync-qnetd", "libnss3-tools", "openssl")
 BUNDLE = "/etc/fournines/arbitrator.pem"
 IMPORT_SCRIPT = "/usr/lib/fournines/import_certificates.py"
 NSS = {"arbitrator": "/etc/corosync/qnetd/nssdb", "member": "/etc/corosync/qdevice/net/nssdb"}
-"""Where each has its key and certificates; beside them is a note of ours."""
+"""The NSS database of each role. It also holds our marker file."""
 NOTES = {role: f"{database}/fournines" for role, database in NSS.items()}
 OWN_SECRET, GIVEN_SECRET = "membership.arbitrator", "arbitrator.certificate"   # in the secret store
 GIVE_ARBITRATOR = "membership: give the arbitrator its certificate"
 GIVE_MEMBERS = "membership: give the members their certificate for the arbitrator"
 LET_GO = "membership: ask the arbitrator no more"
-BOOT = "membership.quorum_device"   # whether systemd starts the client of an arbitrator of before
+BOOT = "membership.quorum_device"   # whether a removed arbitrator's client is still enabled
 START_QNETD, START_QDEVICE = f"membership: start {QNETD_UNIT}", f"membership: start {QDEVICE_UNIT}"
 VOTED = Fact(QUORUM, "arbitrator", Test.EQ, Vote.GIVEN)
-# One member may be away: the votes that are left are enough, with an arbitrator or while one is taken out. A
-# member whose Corosync is told of none does not count by it; one that is told, and whose client does not run,
-# does.
+# One member may go down without losing quorum, with an arbitrator or while one is being removed. A member
+# with no quorum device configured needs no spare vote. One whose configured device is not running does.
 SPARE = Either((All((Fact(QUORUM, "arbitrator", Test.EQ, Vote.NOT_ASKED), Fact(DEVICE, wanted=False))),
                 Fact(QUORUM, "spare", Test.GE, 1)))
 _READY_S = 60.0
 
 
 def name_of(cluster: Cluster) -> str:
-    """Its node, or its address where others run it; empty where there is none."""
+    """The arbitrator's node name, its address if it is external, or empty."""
     spec = cluster.spec(MembershipSpec)
     if spec is None:
         return ""
@@ -59,12 +58,12 @@ def name_of(cluster: Cluster) -> str:
 
 
 def nodes(site: Site) -> tuple[str, ...]:
-    """The node of ours that is one, if any."""
+    """The arbitrator's node, if it is in the cluster file."""
     return tuple(node.name for node in site.cluster.arbitrators if node.name == name_of(site.cluster))
 
 
 def secrets(cluster: Cluster) -> tuple[SecretNeed, ...]:
-    """Certificates of our own making, or that which the arbitrator's owners have signed."""
+    """Generated certificates, or the one that an external arbitrator's operator signed."""
     if not cluster.arbitrated:
         return ()
     if cluster.arbitrators:
@@ -73,7 +72,7 @@ def secrets(cluster: Cluster) -> tuple[SecretNeed, ...]:
 
 
 def device(site: Site) -> tuple[Section, ...]:
-    """The section of corosync.conf, below ``quorum``; nothing where there is no arbitrator."""
+    """The ``quorum.device`` section of corosync.conf, if there is an arbitrator."""
     if not site.cluster.arbitrated:
         return ()
     name = name_of(site.cluster)
@@ -90,16 +89,17 @@ def _net(host: str) -> dict[str, Scalar]:
     return {
         "host": host,
         "port": PORT,
-        # Whoever has no certificate gets no vote, and whoever has none gives none.
+        # Both sides must present a certificate.
         "tls": "required",
-        # One vote for the larger part; of two halves, for the one that had it, then for the first node's.
+        # The vote goes to the larger partition. In a tie it stays where it was, or goes to the lowest node
+        # id.
         "algorithm": "ffsplit",
         "tie_breaker": "lowest",
     }
 
 
 def files(site: Site, role: str) -> tuple[NodeFile, ...]:
-    """On a ``member``, or on the ``arbitrator``: its key and certificates, and what brings them in."""
+    """The key, certificates and import script for a ``member`` or the ``arbitrator``."""
     if not site.cluster.arbitrated:
         return ()
     unit = QNETD_UNIT if role == "arbitrator" else QDEVICE_UNIT
@@ -118,7 +118,7 @@ def _bundle(site: Site, role: str) -> str:
 
 
 def services(site: Site, members_well: Predicate) -> tuple[Service, ...]:
-    """``members_well`` is what has to hold on every member before the arbitrator may be away."""
+    """``members_well`` must hold on every member before the arbitrator is restarted."""
     if not site.cluster.arbitrated:
         return ()
     here, members = nodes(site), site.controllers
@@ -131,43 +131,43 @@ def services(site: Site, members_well: Predicate) -> tuple[Service, ...]:
 
 
 def needed_by_corosync(site: Site) -> tuple[str, ...]:
-    """Steps before Corosync: it takes its quorum device along."""
+    """The steps before Corosync starts, because that also starts the quorum device."""
     if not site.cluster.arbitrated:
         return ()
     return (GIVE_MEMBERS, *((START_QNETD,) if nodes(site) else ()))
 
 
 def steps(site: Site) -> tuple[Step, ...]:
-    """Certificates go where NSS looks for them; where there is no arbitrator any more, nobody asks for it."""
+    """Import the certificates into NSS. Without an arbitrator, disable its client."""
     if not site.cluster.arbitrated:
-        # Only once Corosync counts by the members alone, everywhere: until then the vote is needed.
-        why = "it is in the cluster file no more, and its client would be started again and again"
-        return (_left(site).let_go(LET_GO, why, stop=True,
+        # Only after every Corosync runs without the device. Until then its vote is needed.
+        why = "the arbitrator was removed from the cluster file, and its client would keep restarting"
+        return (_removed_client(site).let_go(LET_GO, why, stop=True,
                                    needs=(f"membership: restart {units.COROSYNC_UNIT}",)),)
     given = [(GIVE_MEMBERS, "member", site.controllers)]
     if nodes(site):
         given.insert(0, (GIVE_ARBITRATOR, "arbitrator", nodes(site)))
     return tuple(Step(name, On.EACH, {node: (Run((IMPORT_SCRIPT, role, BUNDLE)),) for node in where},
-                      why="who cannot prove who he is neither gives a vote nor gets one",
-                      unless=Fact(CERTIFICATES, "", Test.EQ, _note(site, role)))
+                      why="the arbitrator and the members authenticate each other with certificates",
+                      unless=Fact(CERTIFICATES, "", Test.EQ, _marker_digest(site, role)))
                  for name, role, where in given)
 
 
-def _left(site: Site) -> LeftAlone:
-    """The client of an arbitrator that there is no more."""
+def _removed_client(site: Site) -> LeftAlone:
+    """The client of a removed arbitrator."""
     return LeftAlone(BOOT, (QDEVICE_UNIT,), site.controllers)
 
 
-def _note(site: Site, role: str) -> str:
-    """The digest of the note that the script leaves: that holds the digest of the bundle."""
+def _marker_digest(site: Site, role: str) -> str:
+    """The hash of the import script's marker file, which contains the hash of the bundle."""
     content = hashlib.sha256(_bundle(site, role).encode()).hexdigest()
     return hashlib.sha256(f"{content}\n".encode()).hexdigest()
 
 
 def probes(site: Site) -> tuple[Probe, ...]:
-    """What each has imported, and whom the arbitrator serves; or what is left of one."""
+    """The imported certificates and the arbitrator's clients, or the state of a removed one's client."""
     if not site.cluster.arbitrated:
-        return (_left(site).asked(),)
+        return (_removed_client(site).asked(),)
     here = nodes(site)
     notes = {**{node: NOTES["member"] for node in site.controllers},
              **{node: NOTES["arbitrator"] for node in here}}
@@ -180,14 +180,14 @@ def probes(site: Site) -> tuple[Probe, ...]:
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
-    """What ``verify`` judges."""
+    """What ``verify`` checks."""
     if not site.cluster.arbitrated:
         return ()
     name, here = name_of(site.cluster), nodes(site)
     served = Fact(ARBITRATOR, "members", Test.EQ, len(site.controllers))
     own = (Invariant(f"the arbitrator {name} serves every member", OnEvery(here, served),
-                     f"look at corosync-qnetd-tool -l and journalctl -u {QNETD_UNIT} on it"),) if here else ()
+                     f"see corosync-qnetd-tool -l and journalctl -u {QNETD_UNIT} on it"),) if here else ()
     return (*own, Invariant(
         f"the arbitrator {name} gives every member its vote", OnEvery(site.controllers, VOTED),
-        f"look at corosync-qdevice-tool -s and journalctl -u {QDEVICE_UNIT}; is port {PORT} of {name} "
-        "reached from the management network?"))
+        f"see corosync-qdevice-tool -s and journalctl -u {QDEVICE_UNIT}, and check that port {PORT} of "
+        f"{name} is reachable from the management network"))

@@ -22,7 +22,7 @@ COROSYNC_DROP_IN, PACEMAKER_DROP_IN = units.drop_in(COROSYNC_UNIT), units.drop_i
 COROSYNC_FILES, PACEMAKER_FILES = (COROSYNC, AUTHKEY, COROSYNC_DROP_IN), (PACEMAKER_DROP_IN,)
 CIB = "/etc/fournines/cib.xml"
 TEST_SCRIPT, SEED_SCRIPT = "/usr/lib/fournines/fence_test.py", "/usr/lib/fournines/cib_seed.py"
-ON_DISK = "/var/lib/pacemaker/cib/cib.xml"   # where Pacemaker keeps its own
+ON_DISK = "/var/lib/pacemaker/cib/cib.xml"   # Pacemaker's own copy
 DIRECTORIES = (NodeDirectory(fencing.SECRETS, 0o700),)
 
 
@@ -45,7 +45,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 
 @lru_cache(maxsize=1)
 def cib_text(site: Site) -> str:
-    """The whole of Pacemaker's configuration."""
+    """Pacemaker's complete configuration."""
     return cib.emit(configuration.whole(site))
 
 
@@ -61,7 +61,7 @@ def _membership(site: Site) -> corosync.Document:
             "version": 2,
             "cluster_name": site.cluster.name,
             "transport": "knet",
-            # One link carries the messages and the other stands by; a link that is lost costs nothing.
+            # One link carries the traffic and the other is a standby, so losing one causes no outage.
             "link_mode": "passive",
             "crypto_cipher": "aes256",
             "crypto_hash": "sha256",
@@ -72,7 +72,7 @@ def _membership(site: Site) -> corosync.Document:
         }),
         units.section("quorum", {
             "provider": "corosync_votequorum",
-            # Two have no majority: both are needed to begin, one is enough to go on, and fencing decides.
+            # Two nodes have no majority. Both must start, one may continue, and fencing decides.
             **({"two_node": 1, "wait_for_all": 1}
                if len(site.controllers) == 2 and not site.cluster.arbitrated else {}),
         }, *arbitrator.device(site)),
@@ -87,6 +87,6 @@ def _membership(site: Site) -> corosync.Document:
 
 
 def _number(cluster: Cluster, node: Node) -> int:
-    """What its address is within the network. Its place in the file would give a running member another's
-    number as soon as one before it is taken out, and Corosync takes them for the same."""
+    """The node id is the host part of the address. An id from the position in the file would change when an
+    earlier node is removed, and Corosync would confuse the two."""
     return int(node.management) - int(cluster.networks["management"].cidr.network_address)

@@ -1,4 +1,4 @@
-"""The whole of Pacemaker's configuration: what all layers asked for, properties, defaults, fencing."""
+"""Pacemaker's complete configuration: the layers' resources, properties, defaults and fencing."""
 
 from __future__ import annotations
 
@@ -7,23 +7,23 @@ from fournines.blueprint.resources import Resources, address
 from fournines.layers.layer import Site
 from fournines.layers.membership import fencing, reach, watchdog
 
-# The guide's pe-*-series-max of 1000 shorten the history that the defaults keep (no limit, 5000, 4000); of
-# errors, the one that has no limit may fill a disk.
+# The HA Guide's pe-*-series-max of 1000 keep less history than the defaults (unlimited, 5000, 4000). The
+# unlimited error series could fill a disk.
 _HISTORY = {"pe-error-series-max": "4000", "pe-warn-series-max": "5000", "pe-input-series-max": "4000"}
 
 
 def early(site: Site) -> Configuration:
-    """What runs before any service that stands on it."""
+    """The configuration without the services that depend on its resources."""
     return _configuration(site, site.exchange.resources)
 
 
 def whole(site: Site) -> Configuration:
-    """Everything."""
+    """The complete configuration."""
     return _configuration(site, site.exchange.resources + site.exchange.service_resources)
 
 
 def addresses(site: Site) -> Resources:
-    """The VIPs that neither a load balancer nor some other layer holds."""
+    """The VIPs that neither the load balancer nor another layer manages."""
     if "loadbalancer" in site.cluster.layers:
         return Resources()
     return Resources(tuple(address(site.cluster, site.timers, name) for name in site.free_vips))
@@ -57,17 +57,17 @@ def _properties(site: Site) -> dict[str, str]:
         "stonith-enabled": "true",
         "no-quorum-policy": "stop",
         "stonith-timeout": duration("stonith_timeout"),
-        # By default ten failures in a row are the last until the next recheck: a quarter of an hour of outage
-        # for a device that nobody reached for a minute.
+        # By default Pacemaker stops after ten failures until the next recheck, so a device that was
+        # unreachable for a minute would cause a 15-minute outage.
         "stonith-max-attempts": "INFINITY",
         **watchdog.properties(site),
         "dc-deadtime": duration("dc_deadtime"),
         "transition-delay": f"{site.timers.ms('pacemaker.transition_delay')}ms",
         "cluster-recheck-interval": duration("recheck_interval"),
-        # By default a load above that of the processors lets one action at a time run in the whole cluster.
-        # After a failover a machine is busy, and the recovery is what it has to be busy with.
+        # By default a high load throttles the cluster to one action at a time. A node is busy after a
+        # failover, and the recovery must not wait for that.
         "load-threshold": "1000%",
-        # One failed start is not yet a reason to leave the node: the threshold counts those too.
+        # One failed start does not ban the node. It counts towards the migration threshold.
         "start-failure-is-fatal": "false",
         **_HISTORY,
     }

@@ -1,7 +1,7 @@
-"""Fencing devices as Pacemaker has them: one for each node and entry of the cluster file, in levels.
+"""Pacemaker's fencing devices: one for each node and entry of the cluster file, in levels.
 
-Passwords are in no configuration: agents run a command that prints theirs from a file of root's
-(``password_script``, fencing(8) of the fence-agents project).
+The configuration contains no passwords. Agents read them from a root-only file through ``password_script``
+(fencing(8) of the fence-agents project).
 """
 
 from __future__ import annotations
@@ -30,19 +30,21 @@ _TEST_VERSION = 2   # raised when the fencing test gets stricter, so that deploy
 
 @dataclass(frozen=True, slots=True)
 class Device:
-    """One device against one node: ``name`` is its id in the cluster, ``parameters`` are what its agent is
-    told; ``secrets`` are the names in the secret store of what it logs in with."""
+    """One fencing device for one node."""
 
     name: str
+    """Its resource id."""
     node: str
     agent: str
     level: int
     parameters: Mapping[str, str]
+    """The agent's parameters."""
     secrets: tuple[str, ...] = ()
+    """The names of its credentials in the secret store."""
 
 
 def entries(cluster: Cluster) -> tuple[FencingDevice, ...]:
-    """The devices that the cluster file names; in a lab, the power switch that its machines have."""
+    """The devices in the cluster file. For ``fencing: lab``, the lab's BMC."""
     spec = cluster.spec(MembershipSpec) or MembershipSpec()
     if not isinstance(spec.fencing, str):
         return spec.fencing
@@ -55,7 +57,7 @@ def entries(cluster: Cluster) -> tuple[FencingDevice, ...]:
 
 
 def devices(cluster: Cluster) -> tuple[Device, ...]:
-    """Every device against every node that it is for, in the order of nodes and levels."""
+    """One device per entry and node, sorted by node and level."""
     found = [_device(cluster, entry, number, node.name)
              for node in cluster.controllers for number, entry in enumerate(entries(cluster), 1)
              if entry.agent != WATCHDOG and (not entry.nodes or node.name in entry.nodes)]
@@ -73,9 +75,8 @@ def _device(cluster: Cluster, entry: FencingDevice, number: int, node: str) -> D
 
 
 def digests(site: Site) -> dict[str, str]:
-    """Device -> a digest of all that its agent is told, passwords included: another one is another device.
-
-    Keyed with the key of Corosync, so that who reads it, without that key, cannot try passwords on it."""
+    """A digest of each device's parameters and passwords, so that any change repeats the test. It is an HMAC
+    with Corosync's key, so it cannot be used to guess a password."""
     key = site.secret(KEY_SECRET).encode()
     return {each.name: hmac.digest(key, json.dumps([
         _TEST_VERSION, each.agent, each.node, sorted(each.parameters.items()),
@@ -84,20 +85,20 @@ def digests(site: Site) -> dict[str, str]:
 
 
 def secret_name(cluster: Cluster, secret: str) -> str:
-    """In the secret store; that of a lab's own switches is given by the lab, others by the operator."""
+    """The secret's name in the store. The lab provides its BMC password, and the operator all others."""
     spec = cluster.spec(MembershipSpec)
     return LAB_SWITCHES.name if spec is not None and spec.fencing == LAB else f"fencing.{secret}"
 
 
 def secrets(cluster: Cluster) -> tuple[SecretNeed, ...]:
-    """What the devices' agents log in with."""
+    """The credentials of the fence agents."""
     names = dict.fromkeys(secret_name(cluster, secret) for entry in entries(cluster)
                           for secret in entry.secrets.values())
     return tuple(SecretNeed(name, SecretKind.GIVEN) for name in names)
 
 
 def files(site: Site) -> tuple[NodeFile, ...]:
-    """The secrets, for root alone."""
+    """The credential files, readable only by root."""
     return tuple(NodeFile(_secret_file(need.name), f"{site.secret(need.name)}\n".encode(), 0o600, secret=True)
                  for need in secrets(site.cluster))
 
@@ -107,7 +108,7 @@ def _secret_file(name: str) -> str:
 
 
 def resources(cluster: Cluster, timers: Timers) -> Resources:
-    """The devices, none of them on the node that it is against: who has failed does not fence himself."""
+    """The devices. None runs on its own target, because a failed node cannot fence itself."""
     found = devices(cluster)
     return Resources(
         primitives=tuple(_primitive(cluster, timers, each) for each in found),
@@ -117,7 +118,7 @@ def resources(cluster: Cluster, timers: Timers) -> Resources:
 def _primitive(cluster: Cluster, timers: Timers, device: Device) -> Primitive:
     limit = f"{timers.seconds('pacemaker.fence_timeout'):g}s"
     delay_s = timers.seconds("pacemaker.fence_delay")
-    # Of two nodes that lose each other, one has to be faster.
+    # When two nodes fence each other, one must win.
     first = delay_s and device.node == cluster.controllers[0].name
     every_s, patience_s = (timers.seconds(f"pacemaker.{name}") for name in ("fencing_interval",
                                                                             "operation_timeout"))
@@ -125,10 +126,10 @@ def _primitive(cluster: Cluster, timers: Timers, device: Device) -> Primitive:
         device.name, f"stonith:{device.agent}",
         {**device.parameters, "pcmk_host_list": device.node, "pcmk_host_check": "static-list",
          "pcmk_reboot_timeout": limit, "pcmk_off_timeout": limit,
-         # With the node's name: Pacemaker 2.1 takes the time alone too, and logs an error for it.
+         # With the node's name: Pacemaker 2.1 accepts a plain duration but logs an error.
          **({"pcmk_delay_base": f"{device.node}:{delay_s:g}s"} if first else {})},
         (Operation("start", 0, patience_s), Operation("monitor", every_s, patience_s)),
-        # Started before all else: a broker that takes its time must not be waited for. One that has failed is
-        # asked again soon, as a network that was away must not cost its monitor for long; but not before an
-        # action may have ended, or failures would be forgotten while they add up.
+        # The priority starts devices first, so that fencing does not wait for a slow broker. Failures expire
+        # soon, so that monitoring resumes after a network outage, but not before an action can time out, or
+        # they would never add up.
         meta={"priority": "2", "failure-timeout": f"{every_s + patience_s:g}s"})

@@ -1,4 +1,4 @@
-"""What Corosync and Pacemaker say of themselves on each member, and what must hold."""
+"""Probes and invariants for Corosync and Pacemaker."""
 
 from __future__ import annotations
 
@@ -43,21 +43,21 @@ from fournines.layers.membership.answers import (
 )
 
 QUORATE = Fact(QUORUM, "quorate")
-_LOOK_S = 15.0
+_PROBE_S = 15.0
 
 
 def probes(site: Site, wanted: str) -> tuple[Probe, ...]:
-    """Asked of every member. ``wanted`` is what the script compares the configuration in force with."""
+    """The probes for every member. ``wanted`` is the desired configuration, for the comparison."""
     names = site.controllers
-    monitor = Run(("crm_mon", "--one-shot", "--inactive", "--output-as=xml"), check=False, timeout_s=_LOOK_S)
-    compare = Run((artifacts.LOAD_SCRIPT, "compare"), stdin=wanted, timeout_s=2 * _LOOK_S)
+    monitor = Run(("crm_mon", "--one-shot", "--inactive", "--output-as=xml"), check=False, timeout_s=_PROBE_S)
+    compare = Run((artifacts.LOAD_SCRIPT, "compare"), stdin=wanted, timeout_s=2 * _PROBE_S)
     return (
         Probe(QUORUM, dict.fromkeys(names, Run(("corosync-quorumtool", "-s"), check=False,
-                                               timeout_s=_LOOK_S)), answers.parse_quorum),
+                                               timeout_s=_PROBE_S)), answers.parse_quorum),
         Probe(DEVICE, dict.fromkeys(names, Run(("corosync-cmapctl", "-g", "quorum.device.model"), check=False,
-                                               timeout_s=_LOOK_S)), answers.parse_device),
+                                               timeout_s=_PROBE_S)), answers.parse_device),
         Probe(COROSYNC_CONF, dict.fromkeys(names, FileFacts((artifacts.COROSYNC,))), answers.parse_digest),
-        Probe(LINKS, dict.fromkeys(names, Run(("corosync-cfgtool", "-n"), timeout_s=_LOOK_S)),
+        Probe(LINKS, dict.fromkeys(names, Run(("corosync-cfgtool", "-n"), timeout_s=_PROBE_S)),
               answers.parse_links),
         Probe(answers.CIB_ON_DISK, dict.fromkeys(names, Run(("test", "-e", artifacts.ON_DISK), check=False)),
               answers.parse_present),
@@ -66,7 +66,7 @@ def probes(site: Site, wanted: str) -> tuple[Probe, ...]:
         Probe(CONFIGURATION, dict.fromkeys(names, compare), answers.parse_difference),
         Probe(FENCING, dict.fromkeys(names, Run((artifacts.TEST_SCRIPT, "report"))), answers.parse_proofs),
         Probe(VERIFIED, dict.fromkeys(names, Run(("crm_verify", "--live-check", "-V"), check=False,
-                                                 timeout_s=_LOOK_S)), answers.parse_verified),
+                                                 timeout_s=_PROBE_S)), answers.parse_verified),
         *arbitrator.probes(site),
         *reach.probes(site),
         *watchdog.probes(site),
@@ -75,7 +75,7 @@ def probes(site: Site, wanted: str) -> tuple[Probe, ...]:
 
 @dataclass(frozen=True, slots=True)
 class Online:
-    """The node sees itself as a full member; with ``nobody_lost``, and no other as lost and not fenced."""
+    """The node sees itself online. With ``nobody_lost``, it also sees no unclean node."""
 
     nobody_lost: bool = False
 
@@ -87,50 +87,51 @@ class Online:
         lost = [name for name, each in seen.nodes.items() if self.nobody_lost and each == "unclean"]
         consulted = ((node, PACEMAKER, f"{state}, lost: {', '.join(lost) or 'none'}"),)
         if lost:
-            return Judgement(False, f"{node}: {', '.join(lost)} is lost and not fenced yet", consulted)
+            return Judgement(False, f"{node}: {', '.join(lost)} is lost and not yet fenced", consulted)
         return Judgement(state == "online", f"{node}: is {state} in the cluster", consulted)
 
     def __str__(self) -> str:
-        return "Pacemaker has it online" + (" and nobody lost" if self.nobody_lost else "")
+        return "Pacemaker has it online" + (" and no node is unclean" if self.nobody_lost else "")
 
 
 @dataclass(frozen=True, slots=True)
 class Manages:
-    """Pacemaker recovers what it runs, as the node sees it: nobody has told it to leave the cluster or a
-    resource alone. What is so for the whole cluster is said without the node's name."""
+    """Neither the cluster nor a resource is in maintenance or unmanaged. The reasons omit the node's name,
+    because they apply to the whole cluster."""
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
         seen = snapshot.value(node, PACEMAKER)
         if not isinstance(seen, answers.Pacemaker):
             return Judgement(None, f"{node}: {PACEMAKER}: {seen}", ((node, PACEMAKER, str(seen)),))
-        because = ("the cluster's property maintenance-mode is true: nothing is recovered" if seen.maintenance
-                   else f"Pacemaker leaves alone {', '.join(seen.unmanaged)}" if seen.unmanaged
+        because = ("the cluster property maintenance-mode is true, so nothing is "
+                   "recovered" if seen.maintenance
+                   else f"Pacemaker does not manage {', '.join(seen.unmanaged)}" if seen.unmanaged
                    else "Pacemaker manages every resource")
         return Judgement(not seen.maintenance and not seen.unmanaged, because, ((node, PACEMAKER, because),))
 
     def __str__(self) -> str:
-        return "Pacemaker manages what it runs"
+        return "Pacemaker manages all its resources"
 
 
 @dataclass(frozen=True, slots=True)
 class Controls:
-    """The node is the one that decides for all (Pacemaker's DC)."""
+    """The node is Pacemaker's designated controller (DC)."""
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
         seen = snapshot.value(node, PACEMAKER)
         if not isinstance(seen, answers.Pacemaker):
             return Judgement(None, f"{node}: {PACEMAKER}: {seen}", ((node, PACEMAKER, str(seen)),))
-        return Judgement(seen.dc == node, f"{node}: the controller is {seen.dc or 'not elected'}",
+        return Judgement(seen.dc == node, f"{node}: the DC is {seen.dc or 'not elected'}",
                          ((node, PACEMAKER, seen.dc),))
 
     def __str__(self) -> str:
-        return "it is Pacemaker's controller"
+        return "it is Pacemaker's DC"
 
 
 @dataclass(frozen=True, slots=True)
 class AsWanted:
-    """The configuration in force is the wanted one, ``early`` or ``whole``; else what differs, and what
-    Pacemaker would do."""
+    """The running configuration is the desired one, ``early`` or ``whole``. If not, the reason lists the
+    differences and what Pacemaker would do."""
 
     which: str
 
@@ -140,23 +141,24 @@ class AsWanted:
             return Judgement(None, f"{node}: {CONFIGURATION}: {seen}", ((node, CONFIGURATION, str(seen)),))
         changes = seen.of(self.which)
         if not changes:
-            return Judgement(True, f"{node}: Pacemaker's configuration is as wanted",
-                             ((node, CONFIGURATION, "as wanted"),))
-        preview = ", ".join(seen.preview) or "start, stop and move nothing"
+            return Judgement(True, f"{node}: Pacemaker's configuration is up to date",
+                             ((node, CONFIGURATION, "up to date"),))
+        preview = ", ".join(seen.preview) or "nothing"
         return Judgement(False, f"{node}: {', '.join(changes)}; Pacemaker would: {preview}",
                          ((node, CONFIGURATION, ", ".join(changes)),))
 
     def __str__(self) -> str:
-        return "Pacemaker's configuration is as wanted"
+        return "Pacemaker's configuration is up to date"
 
 
 @dataclass(frozen=True, slots=True)
 class Proven:
-    """Every device that the node may have to use has answered it, as it is configured now; ``digests`` maps
-    device to what it is told, ``against`` to the node that it powers."""
+    """The node has tested every device that it may use, with the current parameters."""
 
     digests: dict[str, str]
+    """The digest of the parameters, by device."""
     against: dict[str, str] = field(default_factory=dict)
+    """The target node, by device."""
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
         seen = snapshot.value(node, FENCING)
@@ -164,17 +166,17 @@ class Proven:
             return Judgement(None, f"{node}: {FENCING}: {seen}", ((node, FENCING, str(seen)),))
         missing = [name for name, digest in self.digests.items()
                    if self.against[name] != node and seen.digests.get(name) != digest]
-        because = (f"has not tried {', '.join(missing)} yet" if missing
-                   else "every fencing device has answered it")
+        because = (f"has not tested {', '.join(missing)} yet" if missing
+                   else "every fencing device passed its test")
         return Judgement(not missing, f"{node}: {because}", ((node, FENCING, because),))
 
     def __str__(self) -> str:
-        return "every fencing device has answered"
+        return "every fencing device passed its test"
 
 
 @dataclass(frozen=True, slots=True)
 class Voting:
-    """A member is online with quorum; the arbitrator gives its vote to any of ``members``, as they say."""
+    """A member is online with quorum. The arbitrator counts if any of ``members`` has its vote."""
 
     arbitrator: str
     members: tuple[str, ...]
@@ -189,20 +191,19 @@ class Voting:
 
 
 def linked(site: Site) -> Predicate:
-    """Every link of the node to every other is connected; one that Corosync does not name is none."""
+    """All links to all other members are connected. One that Corosync does not list counts as down."""
     links = 2 if "replication" in site.cluster.networks else 1
     return All((Fact(LINKS, "broken", Test.EQ, ()),
                 Fact(LINKS, "connected", Test.EQ, links * (len(site.controllers) - 1))))
 
 
 def well(site: Site) -> Predicate:
-    """What must hold on every other member before one is touched."""
+    """What must hold on every other member before one is restarted."""
     return All((QUORATE, Online(nobody_lost=True), linked(site), arbitrator.SPARE))
 
 
 def members(site: Site) -> Members:
-    """Two nodes go on with one, for fencing decides between them; more need a majority. An arbitrator is one
-    of those who vote."""
+    """One of two nodes is enough, because fencing decides. More need a majority, and an arbitrator votes."""
     voters, name = site.controllers, arbitrator.name_of(site.cluster)
     if name:
         return Members("membership", Voting(name, voters), (*voters, name), needs=(len(voters) + 1) // 2 + 1)
@@ -211,8 +212,7 @@ def members(site: Site) -> Members:
 
 
 def settled(asked: Resources, names: tuple[str, ...]) -> tuple[OnExactly, ...]:
-    """Everything of ``asked`` runs where it should: once, or promoted once. Clones that are not promoted are
-    judged by the layers that know how many there should be."""
+    """Every resource runs, or is promoted, exactly once. Other clones are checked by their own layers."""
     cloned = {each.of for each in asked.clones}
     inside = cloned | {member for group in asked.groups if group.id in cloned for member in group.members}
     single = [each.id for each in asked.primitives if each.id not in inside]
@@ -221,17 +221,17 @@ def settled(asked: Resources, names: tuple[str, ...]) -> tuple[OnExactly, ...]:
               for name in primitives_of(asked, each.of)))
 
 
-def _of_one_mind(names: tuple[str, ...]) -> tuple[Invariant, ...]:
-    """Members that differ in either would each decide for all."""
+def _agreement(names: tuple[str, ...]) -> tuple[Invariant, ...]:
+    """Members that disagree on either would each act for the whole cluster."""
     remedy = "compare crm_mon -1 on all members; restart Pacemaker on the one that differs from the majority"
     return (Invariant("all members name the same designated controller",
                       All((Agree(names, PACEMAKER, "dc"), OnAny(names, Controls()))), remedy),
-            Invariant("all members have the same configuration of Pacemaker",
+            Invariant("all members have the same Pacemaker configuration",
                       Agree(names, CONFIGURATION, "digest"), remedy))
 
 
 def _placed(asked: Resources, names: tuple[str, ...], remedy: str) -> tuple[Invariant, ...]:
-    """Each resource once, and beside what it needs."""
+    """Each resource runs once, and on the node of those that it is colocated with."""
     once = tuple(Invariant(f"exactly one node {each.part}", each, remedy) for each in settled(asked, names))
     beside = together(asked, names)
     if not beside:
@@ -240,60 +240,61 @@ def _placed(asked: Resources, names: tuple[str, ...], remedy: str) -> tuple[Inva
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
-    """What ``verify`` judges."""
+    """What ``verify`` checks."""
     names, log = site.controllers, "journalctl -u corosync -u pacemaker"
     asked = site.exchange.resources + site.exchange.service_resources + configuration.addresses(site)
     devices = fencing.devices(site.cluster)
     forget = f"find the cause in {log}; then: crm_resource --cleanup"
     return (
         Invariant("every member is online in the cluster", OnEvery(names, Online(nobody_lost=True)),
-                  f"look at {log} on it; a node in standby: crm node online NAME"),
+                  f"see {log} on it; for a node in standby: crm node online NAME"),
         Invariant("every member has quorum", OnEvery(names, QUORATE),
-                  "bring members back until a majority can see each other; look at corosync-quorumtool -s"),
+                  "bring members back until a majority is connected; see corosync-quorumtool -s"),
         Invariant("every link between members is connected", OnEvery(names, linked(site)),
-                  "look at corosync-cfgtool -n, the cables and the switch of that network"),
+                  "see corosync-cfgtool -n, and check that network's links and switch"),
         *arbitrator.invariants(site),
         *watchdog.invariants(site),
         *reach.invariants(site, forget),
-        Invariant("Pacemaker manages what it runs", OnEvery(names, Manages()),
-                  "after maintenance: crm_attribute --name maintenance-mode --delete; of one resource: "
-                  "crm_resource --resource NAME --meta --delete-parameter is-managed (or maintenance); of a "
-                  "node: crm node ready NAME; one that is blocked: crm_resource --cleanup --resource NAME"),
-        Invariant("no resource is kept off a node for its failures there",
+        Invariant("Pacemaker manages all its resources", OnEvery(names, Manages()),
+                  "end maintenance of the cluster with crm_attribute --name maintenance-mode --delete, of a "
+                  "resource with crm_resource --resource NAME --meta --delete-parameter is-managed (or "
+                  "maintenance), of a node with crm node ready NAME; unblock a resource with crm_resource "
+                  "--cleanup --resource NAME"),
+        Invariant("no resource has reached its migration threshold",
                   OnEvery(names, Fact(PACEMAKER, "barred", Test.EQ, ())), forget),
-        # What it has recovered from, and forgets by itself.
-        Invariant("no action of a resource has failed lately",
+        # Pacemaker has recovered from these, and they expire by themselves.
+        Invariant("no resource action has failed recently",
                   OnEvery(names, Fact(PACEMAKER, "failures", Test.EQ, ())), forget, Severity.WARNING),
-        *(Invariant(f"the fencing device {each.name} answers its monitor",
+        *(Invariant(f"the fencing device {each.name} passes its monitor",
                     runs_on_one(each.name, names),
                     f"try it by hand: {each.agent} --action=status; then: crm_resource --cleanup -r "
                     f"{each.name}") for each in devices),
-        Invariant("every fencing device has answered every member that may use it", proven(site, names),
+        Invariant("every member has tested the fencing devices that it may use", proven(site, names),
                   "make it reachable from the node's management network, then: fournines apply"),
-        Invariant("Pacemaker's configuration is the one of the cluster file", OnAny(names, AsWanted("whole")),
-                  "fournines plan shows what differs; fournines apply puts it in force"),
-        Invariant("crm_verify finds nothing wrong with it", OnEvery(names, Fact(VERIFIED, "clean")),
-                  "crm_verify --live-check -V says what"),
-        *_of_one_mind(names),
-        *_placed(asked, names, f"look at crm_mon -1 and {log}"),
+        Invariant("Pacemaker's configuration matches the cluster file", OnAny(names, AsWanted("whole")),
+                  "fournines plan shows the differences, and fournines apply loads the configuration"),
+        Invariant("crm_verify accepts Pacemaker's configuration", OnEvery(names, Fact(VERIFIED, "clean")),
+                  "see crm_verify --live-check -V"),
+        *_agreement(names),
+        *_placed(asked, names, f"see crm_mon -1 and {log}"),
     )
 
 
 def proven(site: Site, names: tuple[str, ...]) -> Predicate:
-    """All devices, on every member."""
+    """Every member has tested all devices."""
     found = fencing.devices(site.cluster)
     return OnEvery(names, Proven(fencing.digests(site), {each.name: each.node for each in found}))
 
 
 def proofs(site: Site) -> tuple[Proof, ...]:
-    """When each device last answered, or last fenced its node."""
+    """When each device last passed its test or fenced its node."""
     return tuple(Proof(f"fencing of {each.node} by {each.name} ({each.agent})",
                        (Fact(FENCING, f"at_s.{each.name}"), Fact(PACEMAKER, f"fenced.{each.node}")),
                        site.controllers) for each in fencing.devices(site.cluster))
 
 
 def seats(site: Site) -> tuple[Seat, ...]:
-    """Who decides, and who runs what: a group is where its first member is."""
+    """The DC, and the node of each resource. A group is where all its members run."""
     names = site.controllers
     asked = site.exchange.resources + site.exchange.service_resources
     cloned = {each.of for each in asked.clones}

@@ -1,4 +1,4 @@
-"""How members are brought together, fencing is tried, and Pacemaker gets its configuration."""
+"""The steps that start the members, test fencing and load Pacemaker's configuration."""
 
 from __future__ import annotations
 
@@ -22,8 +22,7 @@ from fournines.layers.membership import (
     watchdog,
 )
 
-# Corosync 3.1.7 hears of another file than its own by this option alone. It wants to read a key, too, and
-# ours may not be there yet.
+# Corosync 3.1.7 reads another file only with -c. It also reads a key, and ours may not be installed yet.
 _CHECK = ('key=$(mktemp) && trap \'rm -f "$key"\' EXIT && head -c 256 /dev/urandom > "$key" && '
           'sed "s#^totem {#totem {\\n    keyfile: $key#" | corosync -t -c /dev/stdin')
 CHECK_COROSYNC = "membership: let Corosync check its configuration"
@@ -34,8 +33,8 @@ _READY_S, _SETTLED_S = 180.0, 600.0
 
 
 def services(site: Site) -> tuple[Service, ...]:
-    """A restart of Corosync takes Pacemaker along, and that stops in good order: what ran here is started
-    elsewhere first. So one member at a time, and only while every other is well."""
+    """Restarting Corosync also stops Pacemaker, which first moves its resources away. So members restart one
+    at a time, and only while all others are healthy."""
     names = site.controllers
     well = health.well(site)
     others, guarded = OnOthers(names, well), [each.path for each in watchdog.files(site)]
@@ -58,14 +57,14 @@ def _joined(site: Site) -> tuple[Predicate, ...]:
 
 @lru_cache(maxsize=1)
 def wanted(site: Site) -> str:
-    """What the script on the nodes is told: the configuration before and with the services."""
+    """The input of cib_load.py: the configuration without and with the services."""
     return json.dumps({"early": cib.emit(configuration.early(site)), "whole": artifacts.cib_text(site)})
 
 
 def steps(site: Site) -> tuple[Step, ...]:
-    """Fencing is tried before anything is clustered, and nothing is loaded before all that it stands on."""
+    """Fencing is tested before Pacemaker starts, and resources are loaded after their prerequisites."""
     exchange = site.exchange
-    # Pacemaker ends where it is told of a watchdog and sbd does not run yet.
+    # Pacemaker exits if a watchdog is configured and sbd is not running yet.
     armed = (f"membership: restart {artifacts.COROSYNC_UNIT}",) if watchdog.entry(site.cluster) else ()
     first = _load(site, LOAD_RESOURCES, "early", exchange.resources,
                   (START_PACEMAKER, *armed, *exchange.before_resources))
@@ -83,7 +82,7 @@ def _check_corosync(site: Site) -> Step:
     text = artifacts.corosync_text(site)
     ask = Run(("sh", "-c", _CHECK), stdin=text)
     return Step(CHECK_COROSYNC, On.EACH, dict.fromkeys(site.controllers, (ask,)),
-                why="a configuration that Corosync refuses must not take the place of one that works",
+                why="an invalid Corosync configuration must not replace a working one",
                 unless=All((Answers(answers.QUORUM), Fact(answers.COROSYNC_CONF, "", Test.EQ,
                                                           hashlib.sha256(text.encode()).hexdigest()))))
 
@@ -91,7 +90,7 @@ def _check_corosync(site: Site) -> Step:
 def _seed(site: Site) -> Step:
     wait = f"{site.timers.seconds('pacemaker.dc_deadtime'):g}s"
     return Step(SEED, On.EACH, dict.fromkeys(site.controllers, (Run((artifacts.SEED_SCRIPT, wait)),)),
-                why="a Pacemaker that never ran waits for 20 s before it elects its controller",
+                why="by default a new Pacemaker waits 20 s before it elects its DC",
                 unless=Fact(answers.CIB_ON_DISK))
 
 
@@ -103,8 +102,8 @@ def _try_fencing(site: Site) -> Step:
          "parameters": dict(each.parameters)} for each in found]})
     ask = Run((artifacts.TEST_SCRIPT, "test"), stdin=content, timeout_s=limit_s * (len(found) // 8 + 1))
     return Step(TEST_FENCING, On.EACH, {name: (ask,) for name in names},
-                why="a device that has never answered is none: nothing runs before each has told the power "
-                    "of its node to every other",
+                why="an untested device cannot be relied on, so every member first queries the power status "
+                    "of every other",
                 unless=health.Proven(digests, {each.name: each.node for each in found}))
 
 
@@ -115,9 +114,9 @@ def _load(site: Site, name: str, which: str, asked: Resources, needs: tuple[str,
     return Step(name, On.FIRST,
                 {node: (Run((artifacts.LOAD_SCRIPT, "load", which), stdin=wanted(site), timeout_s=120.0),)
                  for node in names},
-                why="the whole configuration in one piece, checked by Pacemaker's own schema first",
+                why="the configuration is validated by Pacemaker and loaded in one transaction",
                 unless=health.AsWanted(which), only_if=All((health.QUORATE, elected, health.Manages())),
-                refusal="bring members back until they have quorum and a controller (fournines status), and "
-                        "let Pacemaker manage what it runs; then apply again: the configuration is as it was",
+                refusal="nothing was changed. Bring members back until they have quorum and a DC (fournines "
+                        "status), end any maintenance mode, then apply again",
                 until=Gate(All((OnAny(names, health.AsWanted(which)), *health.settled(asked, names))),
                            _SETTLED_S), needs=needs)

@@ -1,10 +1,9 @@
-"""Who reaches no other member on the network of clients gives up what clients ask for.
+"""Move client-facing resources away from a member that has lost its client link.
 
-Heartbeats go on over the second link, so nobody is fenced, and without this an address would stay where
-nobody reaches it, for as long as a cable is out. A member that reaches another is preferred to one that
-reaches itself only; where none reaches any, as without the switch, nothing moves. Of two members nobody
-could tell whose link is lost: it takes a third, a member, an arbitrator or the network's gateway. Source:
-Pacemaker Explained 2.1, Rules.
+Heartbeats continue on the second link, so no node is fenced, and an address would stay unreachable. Resources
+prefer a member that reaches another host. If none does, as when the switch fails, nothing moves. Two members
+need a third party to tell whose link is lost: another member, an arbitrator or the gateway. Source: Pacemaker
+Explained 2.1, Rules.
 """
 
 from __future__ import annotations
@@ -19,21 +18,21 @@ from fournines.findings import Severity
 from fournines.layers.layer import Site
 from fournines.layers.membership import answers, arbitrator
 
-PACKAGES = ("fping",)   # for the look at the gateway
+PACKAGES = ("fping",)   # to ping the gateway
 AGENT = "reach"
 CLONE, PRIMITIVE, REACHED = "cl_reach", "p_reach", "reached-members"
 GATEWAY = "membership.gateway"
 ENOUGH = 2              # itself and another
-SCORE = "10000"         # above the stickiness of all that is tied together
+SCORE = "10000"         # above the total stickiness of colocated resources
 
 
 def measured(site: Site) -> bool:
-    """Whether the members look whom they reach."""
+    """Whether reachability is monitored."""
     return bool(site.timers.seconds("pacemaker.reach_timeout"))
 
 
 def hosts(cluster: Cluster) -> tuple[str, ...]:
-    """Whom each of them asks, itself included, so that all ask the same."""
+    """The hosts that each member pings. The list includes itself, so it is the same on all."""
     named = arbitrator.name_of(cluster)
     theirs = (named,) if named and not cluster.arbitrators else ()
     return (*(str(node.management) for node in (*cluster.controllers, *cluster.arbitrators)), *theirs,
@@ -41,7 +40,7 @@ def hosts(cluster: Cluster) -> tuple[str, ...]:
 
 
 def resources(site: Site, asked: Resources) -> Resources:
-    """The measurement on every member, and what goes by it of what is ``asked`` for."""
+    """The monitor clone, and a location preference for each requested resource."""
     if not measured(site):
         return Resources()
     timers = site.timers
@@ -56,7 +55,7 @@ def resources(site: Site, asked: Resources) -> Resources:
 
 
 def probes(site: Site) -> tuple[Probe, ...]:
-    """Asked of every member."""
+    """The gateway probe for every member."""
     gateway = site.cluster.gateway
     if gateway is None or not measured(site):
         return ()
@@ -65,21 +64,22 @@ def probes(site: Site) -> tuple[Probe, ...]:
 
 
 def invariants(site: Site, forget: str) -> tuple[Invariant, ...]:
-    """What ``verify`` judges; ``forget`` says what to do about a resource that failed."""
+    """What ``verify`` checks. ``forget`` is the remedy for a failed resource."""
     names, gateway = site.controllers, site.cluster.gateway
     if not measured(site):
         return ()
-    looking = Invariant("every member looks whom it reaches", OnEvery(names, Runs(PRIMITIVE, names)), forget)
+    looking = Invariant("every member monitors which peers it "
+                        "reaches", OnEvery(names, Runs(PRIMITIVE, names)), forget)
     if gateway is None:
         return (looking,)
     return (looking, Invariant(
         f"the gateway {gateway} answers every member", OnEvery(names, Fact(GATEWAY)),
-        "without it two members cannot tell whose cable is lost: does it answer pings (fping), and is it the "
-        "router of that network?", Severity.WARNING))
+        "two members need it to tell whose link is lost: check that it answers pings (fping) and is that "
+        "network's router", Severity.WARNING))
 
 
 def _heads(asked: Resources) -> list[str]:
-    """Those that nothing else takes along: groups, and single resources that are not beside another."""
+    """The groups and single resources that are not colocated with another."""
     single = [*(each.id for each in asked.groups), *(each.id for each in asked.primitives)]
     inside = {*(each.of for each in asked.clones), *(name for each in asked.groups for name in each.members)}
     beside = {each.resource for each in asked.colocations if each.with_resource in single}

@@ -1,4 +1,4 @@
-"""What the units of this layer have in common: their names, drop-ins, and how their files are written."""
+"""Helpers for this layer's systemd units and for corosync.conf."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ LOAD_SCRIPT = "/usr/lib/fournines/cib_load.py"
 
 
 def drop_in(unit: str) -> str:
-    """Where a unit is added to."""
+    """The path of our drop-in for a unit."""
     return f"/etc/systemd/system/{unit}.d/fournines.conf"
 
 
 def restarted(site: Site, *, wants: str = "") -> bytes:
-    """However it died, it comes back; and brings ``wants`` along."""
+    """A drop-in that restarts the unit after any failure, and starts ``wants`` with it."""
     return systemd.emit(systemd.document({
         "Unit": {"StartLimitIntervalSec": 0, **({"Wants": wants} if wants else {})},
         "Service": {"Restart": "on-failure", "RestartSec": site.timers.seconds("systemd.restart_delay")},
@@ -26,6 +26,6 @@ def restarted(site: Site, *, wants: str = "") -> bytes:
 
 
 def section(name: str, settings: dict[str, Scalar], *inner: Section) -> Section:
-    """Of corosync.conf."""
+    """A section of corosync.conf."""
     return Section(name, tuple(Entry(key, text_of(value, "yes", "no")) for key, value in settings.items()),
                    inner)

@@ -1,8 +1,7 @@
-"""The watchdog as a last level of fencing: who has lost quorum is reset by hardware of his own (sbd).
+"""Watchdog fencing as the last level: sbd lets the hardware reset a member that has lost quorum.
 
-No power switch is asked and none answers: the others wait until the lost member must have been reset. So
-every member needs a watchdog, and the cluster a true majority. Sources: sbd(8); Pacemaker Explained 2.1,
-fencing.
+The others wait until the reset must have happened. So every member needs a watchdog, and the cluster a real
+majority. Sources: sbd(8); Pacemaker Explained 2.1, fencing.
 """
 
 from __future__ import annotations
@@ -25,13 +24,13 @@ from fournines.layers.membership.units import COROSYNC_UNIT, LOAD_SCRIPT, PACEMA
 
 PACKAGES = ("sbd",)
 UNIT, SETTINGS = "sbd.service", "/etc/default/sbd"
-NAME = "watchdog"   # Pacemaker knows it by this id and no other
+NAME = "watchdog"   # Pacemaker requires this id
 ARM, DISARM = "membership: arm the watchdog", "membership: disarm the watchdog"
-HELD = Fact(SBD, "running")   # sbd has opened it, or ends at once
+HELD = Fact(SBD, "running")   # sbd exits at once if it cannot open the watchdog
 
 
 def entry(cluster: Cluster) -> FencingDevice | None:
-    """What the cluster file says of it; None where nothing."""
+    """The cluster file's watchdog entry, if any."""
     spec = cluster.spec(MembershipSpec)
     listed = spec.fencing if spec is not None and not isinstance(spec.fencing, str) else ()
     return next((each for each in listed if each.agent == WATCHDOG), None)
@@ -42,7 +41,7 @@ def _device(found: FencingDevice) -> str:
 
 
 def files(site: Site) -> tuple[NodeFile, ...]:
-    """The settings of sbd, without a disk."""
+    """The settings of diskless sbd."""
     found = entry(site.cluster)
     if found is None:
         return ()
@@ -52,7 +51,7 @@ def files(site: Site) -> tuple[NodeFile, ...]:
         "SBD_DELAY_START": "no",
         "SBD_WATCHDOG_DEV": _device(found),
         "SBD_WATCHDOG_TIMEOUT": int(site.timers.seconds("sbd.watchdog_timeout")),
-        # Nothing is written down first: a disk that hangs would keep it alive.
+        # No flush, because a hung disk would keep the node alive.
         "SBD_TIMEOUT_ACTION": "noflush,reboot",
         "SBD_MOVE_TO_ROOT_CGROUP": "auto",
         "SBD_SYNC_RESOURCE_STARTUP": "yes",
@@ -61,7 +60,7 @@ def files(site: Site) -> tuple[NodeFile, ...]:
 
 
 def resources(site: Site) -> Resources:
-    """The device by which Pacemaker waits for resets."""
+    """The fencing device that makes Pacemaker wait for the reset."""
     if entry(site.cluster) is None:
         return Resources()
     patience_s = site.timers.seconds("pacemaker.operation_timeout")
@@ -74,7 +73,7 @@ def resources(site: Site) -> Resources:
 
 
 def levels(site: Site) -> tuple[Level, ...]:
-    """Its level, for each member."""
+    """The watchdog's fencing level for each member."""
     found = entry(site.cluster)
     if found is None:
         return ()
@@ -89,34 +88,36 @@ def properties(site: Site) -> dict[str, str]:
 
 
 def steps(site: Site) -> tuple[Step, ...]:
-    """sbd cannot be started or stopped by itself: it comes and goes with Corosync."""
+    """Enable sbd. It cannot be started or stopped alone, only with Corosync."""
     found = entry(site.cluster)
     if found is None:
         return ()
     return (Step(ARM, On.EACH, dict.fromkeys(site.controllers, (Unit("enable", UNIT), Unit("daemon-reload"))),
-                 why="Corosync takes sbd along, and sbd its watchdog: a member without one could not be "
-                     "trusted to be reset",
+                 why="sbd starts with Corosync and opens the watchdog, without which a lost member might not "
+                     "be reset",
                  unless=All((Fact(SBD, "enabled"), Fact(WATCHDOG_DEVICE))), only_if=Fact(WATCHDOG_DEVICE),
-                 refusal=f"there is no {_device(found)} on it, as in every container: load the driver of its "
-                         "board's watchdog (iTCO_wdt, ipmi_watchdog; softdog ends with its kernel), or take "
-                         "fence_watchdog out of fencing"),)
+                 refusal=f"{_device(found)} is missing, as in every container: load the board's watchdog "
+                         "driver (iTCO_wdt, ipmi_watchdog; softdog fails with its kernel), or remove "
+                         "fence_watchdog from fencing"),)
 
 
 def disarming(site: Site, others: Predicate, ready: Gate) -> tuple[Step, ...]:
-    """Where the cluster file has none any more. A restart of Corosync would take sbd along, which of two
-    members without an arbitrator resets the one that is left: so it is stopped, and started without."""
+    """Disable sbd after the watchdog was removed from the cluster file.
+
+    Corosync is stopped and started instead of restarted. A restart would keep sbd, which resets the remaining
+    node of a pair without an arbitrator."""
     if entry(site.cluster) is not None:
         return ()
     do = (Run((LOAD_SCRIPT, "release")), Unit("disable", UNIT), Unit("daemon-reload"),
           Unit("stop", COROSYNC_UNIT), Unit("start", PACEMAKER_UNIT))
     return (Step(DISARM, On.ROLLING, dict.fromkeys(site.controllers, do),
-                 why="it is in the cluster file no more: Pacemaker may count on it no longer, and then sbd "
-                     "ends with Corosync",
+                 why="the watchdog was removed from the cluster file: Pacemaker stops relying on it, then "
+                     "sbd stops with Corosync",
                  unless=All((Fact(SBD, "enabled", Test.EQ, False), Fact(SBD, "running", Test.EQ, False))),
                  only_if=All((others, Fact(MAY_END))),
-                 refusal="bring the others back first (fournines status). A watchdog whose driver has "
-                         "nowayout resets the machine when sbd ends: put fence_watchdog back, or load the "
-                         "driver with nowayout=0 and restart the machines, one after the other",
+                 refusal="bring the other members back first (fournines status). A driver with nowayout "
+                         "resets the node when sbd stops: restore fence_watchdog, or load the driver with "
+                         "nowayout=0 and reboot the nodes one at a time",
                  until=ready),)
 
 
@@ -132,8 +133,8 @@ def probes(site: Site) -> tuple[Probe, ...]:
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
-    """What ``verify`` judges."""
+    """What ``verify`` checks."""
     if entry(site.cluster) is None:
         return ()
-    return (Invariant("a watchdog guards every member", OnEvery(site.controllers, HELD),
-                      f"look at journalctl -u {UNIT}; it is started with Corosync"),)
+    return (Invariant("sbd holds the watchdog on every member", OnEvery(site.controllers, HELD),
+                      f"see journalctl -u {UNIT}; it starts with Corosync"),)

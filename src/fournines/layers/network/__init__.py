@@ -1,8 +1,7 @@
-"""The network controller: Neutron's L2, L3, DHCP and metadata agents on one node at a time, run by Pacemaker.
+"""The network controller: Neutron's L2, L3, DHCP and metadata agents on one node, run by Pacemaker.
 
-They share one name in Neutron, so all are where the L2 agent is, which plugs the ports of the others. None of
-them ends because another does: routers and networks stay while an agent is recovered beside them, and while
-one is restarted for other settings.
+They share one host name in Neutron, so all run beside the L2 agent, which plugs their ports. No agent is
+stopped for another, so routers and networks stay up while one is recovered or reconfigured.
 """
 
 from __future__ import annotations
@@ -27,7 +26,7 @@ _START_S, _STOP_S = 180.0, 60.0
 
 
 def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
-    """The agents, and an account at the broker. Raises ClusterFileError where nobody could run or feed it."""
+    """The agents and their broker account. Raises ClusterFileError without Pacemaker or a broker."""
     missing = [name for name in ("membership", "messaging") if name not in cluster.layers]
     if missing:
         raise ClusterFileError([
@@ -59,9 +58,10 @@ def _contribute(site: Site) -> Contribution:
     return Contribution(
         packages=dict.fromkeys(site.controllers, tuple(agent.name for agent in AGENTS)),
         files={node: (*written, *agents) for node, written in files.items()},
-        steps=(left.let_go(DISABLE, why="systemd would start them on every node at boot, and routers would "
-                                        "be there twice"),
-               *(each.restart_in_place("what it made goes on meanwhile", (LOAD_SERVICES,)) if agent.carries
+        steps=(left.let_go(DISABLE, why="systemd would start them on every node at boot, which would "
+                                        "duplicate the routers"),
+               *(each.restart_in_place("its routers, networks and ports keep working "
+                                       "meanwhile", (LOAD_SERVICES,)) if agent.carries
                  else each.restart("its clients wait meanwhile", (LOAD_SERVICES,))
                  for agent, each in zip(AGENTS, in_force, strict=True))),
         probes=(left.asked(), *(each.asked(files, agent.reads)
@@ -70,7 +70,7 @@ def _contribute(site: Site) -> Contribution:
             *(on_one_node(f"the {agent.description} agent", agent.resource, site.controllers)
               for agent in AGENTS),
             *(each.invariant() for each in in_force),
-            left.invariant("systemd starts no agent of the network controller")))
+            left.invariant("the network agents are disabled at boot")))
 
 
 LAYER = Layer("network", NetworkSpec, after=("messaging",), exchange=_exchange, contribute=_contribute)

@@ -1,8 +1,8 @@
-"""Files of the network controller: what its agents share, and each one's own.
+"""The configuration and units of Neutron's agents.
 
-They do not read neutron.conf, which is the server's. Reports are as frequent as their absence has to be seen:
-``agent_down_time`` is what the server allows, and what the resource agents allow a silent process.
-Sources: Neutron administrator guide and configuration reference (Zed); Debian's neutron 21.0 packaging.
+They do not read neutron.conf, which belongs to the server. ``agent_down_time`` is how long both the server
+and the resource agents tolerate a silent agent. Sources: Neutron administrator guide and configuration
+reference (Zed); Debian's neutron 21.0 packaging.
 """
 
 from __future__ import annotations
@@ -24,25 +24,26 @@ CONFIG = f"{FOLDER}/fournines-agents.conf"
 ACCOUNT = BrokerAccount("neutron-agents", "network.broker")
 METADATA_SECRET = "network.metadata"  # noqa: S105 - its name in the secret store
 SECRETS = (SecretNeed(ACCOUNT.secret, SecretKind.PASSWORD), SecretNeed(METADATA_SECRET, SecretKind.PASSWORD))
-REPORT_INTERVAL_S, DOWN_TIME_S = 10, 75   # Neutron's own are 30 and 75: more reports fit into the same time
+REPORT_INTERVAL_S, DOWN_TIME_S = 10, 75   # defaults: 30 and 75; this tolerates more lost reports
 FLAT = "external"
 
 
 @dataclass(frozen=True, slots=True)
 class Agent:
-    """One of Neutron's agents. ``name`` is that of its unit, its package and its program; ``ocf`` that of the
-    resource agent, as in the guide where that has it. ``carries``: traffic goes through what it made, also
-    while it is away."""
+    """One of Neutron's agents."""
 
     name: str
+    """The name of its unit, package and program."""
     ocf: str
+    """Its resource agent, named as in the HA Guide."""
     file: str
     description: str
     carries: bool = True
+    """Traffic flows through what it created, even while it is down."""
 
     @property
     def resource(self) -> str:
-        """The id of its resource, as in the guide where that has it."""
+        """Its resource id, as in the HA Guide."""
         return f"p_{self.name}"
 
     @property
@@ -96,7 +97,7 @@ def _shared(site: Site) -> Mapping[str, oslo.Section]:
     return {
         "DEFAULT": {
             "use_stderr": True,     # into the journal
-            # Routers and networks belong to an agent by this name: the node that takes over has them all.
+            # Neutron schedules routers and networks to this name, so the node that takes over gets them all.
             "host": spec_of(site).host,
             "core_plugin": "ml2",
             "interface_driver": "linuxbridge",
@@ -140,8 +141,8 @@ def _metadata(site: Site) -> Mapping[str, oslo.Section]:
 
 
 def _unit(agent: Agent) -> NodeFile:
-    """A unit that Pacemaker starts, restarts and counts; nothing starts it at boot. Sessions of dnsmasq and
-    keepalived end with it, for another node takes them over."""
+    """A unit that only Pacemaker starts. Its dnsmasq and keepalived processes stop with it, because another
+    node takes them over."""
     command: Sequence[Scalar] = (f"/usr/bin/{agent.name}", f"--config-file={CONFIG}",
                                  f"--config-file={agent.config}")
     document = systemd.document({
@@ -152,11 +153,11 @@ def _unit(agent: Agent) -> NodeFile:
             "StartLimitIntervalSec": 0,
         },
         "Service": {
-            "Type": "exec",   # a restart is over when the agent is there, for who looks after it
+            "Type": "exec",   # a restart returns only once the agent's process exists
             "User": "neutron",
             "Group": "neutron",
             "WorkingDirectory": "~",
-            # The units of Neutron share these; the first that ends must not take them from the others.
+            # Neutron's units share these directories, so the first to stop must not remove them.
             "RuntimeDirectory": "neutron lock/neutron",
             "RuntimeDirectoryPreserve": True,
             "CacheDirectory": "neutron",

@@ -13,10 +13,9 @@ from fournines.cluster.notation import Wrong
 class NetworkSpec:
     """Neutron's network controller: the L2, L3, DHCP and metadata agents, on one node at a time.
 
-    host: the name under which they report to Neutron, the same on whichever node they run.
-    external_interface: the network card of every node that leads out of the cloud; without it there are
-    networks inside only.
-    """
+    host: the host name that they report to Neutron, whichever node they run on.
+    external_interface: every node's interface to the external network. Without it there are only tenant
+    networks."""
 
     pattern: Literal["active-passive"] = "active-passive"
     host: str = "network-controller"
@@ -27,4 +26,4 @@ class NetworkSpec:
             raise Wrong(f'has host "{self.host}"', "write a name such as network-controller")
         if self.external_interface and not re.fullmatch(r"[^\s/:]{1,15}", self.external_interface):
             raise Wrong(f'has external_interface "{self.external_interface}"',
-                        "write the name of a network card, such as eth2")
+                        "write the name of a network interface, such as eth2")

@@ -1,4 +1,4 @@
-"""SAN: file systems on disks that every node reaches, each of which Pacemaker mounts on one."""
+"""File systems on shared disks, each of which Pacemaker mounts on one node."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def _contribute(site: Site) -> Contribution:
 def _spec(cluster: Cluster) -> SanSpec:
     spec = cluster.spec(SanSpec)
     if spec is None:
-        raise ValueError("the cluster file does not ask for the layer san")
+        raise ValueError("the cluster file has no layer san")
     return spec
 
 

@@ -1,4 +1,4 @@
-"""The files of the san layer: the node script and what it is told."""
+"""The files of the san layer: the node script and its settings."""
 
 from __future__ import annotations
 

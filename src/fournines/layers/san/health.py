@@ -1,4 +1,4 @@
-"""What every node sees of the shared disks, and what has to be true of that together."""
+"""Probes and invariants for the shared disks."""
 
 from __future__ import annotations
 
@@ -54,39 +54,39 @@ def parse_disks(reply: JsonValue) -> dict[str, Seen]:
 
 
 def probes(nodes: tuple[str, ...]) -> tuple[Probe, ...]:
-    """Asked of all nodes."""
+    """The probe for all nodes."""
     ask = Run((*NODE_PYTHON, SCRIPT, "facts"), timeout_s=30)
     return (Probe(DISKS, dict.fromkeys(nodes, ask), parse_disks),)
 
 
 def fact(volume: SharedVolume, field: str, test: Test = Test.EQ, wanted: object = True) -> Fact:
-    """A field of what a node sees of the volume; all of it where ``field`` is empty."""
+    """A field of the node's view of the volume. An empty ``field`` selects the whole view."""
     return Fact(DISKS, f"{volume.name}.{field}".rstrip("."), test, wanted)
 
 
 def one_file_system(volume: SharedVolume, nodes: tuple[str, ...]) -> Predicate:
-    """Every node sees it, and the same."""
+    """Every node sees the same file system."""
     return All((OnEvery(nodes, volume.has_data), Agree(nodes, DISKS, f"{volume.name}.uuid")))
 
 
 def invariants(volumes: tuple[SharedVolume, ...], nodes: tuple[str, ...]) -> tuple[Invariant, ...]:
-    """What ``verify`` judges."""
+    """What ``verify`` checks."""
     found = []
     for each in volumes:
         mounted, unrecorded = fact(each, "mounted"), fact(each, "recorded", Test.EQ, "")
         found += [
             Invariant(f"every node sees the same file system of {each.name}", one_file_system(each, nodes),
-                      f"bring the way to {each.disk} back, or the disk that belongs there: see lsblk"),
+                      f"restore the path to {each.disk}, or map the right disk there: see lsblk"),
             Invariant(f"{each.name} has its recorded UUID on every node",
                       OnEvery(nodes, Either((fact(each, "is_recorded"), unrecorded))),
                       f"{each.disk} is unreadable or another disk there: put that node in standby "
                       "(crm node standby NODE) and correct the array's mapping"),
             Invariant(f"at most one node has {each.name} mounted",
                       Either((OnExactly(1, nodes, mounted), OnExactly(0, nodes, mounted))),
-                      "two writers destroy it: power one of them off at once, then check the file system")]
+                      "two writers destroy the file system: power one off at once, then check it")]
     return tuple(found)
 
 
 def seats(volumes: tuple[SharedVolume, ...], nodes: tuple[str, ...]) -> tuple[Seat, ...]:
-    """Where each volume is used."""
+    """Where each volume is mounted."""
     return tuple(Seat(f"volume {each.name}", fact(each, "mounted"), nodes) for each in volumes)

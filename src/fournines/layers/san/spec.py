@@ -13,11 +13,10 @@ _UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", re.IGNORECASE)
 
 @dataclass(frozen=True, slots=True)
 class SanSpec:
-    """Data on disks that every node reaches, such as a storage array's, used on one node at a time. The array
-    has to be without a single point of failure itself, and so has the way to it.
+    """File systems on shared disks, such as a storage array's, each mounted on one node at a time.
 
-    volumes: the disks, and where their file systems belong.
-    """
+    The array and the paths to it must have no single point of failure.
+    volumes: the disks and their mount points."""
 
     volumes: tuple[SharedVolume, ...]
 

@@ -1,4 +1,4 @@
-"""Storage: volumes that are on two nodes at once, DRBD below a file system that Pacemaker mounts on one."""
+"""DRBD volumes on two nodes, each with a file system that Pacemaker mounts on one."""
 
 from __future__ import annotations
 
@@ -14,23 +14,24 @@ from fournines.layers.storage.spec import StorageSpec
 PACKAGES = ("drbd-utils", "kmod", "udev", "util-linux", "xfsprogs")
 SIDES = 2
 MODULES = ("drbd", "xfs")
-LAB_DISK_MIB = 448   # a database, its log and the 300 that mkfs.xfs asks for; all of it is copied once
-# What takes the volumes from a node, and gives them back.
+LAB_DISK_MIB = 448   # a database, its log and mkfs.xfs's minimum of 300; all is synced once
+# Restarting these units moves the volumes away from a node.
 RESTARTED = ("corosync.service", "pacemaker.service")
 
 
 def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
-    """Its resources, for Pacemaker. Raises ClusterFileError where DRBD cannot do what the file asks for."""
+    """The Pacemaker resources. Raises ClusterFileError if DRBD cannot do what the file requests."""
     wrong = []
     if "membership" not in cluster.layers:
         wrong.append(Finding(
             Severity.ERROR, "the layer storage needs the layer membership",
-            "add membership with its fencing under layers: nothing else keeps two nodes from writing",
+            "add membership with fencing under layers: only fencing keeps two nodes from writing",
             where="layers.storage"))
     if len(cluster.controllers) != SIDES:
         wrong.append(Finding(
-            Severity.ERROR, f"the layer storage is for {SIDES} nodes, and {len(cluster.controllers)} run "
-            "services", "leave the others out: DRBD 8.4, which Debian's kernel has, knows two sides",
+            Severity.ERROR,
+            f"the layer storage needs exactly {SIDES} controllers, and there are {len(cluster.controllers)}",
+            "use two controllers: DRBD 8.4, which Debian's kernel has, supports no more",
             where="layers.storage"))
     volumes, names = _spec(cluster).resources, [node.name for node in cluster.controllers]
     wrong += [Finding(Severity.ERROR, f"resource {each.name} has existing_data {each.existing_data}, which "
@@ -71,7 +72,7 @@ def _contribute(site: Site) -> Contribution:
 def _spec(cluster: Cluster) -> StorageSpec:
     spec = cluster.spec(StorageSpec)
     if spec is None:
-        raise ValueError("the cluster file does not ask for the layer storage")
+        raise ValueError("the cluster file has no layer storage")
     return spec
 
 

@@ -17,8 +17,8 @@ COMMON = "/etc/drbd.d/global_common.conf"
 SCRIPT, FENCE_SCRIPT = "/usr/lib/fournines/drbd_device.py", "/usr/lib/fournines/fence_peer.py"
 SETTINGS_FILE = "/etc/fournines/storage.json"
 UNIT = "drbd.service"
-# What ocf:linbit:drbd sets where all is well, as resources.py tells it. It looks every half a minute, and a
-# side that was copied to could not be promoted until then.
+# The promotion score that ocf:linbit:drbd sets for a healthy replica (see resources.py). Its monitor runs
+# only twice a minute, and a resynced replica could not be promoted until then.
 EAGER = "attrd_updater --name=master-p_drbd_$DRBD_RESOURCE --update=10000"
 FENCE, UNFENCE = shlex.join((*NODE_PYTHON, FENCE_SCRIPT)), "/usr/lib/drbd/crm-unfence-peer.sh"
 EXTENT_MIB = 4
@@ -36,7 +36,7 @@ def files(site: Site, spec: StorageSpec) -> tuple[NodeFile, ...]:
 
 
 def options(site: Site, spec: StorageSpec) -> dict[str, str]:
-    """What holds for all resources while they are up: keyword -> value, as ``drbdsetup show`` tells them."""
+    """The settings of all running resources, by keyword, as ``drbdsetup show`` prints them."""
     (_, made) = common(site, spec).sections
     told = {each.keyword: each.value for name in ("net", "disk") for section in made.all(name)
             for each in section.statements}
@@ -44,7 +44,7 @@ def options(site: Site, spec: StorageSpec) -> dict[str, str]:
 
 
 def common(site: Site, spec: StorageSpec) -> drbd.Document:
-    """What holds for all resources, as DRBD 8.4 reads it, which is what Debian's kernel has."""
+    """global_common.conf for DRBD 8.4, the version in Debian's kernel."""
     timers = site.timers
 
     def tenths(name: str) -> int:
@@ -62,27 +62,27 @@ def common(site: Site, spec: StorageSpec) -> drbd.Document:
                 ("connect-int", round(timers.seconds("drbd.connect_interval"))),
                 ("ko-count", timers.count("drbd.ko_count")),
                 ("max-buffers", 8000),
-                # What `drbdadm verify` compares the two sides with.
+                # The checksum for `drbdadm verify`.
                 ("verify-alg", "crc32c"),
-                # Two histories are never merged by a rule: somebody has to say which one is to be lost.
+                # A split-brain is never resolved automatically. The operator decides which data to discard.
                 ("after-sb-0pri", "disconnect"),
                 ("after-sb-1pri", "disconnect"),
                 ("after-sb-2pri", "disconnect"),
             ]),
             drbd.section("disk", [
-                # Writes stand still when the other side is silent, until it is known to be fenced.
+                # Writes block when the peer is silent, until it is known to be fenced.
                 ("fencing", "resource-and-stonith"),
-                # A disk that fails is left, and the other node's is used over the network.
+                # A failed disk is detached, and the peer's is used over the network.
                 ("on-io-error", "detach"),
-                # A rate that is kept: the other way of DRBD's finds it out anew each time, and slowly.
+                # A fixed rate, because the dynamic controller starts slowly each time.
                 ("c-plan-ahead", 0),
                 ("resync-rate", f"{spec.resync_mib_s}M"),
                 ("al-extents", spec.activity_log_mib // EXTENT_MIB),
             ]),
             drbd.section("handlers", [
                 ("fence-peer", FENCE),
-                # Both are called after a resync only, each on its side of it. Where none follows, as when the
-                # connection was lost for a moment without a write, the other side stays barred: verify tells.
+                # These run only after a resync, one on each side. If none follows, as after a brief
+                # disconnect without writes, the peer stays banned and verify reports it.
                 ("unfence-peer", UNFENCE),
                 ("after-resync-target", f"{UNFENCE}; {EAGER}"),
             ]),
@@ -90,7 +90,7 @@ def common(site: Site, spec: StorageSpec) -> drbd.Document:
 
 
 def resource(site: Site, volume: MirroredVolume) -> drbd.Document:
-    """A .res file: the guide's, with the addresses of the replication network."""
+    """A .res file with the addresses of the replication network."""
     return drbd.document(drbd.section(f"resource {volume.name}", [
         ("device", "minor", volume.minor),
         ("disk", volume.disk),
@@ -100,7 +100,7 @@ def resource(site: Site, volume: MirroredVolume) -> drbd.Document:
 
 
 def settings(spec: StorageSpec) -> dict[str, object]:
-    """What the scripts are told."""
+    """The settings of the node scripts."""
     return {"devices": [{"name": each.name, "minor": each.minor, "disk": each.disk,
                          "filesystem": each.filesystem, "clone": each.promoted_id,
                          "existing_data": each.existing_data}

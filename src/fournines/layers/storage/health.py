@@ -1,4 +1,4 @@
-"""What DRBD says of its devices on each node, and what has to be true of the two sides together."""
+"""Probes and predicates for the DRBD replicas."""
 
 from __future__ import annotations
 
@@ -24,33 +24,37 @@ TALKING = ("Connected", "SyncSource", "SyncTarget", "VerifyS", "VerifyT", "Pause
 
 @dataclass(frozen=True, slots=True)
 class Device:
-    """One side of a volume. ``holds`` is what its disk holds: ``blank``, ``DRBD metadata`` or other data;
-    ``used``: its metadata were ever in use; ``zeroed``: its disk held nothing but zeros when they were made
-    (``yes`` or ``no`` while they are new, else empty). ``connection`` is empty where DRBD has not got it up;
-    that, roles and disk states are DRBD's own words. ``current`` and ``base`` are its generation identifiers:
-    of its data, and of what the other side is known to have; ``history`` are older ones.
-    ``out_of_sync_kib``: what the other side is known not to have. ``settings`` are those in force, by DRBD's
-    keywords and in its words; none where it is not up. Of a disk that DRBD never used, ``data`` says what it
-    holds beside metadata (empty: blank), ``capacity_bytes`` how much fits beside them, and
-    ``filesystem_bytes`` how large its file system is."""
+    """One replica of a volume. Connection, roles and disk states are in DRBD's terms."""
 
     holds: str
+    """The disk's content: ``blank``, ``DRBD metadata`` or other data."""
     used: bool
+    """Whether its metadata were ever in use."""
     filesystem: str
     connection: str
+    """Empty if the device is not up."""
     role: str
     peer_role: str
     disk: str
     peer_disk: str
     current: str
+    """The generation identifier of its data."""
     base: str
+    """The generation that the peer is known to have."""
     history: tuple[str, ...]
+    """Older generations."""
     out_of_sync_kib: int = 0
+    """What the peer is known to lack."""
     zeroed: str = ""
+    """For new metadata, ``yes`` if the disk held only zeros, else ``no``. Empty otherwise."""
     settings: Mapping[str, str] = field(default_factory=dict)
+    """The running settings by keyword. Empty if the device is not up."""
     data: str = ""
+    """What a never-used disk holds besides metadata. Empty if it is blank."""
     capacity_bytes: int = 0
+    """The room on a never-used disk beside the metadata."""
     filesystem_bytes: int = 0
+    """The size of the file system on a never-used disk."""
 
 
 def parse_devices(reply: JsonValue) -> dict[str, Device]:
@@ -59,13 +63,13 @@ def parse_devices(reply: JsonValue) -> dict[str, Device]:
     try:
         return {str(name): _device(said) for name, said in json.loads(str(printed)).items()}
     except (ValueError, KeyError, TypeError, AttributeError) as error:
-        raise Unreadable(f"not what drbd_device.py tells: {error}") from None
+        raise Unreadable(f"unexpected output of drbd_device.py: {error}") from None
 
 
 def _device(said: dict[str, JsonValue]) -> Device:
     texts = {name: str(said[name]) for name in ("holds", "filesystem", "connection", "role", "peer_role",
                                                 "disk", "peer_disk")}
-    found, settings = said["generations"], said.get("settings", {})   # which earlier versions do not tell
+    found, settings = said["generations"], said.get("settings", {})   # missing in earlier versions
     if not isinstance(settings, dict):
         raise TypeError("settings")
     current, base, *history = [*map(str, found), "", ""] if isinstance(found, list) else ["", ""]
@@ -84,56 +88,55 @@ def left(nodes: tuple[str, ...]) -> LeftAlone:
 
 
 def probes(nodes: tuple[str, ...]) -> tuple[Probe, ...]:
-    """Asked of both nodes."""
+    """The probes for both nodes."""
     return (Probe(DEVICES, dict.fromkeys(nodes, Run((*NODE_PYTHON, SCRIPT, "facts"), timeout_s=30)),
                   parse_devices),
             left(nodes).asked())
 
 
 def fact(volume: MirroredVolume, field: str, test: Test = Test.EQ, wanted: object = True) -> Fact:
-    """About a node's side of the volume."""
+    """A fact about the node's replica."""
     return Fact(DEVICES, f"{volume.name}.{field}", test, wanted)
 
 
 def talking(volume: MirroredVolume) -> Predicate:
-    """The node's side is connected to the other."""
+    """The node's replica is connected to its peer."""
     return fact(volume, "connection", Test.IN, TALKING)
 
 
 def in_force(volume: MirroredVolume, settings: Mapping[str, str]) -> Predicate:
-    """DRBD reads its files when a volume comes up; one that is not up will. One that has lost its disk is
-    left alone: to adjust it would attach what failed."""
+    """The running volume has these settings. One that is down reads them when it comes up. A diskless one is
+    skipped, because adjusting it would attach the failed disk."""
     wanted = (fact(volume, f"settings.{keyword}", Test.EQ, value) for keyword, value in settings.items())
     return Either((fact(volume, "connection", Test.EQ, ""), fact(volume, "disk", Test.EQ, DISKLESS),
                    All((fact(volume, "settings", Test.NE, {}), *wanted))))
 
 
 def used(volume: MirroredVolume, nodes: tuple[str, ...]) -> Predicate:
-    """Some side has data of before, or could have: nothing may be made anew."""
+    """Some replica has, or may have, existing data, so nothing may be created."""
     return OnAny(nodes, fact(volume, "used"))
 
 
 def up_to_date(volume: MirroredVolume) -> Predicate:
-    """Both sides, as this node knows them: it could lose the other."""
+    """This node sees both replicas UpToDate, so it could lose its peer."""
     return All((fact(volume, "connection", Test.EQ, "Connected"), fact(volume, "disk", Test.EQ, "UpToDate"),
                 fact(volume, "peer_disk", Test.EQ, "UpToDate")))
 
 
 def back(volumes: tuple[MirroredVolume, ...], nodes: tuple[str, ...]) -> Predicate:
-    """Of a node whose Pacemaker was restarted: it could take over, where Pacemaker runs the volumes already.
-    Else the other one would be restarted next, and nobody would have them. Before Pacemaker has them there is
-    nobody to tell."""
+    """After a restart of Pacemaker, the node could take over every volume that Pacemaker already runs.
+    Otherwise restarting the other node would leave no usable replica."""
     return All(tuple(Either((Not(Surely(OnAny(nodes, Runs(each.primitive_id, nodes)))), up_to_date(each)))
                      for each in volumes))
 
 
 def seats(volumes: tuple[MirroredVolume, ...], nodes: tuple[str, ...]) -> tuple[Seat, ...]:
-    """Where each volume is used."""
+    """The primary of each volume."""
     return tuple(Seat(f"volume {each.name}", fact(each, "role", Test.EQ, "Primary"), nodes)
                  for each in volumes)
 
 
 def members(volumes: tuple[MirroredVolume, ...], nodes: tuple[str, ...]) -> Members:
-    """One up-to-date side has to stay."""
+    """One up-to-date replica is enough."""
     well = All(tuple(each.has_data for each in volumes))
     return Members("storage", well, nodes, 1)

@@ -1,9 +1,8 @@
-"""Split brain: two sides of a volume that were both written to without the other, told from their generation
-identifiers, and how one of them is given up. Pure.
+"""Detect a DRBD split-brain from the generation identifiers, and plan its resolution. No I/O.
 
-DRBD gives its data a new identifier whenever a side is written to alone, keeps as ``base`` the one that the
-other side is known to have, and pushes older ones into a short history. A side whose identifier is another's
-base or in its history is merely behind. Source: DRBD 8.4 User's Guide, "Generation Identifiers".
+DRBD creates a new identifier whenever a replica is written without its peer. ``base`` is the one that the
+peer is known to have, and older ones form a short history. A replica whose identifier is the other's base or
+in its history is only behind. Source: DRBD 8.4 User's Guide, "Generation Identifiers".
 """
 
 from __future__ import annotations
@@ -24,7 +23,7 @@ LINK_TIMEOUT_S = 60.0
 
 
 class Relation(StrEnum):
-    """What two sides' data are to each other."""
+    """How the data of two replicas relate."""
 
     SAME = "the same data"
     AHEAD = "one side is ahead"
@@ -33,7 +32,7 @@ class Relation(StrEnum):
 
 
 def relation(one: Device, other: Device) -> Relation:
-    """From both sides' identifiers. A side that has never been in use takes whatever the other has."""
+    """Compare two replicas. One that was never used accepts whatever the other has."""
     if one.current == other.current:
         return Relation.SAME
     if not (one.used and other.used) or one.current in _older(other) or other.current in _older(one):
@@ -47,13 +46,13 @@ def _older(device: Device) -> set[str]:
 
 
 def identifiers(device: Device) -> str:
-    """As people compare them: of its data, and of what it last had in common with the other side."""
+    """The current identifier, and the last one in common with the peer."""
     return f"current {device.current}, since {device.base}"
 
 
 @dataclass(frozen=True, slots=True)
 class OneHistory:
-    """The sides of the volume on ``nodes`` do not both have data that the other lacks."""
+    """At most one replica of the volume has data that the other lacks."""
 
     volume: str
     nodes: tuple[str, ...]
@@ -71,56 +70,57 @@ class OneHistory:
         return Judgement(told in (Relation.SAME, Relation.AHEAD), f"{told.value}: {seen}", consulted)
 
     def __str__(self) -> str:
-        return f"the sides of {self.volume} on {' and '.join(self.nodes)} have one history"
+        return f"the replicas of {self.volume} on {' and '.join(self.nodes)} have no split-brain"
 
 
 def side_of(snapshot: Snapshot, node: str, volume: str) -> Device | Absent | Gone:
-    """What the node says of its side."""
+    """The node's replica of the volume."""
     value = snapshot.value(node, DEVICES)
     if isinstance(value, dict):
         device = value.get(volume)
         return device if isinstance(device, Device) else Absent(f"no volume {volume}")
-    return value if isinstance(value, Absent | Gone) else Absent("no answer of the right kind")
+    return value if isinstance(value, Absent | Gone) else Absent("an unexpected reply")
 
 
 @dataclass(frozen=True, slots=True)
 class Resolution:
-    """The side on ``loser`` becomes a copy of the one on ``keeper``. ``lost_kib`` is how much of the loser's
-    data was written since they parted; ``requests`` are to be sent in this order."""
+    """A plan that makes the replica on ``loser`` a copy of the one on ``keeper``."""
 
     volume: str
     keeper: str
     loser: str
     sides: tuple[tuple[str, Device], ...]
     lost_kib: int
+    """How much was written on the loser since the split."""
     requests: tuple[tuple[str, Run], ...]
+    """Node and request, in the order to send them."""
 
     @property
     def rests_on(self) -> tuple[object, ...]:
-        """What somebody decided by: both sides' data and roles, and what is lost. The side that is kept may
-        be in use, so what it has written since changes all the time."""
+        """The facts that the operator's decision rests on. They exclude what the keeper has written since,
+        because it may be in use."""
         return (self.keeper, self.lost_kib,
                 *((node, side.current, side.base, side.history, side.role) for node, side in self.sides))
 
 
 def resolution(volume: MirroredVolume, nodes: tuple[str, ...], snapshot: Snapshot, loser: str) -> Resolution:
-    """How to give the loser's data up. Raises Refused where there is nothing to choose, or no way to."""
+    """Plan to discard the loser's data. Raises Refused if there is no split-brain, or if it is unsafe."""
     if loser not in nodes:
-        raise Refused(f"{loser} has no side of {volume.name}", hint=f"choose one of: {', '.join(nodes)}")
+        raise Refused(f"{loser} has no replica of {volume.name}", hint=f"choose one of: {', '.join(nodes)}")
     sides = {}
     for node in nodes:
         side = side_of(snapshot, node, volume.name)
         if not isinstance(side, Device):
-            raise Refused(f"{node}: {side}", hint="both sides have to be seen before one of them is given up")
+            raise Refused(f"{node}: {side}", hint="both replicas must be readable before one is discarded")
         sides[node] = side
     keeper = next(node for node in nodes if node != loser)
     told = relation(sides[keeper], sides[loser])
     if told is not Relation.SPLIT:
         raise Refused(f"{volume.name} is not split: {told.value}",
-                      hint="see `fournines status`; a side that is merely behind catches up by itself")
+                      hint="see `fournines status`; a replica that is only behind catches up by itself")
     if sides[loser].role == "Primary":
-        raise Refused(f"{volume.name} is in use on {loser}, whose data are to be discarded",
-                      hint=f"stop what uses it there first, or discard {keeper}'s")
+        raise Refused(f"{volume.name} is in use on {loser}, whose data would be discarded",
+                      hint=f"stop using it there first, or discard {keeper}'s data")
 
     def run(choice: str) -> Run:
         return Run((*NODE_PYTHON, SCRIPT, "split", volume.name, choice), timeout_s=LINK_TIMEOUT_S)

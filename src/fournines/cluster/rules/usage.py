@@ -1,4 +1,4 @@
-"""Rules about VIPs and networks that a valid cluster would not use, or would use unsafely.
+"""Rules about settings that a valid cluster would ignore, or could not use safely.
 
 Earlier versions of Fournines accepted such files, and those files must stay valid. They all have
 ``release: zed``, so a mistake is a warning there and an error on later releases.
@@ -7,12 +7,17 @@ Earlier versions of Fournines accepted such files, and those files must stay val
 from __future__ import annotations
 
 from collections.abc import Iterator
+from pathlib import PurePosixPath
+from typing import Any
 
 from fournines.cluster.document import Problem
+from fournines.cluster.rules.membership import BMC_AGENT
 from fournines.cluster.topology import INTERNAL, PUBLIC, Cluster
 from fournines.findings import Finding, Severity
 
 _LENIENT_RELEASE = "zed"
+_BMC_ADDRESS = {"ip", "ipaddr", "plug", "port"}
+_IMAGES_MOUNT = "/var/lib/glance/images"
 _ON_SERVICE_VIP = ("database", "messaging", "cache")
 
 
@@ -28,10 +33,30 @@ def usage_warnings(cluster: Cluster) -> Iterator[Finding]:
 
 
 def _mistakes(cluster: Cluster) -> Iterator[Problem]:
+    yield from _hidden_brick(cluster)
+    yield from _bmcs_without_address(cluster)
     if cluster.vips:
         yield from _exposed_backends(cluster)
         yield from _unused_public_vip(cluster)
         yield from _ignored_vip_settings(cluster)
+
+
+def _hidden_brick(cluster: Cluster) -> Iterator[Problem]:
+    brick = getattr(cluster.layers.get("images"), "brick", "")
+    if PurePosixPath(brick).is_relative_to(_IMAGES_MOUNT):
+        yield Problem(("layers", "images", "brick"), f"brick {brick} is inside {_IMAGES_MOUNT}, where its "
+                      "volume is mounted", "write a directory elsewhere, such as /srv/fournines/images")
+
+
+def _bmcs_without_address(cluster: Cluster) -> Iterator[Problem]:
+    devices: Any = getattr(cluster.layers.get("membership"), "fencing", ())
+    for index, device in enumerate(() if isinstance(devices, str) else devices):
+        missing = [name for name in device.nodes or (node.name for node in cluster.controllers)
+                   if not _BMC_ADDRESS & {*device.parameters, *device.nodes.get(name, {})}]
+        if missing and BMC_AGENT.fullmatch(device.agent):
+            yield Problem(("layers", "membership", "fencing", index),
+                          f"{device.agent} has no BMC address for {', '.join(missing)}",
+                          f"write nodes: {{{missing[0]}: {{ip: ADDRESS}}}} with an entry for each node")
 
 
 def _exposed_backends(cluster: Cluster) -> Iterator[Problem]:

@@ -1,4 +1,4 @@
-"""What a cluster file must say so that Corosync can decide and Pacemaker can act: votes, fencing for all."""
+"""Rules for Corosync and Pacemaker: the votes must allow a majority, and every node needs fencing."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ from fournines.cluster.fencing_speed import WATCHDOG
 from fournines.cluster.topology import CONTROLLER
 from fournines.cluster.wording import proposal
 
-_BMC = re.compile(r"fence_(redfish|ipmilan|ipmilanplus|idrac|imm|ilo[2-5]?)")   # has one machine
+BMC_AGENT = re.compile(r"fence_(redfish|ipmilan|ipmilanplus|idrac|imm|ilo[2-5]?)")   # one device per machine
 _PLACE, _OUTLET = ("ip", "ipaddr", "ipport"), ("plug", "port", "systems_uri")
 _ALWAYS = ("storage", "san")
 _ACTIVE_PASSIVE = (*_ALWAYS, "database", "messaging", "api", "network")
 
 
 def membership(draft: Draft) -> Iterator[Problem]:
-    """What runs on one node at a time is run by Pacemaker, and Pacemaker is nothing without members."""
+    """Active-passive layers need Pacemaker, and Pacemaker needs at least two members."""
     if "membership" in draft.layers:
         controllers = draft.controller_count
         if draft.nodes_written == len(draft.nodes) and controllers < 2:
-            yield Problem(("layers", "membership"), "layer membership has nobody to take over: there is "
-                          f"{'one node' if controllers else 'no node'} that runs services",
+            yield Problem(("layers", "membership"), "layer membership needs two controllers for failover, "
+                                                    f"and there is {'only one' if controllers else 'none'}",
                           "write at least two nodes without arbitrator: true", at_key=True)
         yield from _votes(draft, controllers)
         yield from _fencing(draft)
@@ -32,36 +32,37 @@ def membership(draft: Draft) -> Iterator[Problem]:
     for layer in _ACTIVE_PASSIVE:
         needs_it = layer in _ALWAYS or getattr(draft.layers.get(layer), "pattern", "") == "active-passive"
         if layer in draft.layers and needs_it:
-            yield Problem(("layers", layer), f"layer {layer} is run by Pacemaker, and there is no layer "
+            yield Problem(("layers", layer), f"layer {layer} needs Pacemaker, but there is no layer "
                           "membership", "write membership: {fencing: [...]} under layers", at_key=True)
 
 
 def _votes(draft: Draft, controllers: int) -> Iterator[Problem]:
-    """An odd number of votes: of the members alone, or with the one vote of an arbitrator. Two members alone
-    are the exception: fencing decides between them."""
+    """The number of votes, an arbitrator's included, must be odd. Two members alone are the exception,
+    because fencing decides between them."""
     elsewhere = getattr(draft.layers["membership"], "arbitrator", "")
     nodes = [node for node in draft.nodes if node.arbitrator]
     for node in nodes[0 if elsewhere else 1:]:
         yield Problem((*node.path, "arbitrator"), f"{called(node)} is a second arbitrator beside "
-                      f"{elsewhere or called(nodes[0])}, and Corosync asks one", "leave one of them out")
+                                                  f"{elsewhere or called(nodes[0])}, but Corosync uses only "
+                                                  "one", "remove one of them")
     for node in draft.nodes:
         if elsewhere and elsewhere in (node.name, *map(str, node.addresses.values())):
             yield Problem(("layers", "membership", "arbitrator"), f"the arbitrator {elsewhere} is "
-                          f"{called(node)}, which is a part of the cluster",
+                          f"{called(node)}, which belongs to the cluster",
                           "write the address of another machine, or a node with arbitrator: true")
     if draft.nodes_written != len(draft.nodes) or controllers < 2:
         return
     if not nodes and not elsewhere:
         if controllers > 2 and controllers % 2 == 0:
-            yield Problem(("nodes",), f"{controllers} nodes that run services can split into halves, and "
-                          "without a majority layer membership cannot go on",
-                          f"write {controllers - 1} or {controllers + 1} of them, or add an arbitrator: a "
-                          "node with arbitrator: true")
+            yield Problem(("nodes",), f"{controllers} controllers can split into equal halves, and layer "
+                                      "membership needs a majority",
+                          f"use {controllers - 1} or {controllers + 1} controllers, or add a node with "
+                          "arbitrator: true")
     elif controllers % 2:
         path = ("layers", "membership", "arbitrator") if elsewhere else (*nodes[0].path, "arbitrator")
-        yield Problem(path, f"with an arbitrator beside {controllers} nodes that run services the votes are "
-                      "even, and halves have no majority",
-                      f"leave it out, or write {controllers - 1} or {controllers + 1} nodes besides it")
+        yield Problem(path, f"{controllers} controllers and an arbitrator have an even number of votes, so a "
+                            "split can leave no majority",
+                      f"remove the arbitrator, or use {controllers - 1} or {controllers + 1} controllers")
 
 
 def _fencing(draft: Draft) -> Iterator[Problem]:
@@ -71,8 +72,8 @@ def _fencing(draft: Draft) -> Iterator[Problem]:
     if settings is None or isinstance(devices, str):
         return
     if not devices:
-        yield Problem(("layers", "membership"), "layer membership has no fencing: nobody could make sure "
-                      "that a lost node is off, so nothing of it might be started elsewhere",
+        yield Problem(("layers", "membership"), "layer membership has no fencing, so the resources of a lost "
+                                                "node could never be started elsewhere",
                       "write fencing: with a device for each node, such as [{agent: fence_redfish, nodes: "
                       "{NAME: {ip: ADDRESS}}, secrets: {password: bmc}}]; in a lab, fencing: lab",
                       at_key=True)
@@ -82,36 +83,37 @@ def _fencing(draft: Draft) -> Iterator[Problem]:
         for name in device.nodes:
             if name not in names:
                 yield Problem(("layers", "membership", "fencing", index, "nodes", name),
-                              f"a fencing device is for {name}, and there is no such node",
+                              f"a fencing device names node {name}, which does not exist",
                               proposal(name, names), at_key=True)
     yield from _targets(devices, names)
     switches = [device for device in devices if device.agent != WATCHDOG]
     yield from _watchdog(draft, devices, names)
     for name in names:
         if not any(name in device.nodes or not device.nodes for device in switches):
-            yield Problem(("layers", "membership", "fencing"), f"no fencing device is for node {name}",
-                          f"write {name}: {{...}} under nodes of one, or add a device")
+            yield Problem(("layers", "membership", "fencing"), f"node {name} has no fencing device",
+                          f"add {name}: {{...}} under a device's nodes, or add a device")
 
 
 def _targets(devices: Any, names: list[str]) -> Iterator[Problem]:
-    """A device that is told of another node's machine powers that off, and the lost one, which may write on,
-    is taken for off. Its answers do not show it: both machines have power."""
+    """Two nodes must not share a fencing target. The wrong machine would be powered off while the lost one
+    keeps writing, and a status query cannot reveal that."""
     seen: dict[tuple[str, frozenset[tuple[str, str]]], str] = {}
     for index, device in enumerate(devices):
         for name in device.nodes or names:
             told = {**device.parameters, **device.nodes.get(name, {})}
             target = frozenset((key, str(told[key])) for key in (*_PLACE, *_OUTLET) if key in told)
-            if not target or not (_BMC.fullmatch(device.agent) or set(_OUTLET) & set(told)):
-                continue   # Pacemaker tells the agent the node's name
+            if not target or not (BMC_AGENT.fullmatch(device.agent) or set(_OUTLET) & set(told)):
+                continue   # Pacemaker passes the node's name to the agent
             other = seen.setdefault((device.agent, target), name)
             if other != name:
                 yield Problem(("layers", "membership", "fencing", index, "nodes", name),
-                              f"{device.agent} is told the same machine for {name} as for {other}: the wrong "
-                              "one would be powered off", "write what is its own: address, plug or system")
+                              f"{device.agent} has the same target for {name} and {other}, so the wrong "
+                              "machine would be powered "
+                              "off", "give each node its own address, plug or system")
 
 
 def _watchdog(draft: Draft, devices: Any, names: list[str]) -> Iterator[Problem]:
-    """A member resets itself when it has lost quorum: there has to be a true one, and it takes its time."""
+    """Watchdog fencing needs a real quorum, and is slower than any power switch."""
     for index, watchdog in enumerate(devices):
         path = ("layers", "membership", "fencing", index)
         if watchdog.agent != WATCHDOG:
@@ -119,12 +121,13 @@ def _watchdog(draft: Draft, devices: Any, names: list[str]) -> Iterator[Problem]
         arbitrated = getattr(draft.layers["membership"], "arbitrator", "") or any(
             node.arbitrator for node in draft.nodes)
         if len(names) == 2 and not arbitrated:
-            yield Problem(path, "of two nodes that lose each other both keep quorum, and the watchdog of "
-                          "neither resets it", "add an arbitrator: a third node with arbitrator: true")
+            yield Problem(path, "two nodes both keep quorum in a partition, so neither watchdog would reset "
+                                "its node", "add an arbitrator: a third node with arbitrator: true")
         for name in names:
             switches = [device.level for device in devices if device.agent != WATCHDOG
                         and (name in device.nodes or not device.nodes)]
             if switches and watchdog.level <= max(switches):
-                yield Problem(path, f"the watchdog is of level {watchdog.level}, and {name} has a power "
-                              f"switch of level {max(switches)}, which is faster and says what it did",
+                yield Problem(path, f"the watchdog has level {watchdog.level}, but must come after the power "
+                                    f"switch of {name} (level {max(switches)}), which is faster and confirms "
+                                    "its action",
                               f"write level: {max(switches) + 1}")

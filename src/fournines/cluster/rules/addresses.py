@@ -1,0 +1,176 @@
+"""Rules about networks, node addresses and VIPs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from ipaddress import IPv4Address, IPv4Network
+from itertools import combinations
+
+from fournines.cluster.document import Path, Problem
+from fournines.cluster.draft import NODE_KEYS, Draft, DraftNode, called
+from fournines.cluster.rules.roles import needs_address
+
+_MOST_VIPS = 255   # each needs a VRRP router id
+
+
+def _networks(draft: Draft) -> Iterator[Problem]:
+    if draft.networks and "management" not in draft.networks:
+        yield Problem(("networks",), "networks needs management",
+                      "write management: {cidr: 192.168.42.0/24}, or rename the one that services use")
+    for name in draft.networks:
+        if name in NODE_KEYS:
+            yield Problem(("networks", name), f"a network cannot be named {name}, which is a setting of "
+                                              "nodes",
+                          "give it another name", at_key=True)
+    known = [(name, network) for name, network in draft.networks.items() if network is not None]
+    for (first, one), (second, other) in combinations(known, 2):
+        if one.overlaps(other):
+            yield Problem(("networks", second, "cidr"),
+                          f"network {second} ({other}) overlaps {first} ({one})",
+                          "write a network that shares no address with it")
+
+
+def _gateways(draft: Draft) -> Iterator[Problem]:
+    owners = {address: f"VIP {name}" for name, address in draft.vips.items() if address is not None}
+    owners |= _node_address_owners(draft)
+    for name, address in draft.gateways.items():
+        path = ("networks", name, "gateway")
+        network = draft.networks[name]
+        if name not in ("management", getattr(draft.layers.get("ovn"), "external_network", "")):
+            yield Problem(path, f"the gateway of network {name} would not be used",
+                          "remove it", at_key=True)
+        elif address is not None and address in owners:
+            yield Problem(path, f"the gateway of {name} is {address}, which is {owners[address]}",
+                          "write the router's own address")
+        elif address is not None and network is not None:
+            yield from _inside(address, network, path, f"the gateway of {name}")
+
+
+def _addresses_in_networks(draft: Draft) -> Iterator[Problem]:
+    for node in draft.nodes:
+        for name, address in node.addresses.items():
+            network = draft.networks.get(name)
+            if network is not None:
+                yield from _inside(address, network, (*node.path, name), f"{name} of {called(node)}")
+
+
+def _valid_addresses(draft: Draft, node: DraftNode) -> Iterator[tuple[str, IPv4Address]]:
+    """The node's addresses, except those outside their networks, which are reported separately."""
+    for name, address in node.addresses.items():
+        network = draft.networks.get(name)
+        if network is None or address in network:
+            yield name, address
+
+
+def _node_address_owners(draft: Draft) -> dict[IPv4Address, str]:
+    """The owner of each node address, in words."""
+    return {address: f"{name} of {called(node)}" for node in draft.nodes
+            for name, address in _valid_addresses(draft, node)}
+
+
+def _inside(address: IPv4Address, network: IPv4Network, path: Path, whose: str) -> Iterator[Problem]:
+    instead = f"write one from {network[1]} to {network[-2]}"
+    if address not in network:
+        yield Problem(path, f"{whose} is {address}, which is not in {network}", instead)
+    elif address == network.network_address:
+        yield Problem(path, f"{whose} is {address}, which is the network itself", instead)
+    elif address == network.broadcast_address:
+        yield Problem(path, f"{whose} is {address}, which is the broadcast address", instead)
+
+
+def _every_network(draft: Draft) -> Iterator[Problem]:
+    if "management" not in draft.networks:
+        return   # a network is probably misnamed, which is reported separately
+    for node in draft.nodes:
+        for name in draft.networks:
+            wanted = name not in NODE_KEYS and needs_address(draft, node, name)
+            if wanted and name not in node.meant:
+                network = draft.networks[name]
+                example = f", from {network[1]} to {network[-2]}" if network else ""
+                yield Problem(node.path, f"{called(node)} has no address in network {name}",
+                              f"write {name}: ADDRESS{example}")
+
+
+def _node_names(draft: Draft) -> Iterator[Problem]:
+    seen: set[str] = set()
+    for node in draft.nodes:
+        if node.name and node.name in seen:
+            yield Problem((*node.path, "name"), f"two nodes are named {node.name}", "give each its own name")
+        seen.add(node.name)
+
+
+def _logins(draft: Draft) -> Iterator[Problem]:
+    """Two nodes on one host would overwrite each other's files."""
+    machines = {(host, node.login[1]): called(node) for node in draft.nodes
+                for host in (node.name, *map(str, node.addresses.values()))}
+    for node in draft.nodes:
+        host = node.login[0]
+        if host and (other := machines.setdefault(node.login, called(node))) != called(node):
+            yield Problem((*node.path, "reach", "host"),
+                          f"{called(node)} and {other} have the same SSH host, {host}",
+                          "write the host name or the address of its own machine")
+
+
+def _unique_addresses(draft: Draft) -> Iterator[Problem]:
+    owners: dict[IPv4Address, str] = {}
+    for node in draft.nodes:
+        for name, address in _valid_addresses(draft, node):
+            if address in owners:
+                yield Problem((*node.path, name), f"{name} of {called(node)} is {address}, "
+                              f"which is {owners[address]}", "write an unused address")
+            owners.setdefault(address, f"{name} of {called(node)}")
+
+
+def _vips(draft: Draft) -> Iterator[Problem]:
+    owners = _node_address_owners(draft)
+    networks = list(draft.networks.values())
+    for name, address in draft.vips.items():
+        path = ("vips", name)
+        if address is None:
+            continue
+        if address in owners:
+            yield Problem(path, f"VIP {name} is {address}, which is {owners[address]}",
+                          "write an address that no node has: a VIP moves between nodes")
+        owners.setdefault(address, f"VIP {name}")
+        around = [network for network in networks if network and address in network]
+        if around:
+            yield from _inside(address, around[0], path, f"VIP {name}")
+        elif None not in networks and networks:
+            yield Problem(path, f"VIP {name} is {address}, which is in none of the networks",
+                          f"write an address of {' or '.join(map(str, networks))}")
+
+
+def _too_many_vips(draft: Draft) -> Iterator[Problem]:
+    if "loadbalancer" in draft.layers and len(draft.vips) > _MOST_VIPS:
+        yield Problem(("vips",), f"there are {len(draft.vips)} VIPs, and VRRP has {_MOST_VIPS} router ids",
+                      "remove some: most clouds need only internal and public", at_key=True)
+
+
+def _missing_vips(draft: Draft) -> Iterator[Problem]:
+    """The load balancer and every active-passive layer need a VIP."""
+    for layer, settings in draft.layers.items() if not draft.vips else ():
+        moves = getattr(settings, "pattern", "") == "active-passive"
+        if moves or layer == "loadbalancer":
+            purpose = "be reached at" if moves else "hold"
+            yield Problem(("layers", layer), f"layer {layer} has no VIP to {purpose}",
+                          "write vips: {internal: ADDRESS}, an address that no node has", at_key=True)
+
+
+def _shared_vips(draft: Draft) -> Iterator[Problem]:
+    """Layers that fail over separately need separate VIPs."""
+    usual = "internal" if "internal" in draft.vips else next(iter(draft.vips), "")
+    owners = {usual: "loadbalancer"} if "loadbalancer" in draft.layers and usual else {}
+    for layer, settings in draft.layers.items():
+        if getattr(settings, "pattern", "") != "active-passive" or not hasattr(settings, "vip"):
+            continue
+        vip = settings.vip or ("api" if layer == "api" and "api" in draft.vips else usual)
+        if vip in owners:
+            yield Problem(("layers", layer, "vip"), f"layers {owners[vip]} and {layer} both use VIP {vip}, "
+                                                    "but may run on different nodes",
+                          "add a second address under vips, and name it here: vip: NAME")
+        elif vip:
+            owners[vip] = layer
+
+
+RULES = (_networks, _gateways, _every_network, _addresses_in_networks, _node_names, _logins,
+         _unique_addresses, _vips, _too_many_vips, _missing_vips, _shared_vips)

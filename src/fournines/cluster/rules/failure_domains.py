@@ -1,0 +1,51 @@
+"""Warnings about a rack, power feed or switch whose failure would take the cluster down."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from itertools import combinations
+
+from fournines.cluster.topology import Cluster
+from fournines.findings import Finding, Severity
+
+
+def single_points_of_failure(cluster: Cluster) -> tuple[Finding, ...]:
+    """A warning for each failure domain that holds a majority, two votes at once, or two networks."""
+    return (*_shared_domains(cluster), *_beside_a_voter(cluster), *_shared_switch(cluster))
+
+
+def _shared_domains(cluster: Cluster) -> Iterator[Finding]:
+    count = len(cluster.voters)
+    # With fencing, one of two nodes is enough.
+    enough = 1 if count == 2 and "membership" in cluster.layers else count // 2 + 1
+    members = Counter((kind, value) for node in cluster.voters for kind, value in node.domains.items())
+    for (kind, value), shared in members.items():
+        if "+" in value:
+            continue   # either of two suffices
+        if count > 1 and count - shared < enough:
+            who = "every node is" if shared == count else f"{shared} of {count} nodes are"
+            yield Finding(Severity.WARNING, f"{who} on {kind} {value}: when it fails, no majority is left",
+                          f"spread the nodes over at least three values of {kind}", where=cluster.name)
+
+
+def _beside_a_voter(cluster: Cluster) -> Iterator[Finding]:
+    """An arbitrator must not share a failure domain with a member. If that would lose the majority, it has
+    already been reported."""
+    for node in cluster.arbitrators if cluster.arbitrated else ():
+        for kind, value in node.domains.items():
+            beside = [each.name for each in cluster.controllers if each.domains.get(kind) == value]
+            enough = len(cluster.controllers) - len(beside) > len(cluster.voters) // 2
+            if "+" not in value and beside and enough:
+                yield Finding(Severity.WARNING, f"arbitrator {node.name} is on {kind} {value} with "
+                              f"{', '.join(beside)}: when it fails, both votes are lost at once",
+                              f"move it to another {kind}", where=cluster.name)
+
+
+def _shared_switch(cluster: Cluster) -> Iterator[Finding]:
+    networks = [network for network in cluster.networks.values() if network.switch]
+    for one, other in combinations(networks, 2):
+        if one.switch == other.switch and "+" not in one.switch:
+            yield Finding(Severity.WARNING, f"networks {one.name} and {other.name} are both on switch "
+                          f"{one.switch}: when it fails, the nodes lose both at once",
+                          "put them on two switches", where=cluster.name)
