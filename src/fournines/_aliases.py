@@ -7,6 +7,11 @@ One entry per line, under the comment for its package. Paths are relative to ``f
 MODULES = {
     # artifacts
     # audit
+    "audit.judge": "audit.evaluate",
+    "audit.looks": "audit.commands",
+    "audit.sleeping": "audit.inactive",
+    "audit.spof.plant": "audit.spof.model",
+    "audit.systems.keepalived_in_force": "audit.systems.keepalived_expansion",
     # blueprint
     # cli
     "cli.auditing": "cli.audit",
@@ -174,6 +179,11 @@ NAMES = {
     "layers.api.node.identity_records.issue": "layers.node.openstack_rest.issue",
     # artifacts
     # audit
+    "audit.evaluate.Verdict": "audit.evaluate.Violation",
+    "audit.spof.model.Service": "audit.spof.model.ModelService",
+    "audit.spof.state.Outcome": "audit.spof.state.Impact",
+    "audit.systems.services.Service": "audit.systems.services.Daemon",
+    "audit.timing.chain.Step": "audit.timing.chain.Stage",
     # blueprint
     # cli
     "cli.audit.CLUSTER_FILES": "api.auditing.CLUSTER_FILES",
@@ -256,5 +266,6 @@ NAMES = {
     # nodes
     "nodes.fake.Answer": "nodes.fake.Responder",
     # ocf
+    "ocf.web.Answer": "ocf.web.HttpReply",
     # report
 }

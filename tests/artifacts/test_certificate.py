@@ -1,4 +1,4 @@
-"""Certificates as servers load them, and whom they are for."""
+"""Certificate files as servers load them, and the names that they cover."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fournines.artifacts import certificate
 from fournines.errors import Unparsable
 
 
-def test_the_servers_own_comes_first_and_the_key_is_passed_over() -> None:
+def test_the_leaf_comes_first_and_the_key_is_skipped() -> None:
     key = "-----BEGIN PRIVATE KEY-----\nMC4CAQAwBQYDK2Vw\n-----END PRIVATE KEY-----\n"
     own, authority = pem(30, "api.example", "10.0.0.1", serial=7), pem(300, serial=8)
     read = certificate.parse(key + own + authority)
@@ -32,19 +32,19 @@ def test_a_star_stands_for_one_label(host: str, covered: bool) -> None:
     assert read.covers(host) is covered
 
 
-def test_without_alternative_names_the_subjects_is_what_there_is() -> None:
+def test_without_alternative_names_the_common_name_is_used() -> None:
     (read,) = certificate.parse(pem(30)).certificates
     assert read.names == ("api.example",)
 
 
-def test_what_is_none_is_refused_at_its_line() -> None:
+def test_an_invalid_certificate_is_refused_at_its_line() -> None:
     with pytest.raises(Unparsable) as refused:
         certificate.parse("\n-----BEGIN CERTIFICATE-----\nabc=\n-----END CERTIFICATE-----\n")
     assert refused.value.line == 2
 
 
-def test_one_of_a_version_that_is_none_is_refused() -> None:
-    """Found by atheris: cryptography has errors of its own that are no ValueError."""
+def test_an_invalid_certificate_version_is_refused() -> None:
+    """Found by atheris: cryptography raises errors that are not ValueError."""
     body = "".join(pem(30).splitlines()[1:-1])
     strange = b64decode(body).replace(b"\xa0\x03\x02\x01\x02", b"\xa0\x03\x02\x01\x06", 1)
     text = f"-----BEGIN CERTIFICATE-----\n{encodebytes(strange).decode()}-----END CERTIFICATE-----\n"

@@ -97,7 +97,7 @@ def test_a_rule_that_is_no_preference_is_named(rules: str) -> None:
     assert read.resources == Resources()
 
 
-def test_old_words_are_read_as_those_of_now() -> None:
+def test_old_role_names_are_translated() -> None:
     read = cib.parse("""<configuration><resources><master id="ms_x"><primitive id="x" class="ocf"
         provider="linbit" type="drbd"><operations><op id="o" name="monitor" interval="1min" role="Master"/>
         </operations></primitive></master></resources></configuration>""")
@@ -118,7 +118,7 @@ def test_a_set_is_read_as_pairs_of_neighbours() -> None:
     assert read.orders == (Order("o", "ms", "fs", "promote", kind="Optional"),)
 
 
-def test_a_group_of_what_is_not_there_is_refused() -> None:
+def test_a_group_of_undefined_resources_is_refused() -> None:
     with pytest.raises(Unwritable, match=r"g_rabbitmq.*p_ip_rabbitmq"):
         cib.emit(Configuration(resources=Resources(
             primitives=(Primitive("p_ip_rabbitmp", "ocf:heartbeat:IPaddr2"),),
@@ -126,7 +126,7 @@ def test_a_group_of_what_is_not_there_is_refused() -> None:
 
 
 @pytest.mark.parametrize("agent", ["IPaddr2", "ocf:IPaddr2", "systemd:", "ocf::x"])
-def test_an_agent_that_is_none_is_refused(agent: str) -> None:
+def test_an_invalid_agent_is_refused(agent: str) -> None:
     with pytest.raises(Unwritable):
         cib.emit(Configuration(resources=Resources((Primitive("x", agent),))))
 

@@ -26,5 +26,5 @@ def test_a_device_alone_is_refused_at_its_line_and_the_rest_is_read() -> None:
 
 
 @given(st.text())
-def test_no_text_is_too_much(text: str) -> None:
+def test_arbitrary_text_does_not_crash_the_parser(text: str) -> None:
     parse(text, lambda problem: None)

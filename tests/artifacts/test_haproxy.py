@@ -36,7 +36,7 @@ def test_any_argument_is_read_back_the_same(document: Document) -> None:
 
 
 @given(documents(anything, anything))
-def test_nothing_is_smuggled_in(document: Document) -> None:
+def test_no_value_injects_a_setting(document: Document) -> None:
     survives_or_is_refused(document, haproxy.emit, haproxy.parse)
 
 

@@ -29,7 +29,7 @@ def test_entries_are_read_back_the_same(document: Document) -> None:
 
 
 @given(documents(anything | host_names, 0))
-def test_nothing_is_smuggled_in(document: Document) -> None:
+def test_no_value_injects_a_setting(document: Document) -> None:
     survives_or_is_refused(document, hosts.emit, hosts.parse)
 
 
@@ -55,6 +55,6 @@ def test_a_refusal_names_the_line(text: str, line: int) -> None:
 
 
 @pytest.mark.parametrize("name", ["", "a b", "a\n10.0.0.9 b", "a#b", "-a", "a" * 254])
-def test_what_is_no_host_name_is_refused(name: str) -> None:
+def test_an_invalid_host_name_is_refused(name: str) -> None:
     with pytest.raises(Unwritable):
         hosts.emit(hosts.document([(IPv4Address("10.0.0.1"), [name])]))

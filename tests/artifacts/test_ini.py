@@ -45,7 +45,7 @@ def test_uwsgi_carries_text_without_blanks_at_its_ends(document: Document) -> No
 
 
 @given(st.data(), dialects)
-def test_nothing_is_smuggled_in(data: st.DataObject, dialect: Dialect) -> None:
+def test_no_value_injects_a_setting(data: st.DataObject, dialect: Dialect) -> None:
     document = data.draw(documents(dialect, anything, st.none() | anything))
     survives_or_is_refused_by(document, ini.emit, lambda text: ini.parse(text, dialect))
 

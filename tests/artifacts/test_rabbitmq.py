@@ -34,7 +34,7 @@ def test_settings_are_read_back_the_same(entries: tuple[Entry, ...]) -> None:
 
 
 @given(st.lists(st.builds(Entry, keys | anything, anything), max_size=4).map(tuple))
-def test_nothing_is_smuggled_in(entries: tuple[Entry, ...]) -> None:
+def test_no_value_injects_a_setting(entries: tuple[Entry, ...]) -> None:
     survives_or_is_refused(Document(entries), rabbitmq.emit, rabbitmq.parse)
 
 
@@ -86,8 +86,8 @@ def test_tags_of_older_brokers_are_read() -> None:
     assert rabbitmq.parse_definitions(old).users[0].tags == ("administrator", "monitoring")
 
 
-def test_a_password_in_clear_is_read_over() -> None:
-    """Kolla writes accounts so."""
+def test_a_clear_text_password_is_not_kept() -> None:
+    """Kolla writes accounts this way."""
     clear = json.dumps({"users": [{"name": "a", "password": "8e1d", "tags": "administrator"},
                                   {"name": "b", "tags": []}]})
     read = rabbitmq.parse_definitions(clear)

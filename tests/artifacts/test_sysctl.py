@@ -31,7 +31,7 @@ def test_settings_are_read_back_the_same(entries: tuple[Entry, ...]) -> None:
 
 
 @given(st.lists(st.builds(Entry, keys | anything, anything), max_size=4).map(tuple))
-def test_nothing_is_smuggled_in(entries: tuple[Entry, ...]) -> None:
+def test_no_value_injects_a_setting(entries: tuple[Entry, ...]) -> None:
     survives_or_is_refused(Document(entries), sysctl.emit, sysctl.parse)
 
 

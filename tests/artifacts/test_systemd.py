@@ -34,7 +34,7 @@ def test_a_unit_is_read_back_the_same(unit: Document) -> None:
 
 
 @given(documents(names | anything, anything))
-def test_nothing_is_smuggled_in(unit: Document) -> None:
+def test_no_value_injects_a_setting(unit: Document) -> None:
     survives_or_is_refused(unit, systemd.emit, systemd.parse)
 
 

@@ -44,7 +44,7 @@ Document = TypeVar("Document")
 
 def survives_or_is_refused(document: Document, emit: Callable[[Document], str],
                            parse: Callable[[str], Document]) -> None:
-    """Either the format refuses the document, or it reads back as exactly that: nothing is smuggled in."""
+    """The format either refuses the document or reads it back unchanged, so nothing can be injected."""
     try:
         text = emit(document)
     except Unwritable:
@@ -56,7 +56,7 @@ def survives_or_is_refused(document: Document, emit: Callable[[Document], str],
 
 
 def is_read_or_refused_with_its_line(text: str, parse: Callable[[str], object]) -> None:
-    """No text whatever makes ``parse`` raise anything but Unparsable, which names a line of the text."""
+    """``parse`` raises nothing but Unparsable, with a line of the text."""
     line = 1
     try:
         parse(text)

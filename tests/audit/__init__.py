@@ -1,1 +1,1 @@
-"""The audit: each rule on a planted fault, the sources it reads, and what it says of our own output."""
+"""Tests of the audit: each rule on a planted fault, its inputs, and Fournines' own rendered files."""

@@ -1,4 +1,4 @@
-"""Examples of configuration out of the documentation that Debian ships, made whole for the tools."""
+"""Configuration examples from Debian's documentation, completed so that the tools accept them."""
 
 from __future__ import annotations
 
@@ -26,8 +26,8 @@ _HOST = re.compile(r"ring\d_addr:\s*[a-z]", re.IGNORECASE)
 
 
 def corosync_examples() -> Iterator[str]:
-    """Those of corosync.conf(5) and votequorum(5), with the sections that a file must have beside them; not
-    those with names of hosts, which Corosync would look up."""
+    """The examples of corosync.conf(5) and votequorum(5), with the other required sections. Those with host
+    names are left out, because Corosync would resolve them."""
     for path in (Path(f"/usr/share/man/man5/{page}.5.gz") for page in ("corosync.conf", "votequorum")):
         text = gzip.decompress(path.read_bytes()).decode() if path.is_file() else ""
         for block in _BLOCK.findall(text):
@@ -49,7 +49,7 @@ def cib_examples() -> Iterator[str]:
 
 
 def _cib(example: str) -> str:
-    """Empty for what stands in no configuration by itself: a rule, an attribute, a state."""
+    """Empty for a fragment that cannot stand alone: a rule, an attribute or a state."""
     text = re.sub(r"<\?xml[^>]*\?>", "", example).strip()
     if text.startswith("<cib"):
         return text
@@ -80,7 +80,7 @@ def _cib(example: str) -> str:
 
 
 def _missing(parts: Iterable[etree._Element]) -> set[str]:
-    """Ids of resources that are named and are not there."""
+    """The ids of resources that are referenced but not defined."""
     elements = [each for part in parts for each in part.iter("*")]
     named = {each.get(name) for each in elements for name in _REFERENCES if each.tag != "lifetime"}
     named |= {each.get("id") for each in elements if each.tag in ("resource_ref", "obj_ref")}

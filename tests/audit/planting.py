@@ -8,10 +8,10 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from fournines.audit.cloud import Cloud
+from fournines.audit.evaluate import judge
 from fournines.audit.formats import read
-from fournines.audit.judge import judge
+from fournines.audit.inactive import awake
 from fournines.audit.rule import RULES
-from fournines.audit.sleeping import awake
 
 MARK = "  <--"
 WHOLE = "<--\n"

@@ -11,8 +11,8 @@ import pytest
 
 from fournines.audit import archives
 from fournines.audit.collect import collect
+from fournines.audit.evaluate import judge
 from fournines.audit.formats import PATTERN
-from fournines.audit.judge import judge
 
 CFG = "listen a\n server a 10.0.0.1:80 check\n server b 10.0.0.2:80\n"
 CIB = "<cib><configuration><resources/></configuration></cib>"
@@ -49,18 +49,18 @@ def test_the_etc_of_each_node_is_found_in_an_archive(tmp_path: Path) -> None:
     assert places == {f"{path}:{node}/etc/haproxy/haproxy.cfg:3" for node in ("ctl1", "ctl2")}
 
 
-def test_what_commands_have_printed_is_found_beside_etc(tmp_path: Path) -> None:
+def test_saved_command_output_is_found_beside_etc(tmp_path: Path) -> None:
     names = ("ctl1/etc/fstab", "ctl1/proc/drbd", "ctl1/wsrep-status.txt", "ctl1/proc/mounts")
     assert seen(packed(tmp_path / "all.tar.gz", dict.fromkeys(names, ""))) == [
         ("ctl1", "/etc/fstab"), ("ctl1", "/proc/drbd"), ("ctl1", "/wsrep-status.txt")]
 
 
-def test_somebodys_copies_are_no_configuration(tmp_path: Path) -> None:
+def test_backup_copies_are_not_audited(tmp_path: Path) -> None:
     names = ("ctl1/etc/haproxy/haproxy.cfg", "ctl1/root/kept/haproxy.cfg", "ctl1/root/setup.sh")
     assert seen(packed(tmp_path / "all.tar.gz", dict.fromkeys(names, ""))) == [
         ("ctl1", "/etc/haproxy/haproxy.cfg"), ("ctl1", "/root/setup.sh")]
     assert re.fullmatch(PATTERN, "/root/setup.sh")
-    assert re.fullmatch(PATTERN, "/root/kept/haproxy.cfg") is None   # nor are running nodes asked for them
+    assert re.fullmatch(PATTERN, "/root/kept/haproxy.cfg") is None   # live audits do not request them either
 
 
 def test_an_archive_of_one_etc_is_a_node_of_its_name(tmp_path: Path) -> None:
@@ -88,7 +88,9 @@ def test_links_are_followed_in_the_archive_and_nowhere_else(tmp_path: Path) -> N
     assert seen(path) == [("n", "/etc/mysql/mariadb.cnf"), ("n", "/etc/mysql/my.cnf")]
 
 
-def test_what_is_not_whole_or_too_large_is_said(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_truncated_or_oversized_archive_is_reported(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
+) -> None:
     path = packed(tmp_path / "a.tar.gz",
                   {"etc/haproxy/haproxy.cfg": CFG, "etc/corosync/corosync.conf": "x" * 99})
     whole = path.read_bytes()
@@ -102,7 +104,7 @@ def test_what_is_not_whole_or_too_large_is_said(tmp_path: Path, monkeypatch: pyt
         assert collect([path]).unread
 
 
-def test_names_that_climb_stay_in_the_archive(tmp_path: Path) -> None:
+def test_parent_references_stay_in_the_archive(tmp_path: Path) -> None:
     path = packed(tmp_path / "a.tar.gz",
                   {"../../etc/haproxy/haproxy.cfg": CFG, "/etc/keepalived/keepalived.conf": ""})
     assert seen(path) == [("a", "/etc/haproxy/haproxy.cfg"), ("a", "/etc/keepalived/keepalived.conf")]

@@ -1,4 +1,4 @@
-"""What is read of a directory tree, what is said of the rest, and what is accepted by a comment."""
+"""Which files of a tree are read, how the rest is reported, and what comments accept."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ import pytest
 from fournines.audit import collect as collecting
 from fournines.audit.cloud import Cloud
 from fournines.audit.collect import collect
+from fournines.audit.evaluate import judge
 from fournines.audit.formats import read
-from fournines.audit.judge import judge
 
 CFG = "listen a\n server a 10.0.0.1:80 check\n server b 10.0.0.2:80\n"
 
@@ -49,7 +49,7 @@ def test_a_web_servers_file_is_not_that_of_the_service_it_is_named_after(tmp_pat
     assert [path for _, path in seen(collect([tmp_path]))] == ["/etc/keystone/keystone.conf"]
 
 
-def test_what_commands_have_printed_is_read_beside_etc(tmp_path: Path) -> None:
+def test_saved_command_output_is_read_beside_etc(tmp_path: Path) -> None:
     for name in ("etc/fstab", "proc/drbd", "wsrep-status.txt", "notes.txt", "var/other/wsrep-status.txt"):
         write(tmp_path / "ctl1" / name)
     states = [("ctl1", "/etc/fstab"), ("ctl1", "/proc/drbd"), ("ctl1", "/wsrep-status.txt")]
@@ -72,8 +72,9 @@ def test_links_are_followed_as_on_the_node_and_never_out_of_it(tmp_path: Path) -
     assert {Path(unread.shown).name for unread in cloud.unread} == {"out.cnf", "up.cnf", "round.cnf"}
 
 
-def test_what_is_no_plain_file_or_too_large_is_said_and_not_read(
-        tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_special_and_oversized_files_are_reported_and_not_read(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
+) -> None:
     etc = tmp_path / "etc"
     write(etc / "haproxy" / "haproxy.cfg", "x" * 11)
     os.mkfifo(etc / "haproxy" / "pipe.cfg")
@@ -83,7 +84,7 @@ def test_what_is_no_plain_file_or_too_large_is_said_and_not_read(
     assert len(cloud.unread) == 2
 
 
-def test_what_may_not_be_read_is_a_finding(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_unreadable_file_is_a_finding(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     write(tmp_path / "etc" / "haproxy" / "haproxy.cfg")
 
     def refused(path: Path) -> tuple[os.stat_result, bytes]:   # root, who runs tests, may read everything
@@ -100,7 +101,7 @@ def test_text_in_any_encoding_is_read(tmp_path: Path) -> None:
     assert not judge(collect([path])).verdicts[1:]
 
 
-def test_a_file_in_another_format_is_not_told_line_by_line() -> None:
+def test_a_file_in_another_format_is_not_reported_line_by_line() -> None:
     file = read("a", "/etc/sysctl.conf", "sysctl.conf", b"nonsense\n" * 5000)
     assert file is not None
     assert len(file.problems) == 101
@@ -129,7 +130,7 @@ def test_a_comment_accepts_the_finding_of_its_line(text: str, expected: list[tup
     assert sorted(accepted(text)) == sorted(expected)
 
 
-def test_a_comment_anywhere_accepts_what_is_said_of_the_whole_file() -> None:
+def test_a_comment_anywhere_accepts_a_finding_about_the_whole_file() -> None:
     file = read("a", "/etc/corosync/corosync.conf", "c", b"totem {\n}\n# fournines: ignore COR016 because a "
                                                          b"test\n")
     assert file is not None

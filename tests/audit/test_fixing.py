@@ -1,4 +1,4 @@
-"""Corrections: each diff is applied by ``patch`` to real files, which are audited again."""
+"""--fix: ``patch`` applies each diff to real files, which are then audited again."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ from hypothesis import strategies as st
 from fournines import cli
 from fournines.audit.change import Append, Below, Draft, Remove, Swap, new_value, without_word
 from fournines.audit.collect import collect
+from fournines.audit.evaluate import Audit, judge
 from fournines.audit.fixing import Fixes, fixes
-from fournines.audit.judge import Audit, judge
 from fournines.report.audit.fix_view import fixes_text
 
 from .faults import FAULTS
@@ -30,7 +30,7 @@ FIXED = frozenset((
     "KAD002", "KAD007", "MAP002", "NEU001", "NEU002", "NEU004", "NOV001", "OSL002", "OSL006", "OSL008",
     "OSL013", "PCM003", "PCM007", "PCM008", "PCM013", "PCM014", "PCM020", "PCM023", "PCM028", "RMQ002",
     "RMQ008", "RMQ010", "FSY002", "TIM001"))
-"""The rules that are certain of a corrected text, at least in some of the places that they find."""
+"""The rules that suggest an edit for at least some of their findings."""
 
 
 def corrected(texts: Mapping[str, str]) -> Fixes:
@@ -51,7 +51,7 @@ def kinds(audit: Audit) -> Counter[tuple[str, str, str]]:
 
 
 def patched(texts: Mapping[str, str], below: Path) -> None:
-    """The files on disc, what ``patch`` makes of them with what is printed, and an audit of that."""
+    """Write the files, apply the printed diff with ``patch``, and audit the result."""
     on_disc(texts, below)
     with chdir(below):
         found = collect([Path()])
@@ -73,7 +73,7 @@ def test_patch_applies_what_is_printed_and_the_findings_are_gone(fault: Fault, t
     patched(unmarked(fault.broken), tmp_path)
 
 
-def test_the_rules_that_are_certain_end_what_they_find() -> None:
+def test_suggested_edits_remove_their_findings() -> None:
     ended = {verdict.rule.id for fault in FAULTS for each in corrected(unmarked(fault.broken)).files
              for verdict in each.ends if verdict.change is not None and verdict.rule.id == fault.rule}
     assert ended == FIXED
@@ -100,7 +100,7 @@ def test_no_secret_is_printed_and_a_line_with_one_is_left() -> None:
     assert "PCM008" in {verdict.rule.id for verdict in said.by_hand}
 
 
-def test_pacemakers_own_file_is_left_alone() -> None:
+def test_the_cib_is_never_edited() -> None:
     texts = {"cib": '<cib><configuration><crm_config><cluster_property_set id="p">\n'
                     '<nvpair id="q" name="no-quorum-policy" value="ignore"/>\n'
                     '</cluster_property_set></crm_config></configuration></cib>'}
@@ -109,14 +109,14 @@ def test_pacemakers_own_file_is_left_alone() -> None:
     assert "PCM003" in {verdict.rule.id for verdict in said.by_hand}
 
 
-def test_what_would_bring_another_finding_is_left_by_hand() -> None:
-    """A check that only connects is no check of an API (HAP002), so HAP001 is not corrected by one."""
+def test_an_edit_that_causes_another_finding_is_not_suggested() -> None:
+    """A TCP check of an API violates HAP002, so it is not used to fix HAP001."""
     said = corrected({"haproxy": "listen keystone\n bind 10.0.0.9:5000\n mode http\n"
                                  " server a 10.0.0.1:5000\n server b 10.0.0.2:5000\n"})
     assert "HAP001" in {verdict.rule.id for verdict in said.by_hand}
 
 
-def test_a_text_that_is_not_what_was_thought_is_not_changed() -> None:
+def test_an_unexpected_text_is_not_edited() -> None:
     draft = Draft("a = 1  # b\nproperty x=1\nkeep {\n inner\n}\nlast")
     assert not draft.make(1, Append("c"))                 # it would be part of the comment
     assert not draft.make(1, new_value("a", "2", "3"))

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from fournines.audit.collect import collect
-from fournines.audit.judge import judge
+from fournines.audit.evaluate import judge
 from fournines.audit.rules import corosync
 from fournines.findings import Severity
 

@@ -1,4 +1,4 @@
-"""Running nodes are asked once, read, and left as they were."""
+"""Live audits send one batch to each node, and change nothing."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import pytest
 
 from fournines.api.connection import doors_of_hosts
 from fournines.audit import live
-from fournines.audit.judge import judge
+from fournines.audit.evaluate import judge
 from fournines.audit.live import collect_live, described
 from fournines.blueprint.requests import Failed, ReadTree, Reply, Request, Run
 from fournines.errors import FourninesError, Unreachable
@@ -25,7 +25,7 @@ NOBODY = 65534
 
 @pytest.fixture
 def etc(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """What is read of a node: a tree of this test's own instead of the machine's."""
+    """Make the node read a test tree instead of the host's /etc."""
     monkeypatch.setattr(live, "PATHS", (str(tmp_path / "etc"),))
     for name, text in (("haproxy/haproxy.cfg", CFG), ("passwd", "root"), ("nova/nova.conf", "[DEFAULT]\n")):
         (tmp_path / "etc" / name).parent.mkdir(parents=True, exist_ok=True)
@@ -42,7 +42,7 @@ async def node() -> AsyncIterator[PipeNode]:
     await door.close()
 
 
-async def test_the_files_of_a_node_are_judged_with_their_permissions(node: PipeNode, etc: Path) -> None:
+async def test_the_files_of_a_node_are_evaluated_with_their_permissions(node: PipeNode, etc: Path) -> None:
     (etc / "nova" / "nova.conf").chmod(0o604)
     cloud = await collect_live({"ctl1": node})
     assert [(file.node, file.path.removeprefix(str(etc)), file.mode) for file in cloud.files] == [
@@ -52,7 +52,7 @@ async def test_the_files_of_a_node_are_judged_with_their_permissions(node: PipeN
 
 
 class Asked:
-    """A node that keeps what it was asked, or does not answer."""
+    """A node that records its requests, or does not answer."""
 
     name = "ctl2"
 
@@ -73,7 +73,7 @@ class Asked:
 NO_PROGRAM = Failed("cannot be started: No such file or directory")
 
 
-async def test_one_batch_is_all_that_a_node_is_asked() -> None:
+async def test_a_node_gets_one_batch_of_requests() -> None:
     asked = Asked([{"files": {}, "unread": {"/etc/nova/nova.conf": "Permission denied"}}, *[NO_PROGRAM] * 5])
     cloud = await collect_live({"ctl2": asked})
     assert [request.describe() for request in asked.requests] == list(described())
@@ -82,7 +82,7 @@ async def test_one_batch_is_all_that_a_node_is_asked() -> None:
     assert (verdict.rule.id, str(verdict.place)) == ("AUD001", "ctl2:/etc/nova/nova.conf")
 
 
-async def test_a_command_is_missed_where_its_system_is_configured_and_nowhere_else() -> None:
+async def test_a_failed_command_is_reported_only_where_it_applies() -> None:
     conf = {"content": base64.b64encode(b"totem {\n}\n").decode(), "mode": 0o644}
     asked = Asked([{"files": {"/etc/corosync/corosync.conf": conf}, "unread": {}}, *[NO_PROGRAM] * 5])
     cloud = await collect_live({"ctl2": asked})
@@ -94,10 +94,9 @@ async def test_a_command_is_missed_where_its_system_is_configured_and_nowhere_el
     ("/etc/my.cnf.d/galera.cnf", "[galera]\nwsrep_on = ON\n", True),
     ("/etc/my.cnf", "[mysqld]\nwsrep_on = ON\n", True),
     ("/etc/mysql/mariadb.conf.d/60-galera.cnf", "[mariadb]\nwsrep_on = ON\n", True),
-    ("/etc/my.cnf", "[client-server]\n!includedir /etc/my.cnf.d\n", False),   # of mere clients
+    ("/etc/my.cnf", "[client-server]\n!includedir /etc/my.cnf.d\n", False),   # only for clients
     ("/etc/mysql/conf.d/mysqldump.cnf", "[mysqldump]\nquick\n", False)])
-async def test_the_state_of_a_database_is_missed_wherever_its_server_is_configured(
-        path: str, text: str, missed: bool) -> None:
+async def test_missing_database_status_is_reported_on_servers(path: str, text: str, missed: bool) -> None:
     conf = {"content": base64.b64encode(text.encode()).decode(), "mode": 0o644}
     refused = Failed("exit 1: ERROR 1045 (28000): Access denied for user 'audit'@'localhost'")
     asked = Asked([{"files": {path: conf}, "unread": {}}, *[NO_PROGRAM] * 3, refused, NO_PROGRAM])
@@ -105,7 +104,7 @@ async def test_the_state_of_a_database_is_missed_wherever_its_server_is_configur
     assert [each.shown for each in cloud.unread] == (["ctl2:wsrep-status.txt"] if missed else [])
 
 
-async def test_what_a_command_tells_is_judged() -> None:
+async def test_command_output_is_evaluated() -> None:
     told = '[{"name": "r", "role": "Primary", "devices": [{"disk-state": "Diskless"}], "connections": []}]'
     silent = {"rc": 0, "stdout": "", "stderr": ""}
     asked = Asked([{"files": {}, "unread": {}}, NO_PROGRAM, silent, {"rc": 0, "stdout": told, "stderr": ""},
@@ -114,7 +113,7 @@ async def test_what_a_command_tells_is_judged() -> None:
     assert (verdict.rule.id, str(verdict.place)) == ("DRB010", "ctl2:drbdsetup-status.json")
 
 
-async def test_a_command_of_which_nobody_is_sure_is_not_missed() -> None:
+async def test_an_optional_command_is_not_reported() -> None:
     conf = {"content": base64.b64encode(b"resource r {\n}\n").decode(), "mode": 0o644}
     proc = {"rc": 0, "stdout": "version: 8.4.11\n 0: cs:StandAlone ro:Primary/Unknown ds:UpToDate/DUnknown\n",
             "stderr": ""}
@@ -131,12 +130,12 @@ async def test_a_unit_that_starts_at_boot_is_known_by_its_link_which_need_not_le
     assert ([file.path for file in cloud.files], cloud.unread) == ([path], ())
 
 
-async def test_the_defaults_of_a_package_are_not_judged_where_nothing_starts_it() -> None:
+async def test_defaults_of_an_inactive_package_are_not_evaluated() -> None:
     conf = {"content": base64.b64encode(b"totem {\n}\n").decode(), "mode": 0o644}
     units = {"rc": 0, "stdout": "Id=ssh.service\nActiveState=active\nUnitFileState=enabled\n", "stderr": ""}
     asked = Asked([{"files": {"/etc/corosync/corosync.conf": conf}, "unread": {}}, *[NO_PROGRAM] * 4, units])
     cloud = await collect_live({"ctl2": asked})
-    assert cloud.unread == ()   # nor is crm_mon missed
+    assert cloud.unread == ()   # and a missing crm_mon is not reported
     (verdict,) = judge(cloud).verdicts
     assert (verdict.rule.id, str(verdict.place)) == ("AUD005", "ctl2:/etc/corosync/corosync.conf")
 

@@ -12,7 +12,7 @@ import pytest
 
 from fournines.artifacts.cib_reading import seconds_of
 from fournines.audit.collect import collect
-from fournines.audit.judge import judge
+from fournines.audit.evaluate import judge
 from fournines.audit.rule import RULES
 from fournines.audit.systems.pacemaker import clusters
 from fournines.audit.systems.resources import seconds

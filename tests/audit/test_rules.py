@@ -7,7 +7,7 @@ import re
 import pytest
 
 from fournines.audit.cloud import Cloud, Unread
-from fournines.audit.judge import judge
+from fournines.audit.evaluate import judge
 from fournines.audit.rule import RULES, Effect, rule
 from fournines.findings import Severity
 
@@ -48,8 +48,8 @@ def test_permissions_count_only_where_they_are_known() -> None:
     assert fired("SEC003", texts) == set()
 
 
-def test_a_service_that_is_monitored_says_nothing_of_its_disc() -> None:
-    """It answers from memory: the finding is no less for it."""
+def test_a_service_monitor_does_not_replace_a_disk_check() -> None:
+    """A service can answer from memory, so its monitor does not lower the severity."""
     severities = [verdict.severity for fault in FAULTS if fault.rule == "FSY001"
                   for verdict in judge(cloud(unmarked(fault.broken)), [RULES["FSY001"]]).verdicts]
     assert severities == [Severity.WARNING] * 2
@@ -70,7 +70,7 @@ def test_no_secret_is_ever_repeated() -> None:
             assert not re.search(r"secrete|wspass|Password|1234", said)
 
 
-def test_what_is_said_of_each_rule_is_whole() -> None:
+def test_every_rule_is_fully_described() -> None:
     for each in RULES.values():
         assert re.fullmatch(r"[A-Z]{3}[0-9]{3}", each.id)
         assert each.consequence.endswith("."), each.id

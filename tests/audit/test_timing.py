@@ -1,5 +1,4 @@
-"""Recovery times: the audit of what we render says what the derivation promised, and what it says of others
-can be counted by hand."""
+"""Recovery times: those of rendered files match the derived timers, and others match a manual calculation."""
 
 from __future__ import annotations
 
@@ -16,8 +15,8 @@ from rich.console import Console
 from fournines import cli
 from fournines.api.context import Opened, open_cluster
 from fournines.audit.cloud import Cloud, Goal
+from fournines.audit.evaluate import judge
 from fournines.audit.formats import read
-from fournines.audit.judge import judge
 from fournines.audit.rule import RULES
 from fournines.audit.timing.analysis import recovery_times
 from fournines.audit.timing.chain import HANG, KILL, NODE, Chain, Standing
@@ -30,7 +29,7 @@ from .faults.recovery import FENCED, STARTS, balanced, router
 from .planting import cloud
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
-TAKEN = "      3.609 s  the holder falls silent and another router takes over = " \
+TAKEN = "      3.609 s  the master's adverts stop and a backup takes over = " \
         "3 x 1 s + (256 - 100)/256 x 1 s"
 VIP, API, SQL, AMQP = "VIP", "API request to", "SQL to Galera", "AMQP to RabbitMQ"
 
@@ -59,7 +58,7 @@ def chain(texts: Mapping[str, str], fault: str, path: str) -> Chain:
     (KILL, SQL, "database crash: SQL new connection"),
     (HANG, SQL, "database hang: SQL new connection"),
 ])
-def test_what_we_render_takes_as_long_as_was_derived(fault: str, path: str, derived: str) -> None:
+def test_rendered_files_give_the_derived_times(fault: str, path: str, derived: str) -> None:
     opened = open_cluster(EXAMPLES / "three-controllers.yaml")
     promised = {each.name: each.upper_s for each in opened.timers.chains}
     found = [each for each in recovery_times(rendered(opened)).chains
@@ -68,7 +67,7 @@ def test_what_we_render_takes_as_long_as_was_derived(fault: str, path: str, deri
     assert found[0].at_most_s == found[0].waits_s
 
 
-def test_a_hung_broker_is_given_up_as_derived_and_how_long_publishers_wait_stands_in_no_file() -> None:
+def test_a_hung_broker_is_detected_as_derived() -> None:
     opened = open_cluster(EXAMPLES / "three-controllers.yaml")
     (found,) = (each for each in recovery_times(rendered(opened)).chains
                 if each.fault == HANG and each.path.startswith(AMQP))
@@ -76,7 +75,7 @@ def test_a_hung_broker_is_given_up_as_derived_and_how_long_publishers_wait_stand
 
 
 @pytest.mark.parametrize("example", sorted(EXAMPLES.glob("*.yaml")), ids=lambda path: path.name)
-def test_our_examples_keep_their_own_promise(example: Path) -> None:
+def test_the_examples_meet_their_recovery_targets(example: Path) -> None:
     opened = open_cluster(example)
     found = rendered(opened, opened.cluster.recovery.recover_within_s)
     assert recovery_times(found).chains
@@ -84,7 +83,7 @@ def test_our_examples_keep_their_own_promise(example: Path) -> None:
     assert not [verdict for verdict in judge(found).open if verdict.severity is not Severity.INFO]
 
 
-def test_a_promise_that_cannot_be_kept_is_found_in_what_we_render() -> None:
+def test_a_missed_target_is_found_in_rendered_files() -> None:
     found = rendered(open_cluster(EXAMPLES / "three-controllers.yaml"), 2.0)
     said = [verdict.what for verdict in judge(found, [RULES["TOP011"]]).verdicts]
     late = "process hang: API request to glance, keystone through HAProxy: up to 3.5 s, and the target is 2 s"
@@ -92,7 +91,8 @@ def test_a_promise_that_cannot_be_kept_is_found_in_what_we_render() -> None:
 
 
 def test_corosync_waits_for_token_coefficient_and_consensus() -> None:
-    """The guide counts token times retransmits, 100 s; it is token and consensus, 22 s (E033)."""
+    """The HA Guide multiplies token by retransmits (100 s). The real time is token plus consensus, 22 s
+    (E033)."""
     units = f"primitive db ocf:heartbeat:mariadb {STARTS}\n"
     two = chain({"corosync": totem("token: 10000", "token_retransmits_before_loss_const: 10") + TWO,
                  "crm": units}, NODE, "db")
@@ -105,13 +105,14 @@ def test_corosync_waits_for_token_coefficient_and_consensus() -> None:
         "corosync.conf(5) of Corosync 3", "corosync.conf(5)", "corosync.conf(5)"]
 
 
-def test_fencing_without_a_device_is_unknown_and_the_rest_is_at_least() -> None:
+def test_without_a_fence_device_the_total_is_a_lower_bound() -> None:
     found = chain({"corosync": totem("token: 3000") + TWO,
                    "crm": f"primitive db ocf:heartbeat:mariadb {STARTS}\n"}, NODE, "db")
     assert [step.unknown for step in found.unknowns] == [
-        "no fencing device is configured at ctl1/etc/pacemaker/cluster.crm: Pacemaker waits for a person"]
+        "no fencing device is configured at ctl1/etc/pacemaker/cluster.crm, "
+        "so Pacemaker waits for manual confirmation"]
     assert (found.waits_s, found.at_most_s, found.standing(30)) == (6.6, None, Standing.UNKNOWN)
-    assert found.standing(6) is Standing.OVER   # what is over it is so whatever else is unknown
+    assert found.standing(6) is Standing.OVER   # known waits over the target decide, whatever else is unknown
 
 
 def test_actions_follow_groups_and_orders_and_only_the_longest_way_counts() -> None:
@@ -124,8 +125,8 @@ def test_actions_follow_groups_and_orders_and_only_the_longest_way_counts() -> N
         f"primitive other ocf:heartbeat:apache {STARTS}\norder p inf: other fs\n")}
     found = chain(texts, NODE, "g ")
     assert [(step.what, step.upper_s) for step in found.longest] == [
-        ("Corosync goes on without the silent member", 2.2),
-        ("fencing is held back, so that only one of two shoots", 2.0), ("the silent node is fenced", 3.0),
+        ("Corosync forms a membership without the failed node", 2.2),
+        ("fencing is delayed to avoid a fence race", 2.0), ("the failed node is fenced", 3.0),
         ("drbd is promoted", 7.0), ("fs is started", 5.0), ("ip is started", 5.0), ("db is started", 40.0)]
     assert (found.waits_s, found.allowed_s, found.standing(30)) == (4.2, 60.0, Standing.LEFT)
     killed = chain(texts, KILL, "g ")
@@ -148,13 +149,13 @@ def test_checks_are_added_up_as_the_manual_has_them() -> None:
     assert chain(texts, HANG, API).waits_s == 2 + 5 + 2 * (1 + 5)
     assert chain(texts, NODE, API).waits_s == 2 + 1 + 2 * (1 + 1) + 4 * 1   # and retries without redispatch
     whole = {"haproxy": balanced("inter 4s fall 1").replace(" timeout check 1s\n", "")}
-    assert chain(whole, NODE, API).waits_s == 4 + 4 + 4 * 1   # inter is the limit of all that a check does
+    assert chain(whole, NODE, API).waits_s == 4 + 4 + 4 * 1   # inter limits the whole check
     bare = {"haproxy": balanced("").replace(" option httpchk\n", "")}
     assert chain(bare, HANG, API).standing(30) is Standing.UNKNOWN
     assert chain(bare, KILL, API).waits_s == 2 * 3   # HAProxy's own 2 s, three times
 
 
-def test_requests_under_way_wait_where_sessions_are_kept() -> None:
+def test_in_flight_requests_wait_without_shutdown_sessions() -> None:
     kept = balanced("inter 1s fall 2").replace("on-marked-down shutdown-sessions", "") \
         .replace("timeout connect 1s", "timeout connect 1s\n timeout server 40s")
     assert chain({"haproxy": kept}, NODE, API).waits_s == 40.0
@@ -165,7 +166,7 @@ def test_routers_take_over_by_the_second_priority_and_the_version() -> None:
     texts = {"keepalived": router(200, "2"), "ctl2 keepalived": router(128, "2")}
     found = chain(texts, NODE, VIP)
     assert found.longest[0].upper_s == 3 * 2 + 0.5     # of a second, in version 2
-    assert found.waits_s == 7.0                        # when the client's SYN comes for the third time
+    assert found.waits_s == 7.0                        # at the client's third SYN
     newer = {name: f"global_defs {{\n vrrp_version 3\n}}\n{text}" for name, text in texts.items()}
     assert chain(newer, NODE, VIP).longest[0].upper_s == 3 * 2 + 0.5 * 2
     alone = chain({"keepalived": router(200, "2")}, NODE, VIP).longest[0]
@@ -181,7 +182,7 @@ def test_a_lowered_priority_moves_an_address_only_to_a_router_that_preempts() ->
     assert chain(staying, f"{KILL} (haproxy)", VIP).standing(30) is Standing.UNKNOWN
 
 
-def test_a_goal_that_is_stated_is_the_one() -> None:
+def test_a_stated_target_replaces_the_default() -> None:
     files = cloud({"haproxy": balanced("inter 14s fall 2")}).files
     assert recovery_times(Cloud(files)).of(Standing.OVER)
     assert not recovery_times(Cloud(files, goal=Goal(120.0, "a person"))).of(Standing.OVER)
@@ -200,7 +201,7 @@ def test_longer_settings_never_make_it_shorter(inter: int, fast: int, fall: int,
         assert all(a <= b for a, b in zip(short, waits_s(*longer), strict=True))
 
 
-def test_a_long_group_is_added_up_and_a_circle_of_orders_ends() -> None:
+def test_long_groups_and_order_cycles_are_handled() -> None:
     many = "".join(f"primitive r{n} ocf:heartbeat:apache op monitor interval=5s\n" for n in range(3000))
     many += "group g " + " ".join(f"r{n}" for n in range(3000)) + "\n"
     assert len(chain({"crm": many}, NODE, "g").longest) == 2 + 3000
@@ -213,19 +214,18 @@ def test_it_is_shown_with_every_value_and_its_place() -> None:
     found = recovery_times(cloud({"keepalived": router(200, "1"), "ctl2 keepalived": router(100, "1")}))
     show_recovery_times(Console(file=screen, markup=False, highlight=False, soft_wrap=True), found)
     assert screen.getvalue().splitlines()[:7] == [
-        "node power loss or link cut: VIP 10.0.0.9: up to 7 s: within the goal",
+        "node power loss or link cut: VIP 10.0.0.9: up to 7 s: within the target",
         TAKEN,
         "               advert_int 1 s  ctl1/etc/keepalived/keepalived.conf:3",
         "               priority 100  ctl2/etc/keepalived/keepalived.conf:2",
-        "      3.391 s  the client's SYN is repeated = at 1, 3, 7, ... s; the first after 3.609 s",
-        "process kill (keepalived): VIP 10.0.0.9: up to 7 s: within the goal",
+        "      3.391 s  the client retransmits its SYN = at 1, 3, 7, ... s; the first after 3.609 s",
+        "process kill (keepalived): VIP 10.0.0.9: up to 7 s: within the target",
         TAKEN]
-    assert "goal 30 s (ours: no cluster file and no --recover-within states one); 2 chains: 2 within" \
+    assert "target 30 s (the default; set it with --recover-within or a cluster file); 2 chains: 2 within" \
         in screen.getvalue()
 
 
-def test_the_command_says_it_as_data_and_by_its_exit_code(
-        tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_command_gives_json_and_an_exit_code(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     path = tmp_path / "haproxy.cfg"
     path.write_text(balanced("inter 14s fall 2"))
     assert cli.run(["audit", str(path), "--timing", "--json"]) == 1
@@ -236,11 +236,11 @@ def test_the_command_says_it_as_data_and_by_its_exit_code(
     assert {"name": "inter", "value": 14.0, "unit": "s", "file": str(path), "line": 7, "default": ""} \
         in killed["routes"][0][0]["values"]
     assert cli.run(["audit", str(path), "--timing", "--recover-within", "2m"]) == 0
-    assert "goal 120 s (--recover-within)" in capsys.readouterr().out
+    assert "target 120 s (--recover-within)" in capsys.readouterr().out
     assert cli.run(["audit", str(path), "--timing", "--recover-within", "2"]) == 1
     assert "--recover-within 2: " in capsys.readouterr().err
 
 
-def test_a_cluster_file_states_the_goal(capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_cluster_file_states_the_target(capsys: pytest.CaptureFixture[str]) -> None:
     assert cli.run(["audit", str(EXAMPLES / "three-controllers.yaml"), "--timing"]) == 0
-    assert "goal 5 s (recovery.recover_within of " in capsys.readouterr().out
+    assert "target 5 s (recovery.recover_within of " in capsys.readouterr().out

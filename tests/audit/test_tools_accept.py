@@ -1,4 +1,4 @@
-"""What the programs themselves accept of the examples that Debian ships with them is understood whole."""
+"""The audit fully parses every example from Debian's packages that the program itself accepts."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fournines.artifacts import cib, corosync, drbd, haproxy, keepalived
 from fournines.artifacts.document import Complain
 from fournines.audit.cloud import Cloud, File
 from fournines.audit.collect import collect
-from fournines.audit.judge import judge
+from fournines.audit.evaluate import judge
 from fournines.audit.knowledge.keywords import HAPROXY_REMOVED, HAPROXY_REMOVED_GLOBAL
 from fournines.audit.rule import RULES
 from fournines.errors import Unparsable
@@ -30,7 +30,7 @@ HAPROXY, KEEPALIVED, DRBD = (sorted(path for pattern in patterns for path in Pat
 
 
 def understood(path: Path, parse: Callable[[str, Complain], object]) -> list[Unparsable]:
-    """The problems of our reader with a file, which is then audited: that must end, too."""
+    """The parser's problems with a file. The file is also audited, which must not fail."""
     problems: list[Unparsable] = []
     document = parse(path.read_text(encoding="utf-8", errors="replace"), problems.append)
     judge(Cloud((File("a", str(path), str(path), document, tuple(problems)),)))
@@ -42,7 +42,7 @@ def accepted(*argv: str) -> bool:
 
 
 def accepted_of(texts: list[str], named: Path, *argv: str) -> list[Path]:
-    """Files with those of the texts that a tool accepts."""
+    """Files with the texts that a tool accepts."""
     files = [named.with_name(f"{number}-{named.name}") for number in range(len(texts))]
     for file, text in zip(files, texts, strict=True):
         file.write_text(text)
@@ -58,7 +58,7 @@ def test_haproxys_examples(tool: str) -> None:
 
 @pytest.mark.tool("keepalived", "keepalived")
 def test_keepaliveds_examples(tool: str) -> None:
-    """Some name interfaces of other machines, which Keepalived refuses; we read those as well."""
+    """Keepalived refuses some for their interface names. The parser must read those too."""
     assert sum(accepted(tool, "--config-test", "-f", str(path)) for path in KEEPALIVED) >= 10
     assert not [(path, problem) for path in KEEPALIVED for problem in understood(path, keepalived.parse)]
 

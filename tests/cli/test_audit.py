@@ -51,7 +51,8 @@ def test_a_cluster_file_accepts_rules_with_a_reason(slow: Path,
     file = slow / "cluster.yaml"
     accepts = "{HAP007: a test, HAP012: a test, XYZ999: a test}"
     file.write_text(f"{EXAMPLE.read_text()}\naudit: {{accept: {accepts}}}\n")
-    assert run(slow / "ctl1", file, "--fail-on", "warning", "--json") == 1   # for what accepts nothing
+    # an ignore comment without effect
+    assert run(slow / "ctl1", file, "--fail-on", "warning", "--json") == 1
     told = json.loads(capsys.readouterr().out)
     assert {item["accepted"] for item in told if item["rule"] == "HAP007"} == {"a test"}
     assert [(item["file"], item["summary"]) for item in told if item["rule"] == "AUD003"] == [
@@ -68,7 +69,7 @@ def test_the_threshold_decides_the_exit_code(slow: Path, threshold: str, code: i
     assert run(slow, "--fail-on", threshold) == code
 
 
-def test_json_tells_rule_file_line_and_what_to_do(slow: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_json_has_rule_file_line_and_remedy(slow: Path, capsys: pytest.CaptureFixture[str]) -> None:
     run(slow, "--json")
     found = {item["rule"]: item for item in json.loads(capsys.readouterr().out)}
     item = found["HAP007"]

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from fournines.audit.collect import collect
-from fournines.audit.judge import judge
+from fournines.audit.evaluate import judge
 from fournines.audit.rule import RULES
 
 HERE = Path(__file__).parent

@@ -29,7 +29,7 @@ PF_EXITING = 0x4   # linux/sched.h; among the flags of proc(5)
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What an action ended with, and what it said."""
+    """An action's exit code and output."""
 
     code: int
     out: str
@@ -38,7 +38,7 @@ class Outcome:
 
 @dataclass(frozen=True, slots=True)
 class Node:
-    """A folder with the agents in it, and a place for what they remember."""
+    """A folder with the installed agents and their state directory."""
 
     root: Path
 
@@ -48,7 +48,7 @@ class Node:
 
     def run(self, agent: str, action: str, *, timeout_s: float = 20.0, interval_s: float = 10.0,
             level: str = "", within: Sequence[str] = (), **parameters: object) -> Outcome:
-        """An action as Pacemaker asks for it. ``within`` is put before the command."""
+        """Run an action as Pacemaker does. ``within`` is prefixed to the command."""
         env = {"PATH": f"{self.root}/bin:/usr/sbin:/usr/bin:/sbin:/bin", "OCF_ROOT": str(self.ocf),
                "HA_RSCTMP": str(self.root / "run"), "OCF_RESOURCE_INSTANCE": f"p_{agent}",
                "OCF_RESKEY_CRM_meta_timeout": str(round(timeout_s * 1000)),
@@ -62,7 +62,7 @@ class Node:
 
 
     def start(self, unit: str) -> None:
-        """Behind the agents' back."""
+        """Start it without the agent."""
         subprocess.run([self.root / "bin/systemctl", "start", unit], check=True, timeout=TIMEOUT_S)
 
 
@@ -79,7 +79,7 @@ class SmallService:
         return f"http://127.0.0.1:{self.port}"
 
     def says(self, *lines: str) -> None:
-        """What it answers from now on: ``PATH STATUS BODY``."""
+        """Set its responses, as ``PATH STATUS BODY``."""
         new = self.folder / "answers.new"
         new.write_text("\n".join(lines))
         new.rename(self.folder / "answers")
@@ -91,13 +91,13 @@ class SmallService:
 
     @property
     def pids(self) -> list[int]:
-        """Its living processes; one that has ended may wait a moment for its parent to take notice."""
+        """Its live processes. One that has exited may remain a zombie for a moment."""
         path = GROUPS / self.unit / "cgroup.procs"
         listed = path.read_text().split() if path.exists() else []
         return [int(pid) for pid in listed if _lives(pid)]
 
     def tell(self, number: signal.Signals) -> None:
-        """A process that runs at that moment stands still a little later."""
+        """Send a signal. A running process stops a little later."""
         for pid in self.pids:
             os.kill(pid, number)
         end = time.monotonic() + TIMEOUT_S
@@ -106,7 +106,7 @@ class SmallService:
             time.sleep(0.01)
 
     def be_gone(self) -> None:
-        """Whatever is left of it."""
+        """Kill whatever is left of it."""
         end = time.monotonic() + TIMEOUT_S
         while self.pids and time.monotonic() < end:
             self.tell(signal.SIGKILL)
@@ -114,7 +114,7 @@ class SmallService:
         while (GROUPS / self.unit).is_dir():
             try:
                 (GROUPS / self.unit).rmdir()
-            except OSError:   # busy while one that has ended is not taken notice of
+            except OSError:   # busy while a zombie is not reaped
                 assert time.monotonic() < end, f"{self.unit} does not end"
                 time.sleep(0.02)
         (UNITS / self.unit).unlink(missing_ok=True)
@@ -129,8 +129,8 @@ def _stands(pid: int) -> bool:
 
 
 def _state(pid: str) -> str:
-    """The letter that proc(5) has for it; X where it is gone or about to be: of one that is ending, cgroup v1
-    says at once that it belongs to no unit, so the agents see its end a moment before it is a zombie."""
+    """The state letter of proc(5), or X if the process is gone or exiting. cgroup v1 removes an exiting
+    process from its unit at once, so agents see it end shortly before it is a zombie."""
     try:
         fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     except (FileNotFoundError, ProcessLookupError):

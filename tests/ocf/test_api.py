@@ -1,4 +1,4 @@
-"""The agents of the APIs, run on small real services: every answer that Pacemaker can get."""
+"""The API agents on small real services: every result that Pacemaker can get."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def given(service: SmallService, config: Path) -> Given:
 
 
 @pytest.mark.parametrize("agent", VERSIONS)
-def test_a_whole_life(node: Node, services: Services, config: Path, agent: str) -> None:
+def test_start_monitor_and_stop(node: Node, services: Services, config: Path, agent: str) -> None:
     service = services.make()
     service.says(VERSIONS[agent])
     parameters = given(service, config)
@@ -85,7 +85,7 @@ def test_a_hung_service_is_found_and_can_be_stopped(node: Node, services: Servic
 def test_a_service_that_is_silent_though_its_processes_run_is_found(node: Node, services: Services,
                                                                     config: Path) -> None:
     service = services.make(port=False)
-    with socket.create_server(("127.0.0.1", service.port)):   # connects, and says nothing
+    with socket.create_server(("127.0.0.1", service.port)):   # accepts connections but never responds
         node.start(service.unit)
         found = node.run("keystone", "monitor", **given(service, config))
     assert found.code == GENERIC
@@ -148,8 +148,9 @@ def test_a_service_that_ignores_sigterm_is_killed_before_pacemaker_gives_up(
     assert service.pids == []
 
 
-def test_what_is_missing_on_this_node_is_said_and_is_no_error_to_a_probe(
-        node: Node, services: Services, tmp_path: Path, config: Path) -> None:
+def test_a_missing_unit_is_reported_but_does_not_fail_a_probe(
+    node: Node, services: Services, tmp_path: Path, config: Path,
+) -> None:
     service = services.make()
     without_unit = node.run("keystone", "validate-all", config=config, unit="no-such-unit-here")
     without_file = node.run("keystone", "validate-all", config=tmp_path / "none", unit=service.unit)
@@ -174,7 +175,7 @@ def test_parameters_that_cannot_work_are_refused_everywhere(node: Node, services
     assert "ocf-exit-reason:" in said.err
 
 
-def test_the_place_is_read_from_the_configuration(node: Node, services: Services, tmp_path: Path) -> None:
+def test_the_address_is_read_from_the_configuration(node: Node, services: Services, tmp_path: Path) -> None:
     service = services.make()
     service.says(VERSIONS["glance-api"])
     config = tmp_path / "glance-api.conf"

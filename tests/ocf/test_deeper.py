@@ -1,4 +1,4 @@
-"""A monitor with an account: what it asks, and whom it blames."""
+"""Authenticated monitors: their requests, and which service they blame for a failure."""
 
 from __future__ import annotations
 
@@ -99,8 +99,9 @@ def test_keystone_without_tokens_is_to_blame_only_while_its_database_answers(
     assert PASSWORD not in found.err + found.out + excused.err + wondering.err
 
 
-def test_glance_is_asked_for_images_with_the_token_and_judged_by_the_answer(
-        node: Node, services: Services, secret: Path, tmp_path: Path, database: Database) -> None:
+def test_the_glance_monitor_lists_images_with_the_token(
+    node: Node, services: Services, secret: Path, tmp_path: Path, database: Database,
+) -> None:
     keystone, glance = services.make("keystone"), services.make("glance")
     keystone.says(IDENTITY, TOKEN)
     glance.says(IMAGE, LIST + ' 200 {"images": []}')

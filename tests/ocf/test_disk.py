@@ -1,4 +1,4 @@
-"""A service whose disk stops answering, made so for real: the file system it is on is frozen."""
+"""A service whose disk hangs. The tests freeze a real file system."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def volume(tmp_path: Path) -> Iterator[Path]:
 
 @pytest.fixture
 def broker() -> Iterator[int]:
-    """The port of what speaks a first word of AMQP."""
+    """The port of a server that answers the AMQP header."""
     with create_server(("127.0.0.1", 0)) as listening:
         def serve() -> None:
             while True:
@@ -83,7 +83,7 @@ def service(services: Services, node: Node) -> SmallService:
 @pytest.fixture
 def ask(node: Node, service: SmallService, broker: int, volume: Path,
         tmp_path: Path) -> Callable[..., Outcome]:
-    """An action of the broker's agent. Only a monitor is told of the disk."""
+    """Run an action of the broker's agent. Only the monitor gets the disk parameter."""
     config = tmp_path / "rabbitmq.conf"
     config.touch()
 
@@ -134,7 +134,7 @@ def test_a_disk_that_refuses_writes_fails_the_monitor_and_not_the_stop(
     assert ask("stop").code == 0
 
 
-def test_a_full_disk_is_none_that_hangs(ask: Callable[..., Outcome], volume: Path) -> None:
+def test_a_full_disk_does_not_count_as_hung(ask: Callable[..., Outcome], volume: Path) -> None:
     assert tool("dd", "if=/dev/zero", f"of={volume}/filler", "bs=4k", check=False), "it is not full"
     assert ask("monitor").code == 0
     time.sleep(2 * EVERY_S)
@@ -154,8 +154,7 @@ def test_a_writer_that_was_killed_leaves_no_alarm_and_is_replaced(
     assert len(writer(volume)) == 1
 
 
-def test_who_writes_ends_with_the_mount_and_leaves_nothing_below_it(
-        ask: Callable[..., Outcome], volume: Path) -> None:
+def test_the_writer_exits_at_unmount_and_leaves_no_file(ask: Callable[..., Outcome], volume: Path) -> None:
     assert ask("monitor").code == 0
     eventually(lambda: (volume / FILE).exists(), "a write to the volume")
     eventually(lambda: not tool("umount", volume, check=False), "the volume is unmounted")
@@ -166,7 +165,7 @@ def test_who_writes_ends_with_the_mount_and_leaves_nothing_below_it(
 
 @pytest.mark.parametrize(("local", "other", "waits"),
                          [(1, 0, False), (0, 1, True), (1, 1, True), (0, 0, False)])
-def test_drbd_says_whose_disk_is_waited_for(local: int, other: int, waits: bool) -> None:
+def test_proc_drbd_shows_which_disk_blocks(local: int, other: int, waits: bool) -> None:
     assert holds_back(DRBD.format(local, other), "0") is waits
 
 
@@ -186,5 +185,5 @@ def test_the_only_node_with_current_data_is_given_the_time_of_a_boot(other: str,
     assert not is_worth_waiting(said, "1", lasts_s)
 
 
-def test_the_prediction_knows_how_often_is_written() -> None:
+def test_the_prediction_uses_the_write_interval() -> None:
     assert EVERY_S == DISK_EVERY_S

@@ -1,4 +1,4 @@
-"""What the agents say of themselves."""
+"""The agents' meta-data."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Whom a node reaches, and what becomes of it as an attribute."""
+"""The reach agent and its node attribute."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ ITSELF, OTHER, SILENT, NO_WAY = "127.0.0.1", "127.0.0.2", "192.0.2.1", "198.51.1
 
 @pytest.fixture
 def told(node: Node) -> Path:
-    """What attrd_updater is told, a line each time."""
+    """The calls of attrd_updater, one per line."""
     told = node.root / "run" / "told"
     told.parent.mkdir(exist_ok=True)
     tool = node.root / "bin" / "attrd_updater"
@@ -27,7 +27,7 @@ def told(node: Node) -> Path:
 
 
 def look(node: Node, told: Path, *hosts: str) -> str:
-    """What one look changes the attribute to."""
+    """The attribute's new value after one monitor run."""
     asked = {"host_list": " ".join(hosts), "name": "reached", "timeout": 1, "dampen": 8}
     assert node.run("reach", "start", within=ALONE, **asked).code == 0
     assert node.run("reach", "monitor", within=ALONE, **asked).code == 0

@@ -1,4 +1,4 @@
-"""The agents of services that work by messages, run on small real services with a small real broker."""
+"""The agents of message-driven services, on small real services with a small broker."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ class Broker:
             pass
 
     def drop(self) -> None:
-        """Every connection there is."""
+        """Close all connections."""
         for link in self._links:
             with contextlib.suppress(OSError):   # the other side may have been faster
                 link.shutdown(socket.SHUT_RDWR)   # at once, though a thread waits for more
@@ -84,7 +84,7 @@ def given(folder: Path, service: SmallService, broker: Broker, silent_for: float
 
 
 def settled(node: Node, agent: str, wanted: int, parameters: Given, within_s: float = 30.0) -> str:
-    """What the agent says once its monitor ends with that code; the last that it said otherwise."""
+    """The agent's output once its monitor returns that code, or else its last output."""
     end = time.monotonic() + within_s
     while (said := node.run(agent, "monitor", **parameters)).code != wanted:
         assert time.monotonic() < end, f"{agent}: not {wanted} but {said}"
@@ -93,7 +93,9 @@ def settled(node: Node, agent: str, wanted: int, parameters: Given, within_s: fl
 
 
 @pytest.mark.parametrize("agent", PROGRAMS)
-def test_a_whole_life(node: Node, services: Services, tmp_path: Path, broker: Broker, agent: str) -> None:
+def test_start_monitor_and_stop(
+    node: Node, services: Services, tmp_path: Path, broker: Broker, agent: str,
+) -> None:
     service = services.make(program=PROGRAMS[agent], port=False, broker=broker.port)
     parameters = given(tmp_path, service, broker)
     assert node.run(agent, "validate-all", **parameters).code == OK
@@ -101,7 +103,7 @@ def test_a_whole_life(node: Node, services: Services, tmp_path: Path, broker: Br
     assert node.run(agent, "stop", **parameters).code == OK
     assert node.run(agent, "start", **parameters).code == OK
     assert node.run(agent, "start", **parameters).code == OK
-    for _ in range(4):   # over more than the time after which one that does nothing would have failed
+    for _ in range(4):   # for longer than an idle service would take to fail
         assert node.run(agent, "monitor", **parameters).code == OK
         time.sleep(0.5)
     assert node.run(agent, "stop", **parameters).code == OK
@@ -128,8 +130,9 @@ def test_a_restart_in_place_is_waited_for(node: Node, services: Services, tmp_pa
 
 
 @pytest.mark.parametrize("agent", PROGRAMS)
-def test_suspended_is_found_at_the_first_look(node: Node, services: Services, tmp_path: Path, broker: Broker,
-                                              agent: str) -> None:
+def test_a_suspended_process_fails_the_first_monitor(
+    node: Node, services: Services, tmp_path: Path, broker: Broker, agent: str,
+) -> None:
     service = services.make(program=PROGRAMS[agent], port=False, broker=broker.port)
     parameters = given(tmp_path, service, broker, silent_for=1000)
     assert node.run(agent, "start", **parameters).code == OK
@@ -156,7 +159,7 @@ def test_without_its_broker_it_fails_in_time_but_only_while_that_answers(
     service = services.make(program=PROGRAMS[agent], port=False, broker=broker.port)
     parameters = given(tmp_path, service, broker)
     assert node.run(agent, "start", **parameters).code == OK
-    broker.drop()   # the small service does not connect anew
+    broker.drop()   # the small service does not reconnect
     assert node.run(agent, "monitor", **parameters).code == OK
     assert "no connection to the broker" in settled(node, agent, GENERIC, parameters)
     broker.close()
@@ -190,8 +193,9 @@ def test_only_the_agents_own_program_counts_as_running(node: Node, services: Ser
 
 
 @pytest.mark.parametrize(("alive", "code"), [("true", OK), ("false", GENERIC)])
-def test_neutron_is_believed_where_it_answers(node: Node, services: Services, tmp_path: Path, broker: Broker,
-                                              alive: str, code: int) -> None:
+def test_neutrons_agent_list_counts_when_neutron_responds(
+    node: Node, services: Services, tmp_path: Path, broker: Broker, alive: str, code: int,
+) -> None:
     agent = services.make(program="neutron-l3-agent", port=False, broker=broker.port)
     cloud = services.make("cloud")
     node.start(cloud.unit)

@@ -1,4 +1,4 @@
-"""The agents' one question to MariaDB, put to a real one."""
+"""The agents' MariaDB query, against a real server."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ pytestmark = pytest.mark.tool("mariadbd", "mariadb-server-core")
 
 @pytest.fixture
 def server(tool: str, tmp_path: Path) -> Iterator[subprocess.Popen[bytes]]:
-    """A MariaDB whose root is known by the kernel's word; its socket is ``s`` in the folder."""
+    """A MariaDB whose root uses unix_socket authentication. Its socket is ``s`` in the folder."""
     if os.getuid():
         pytest.skip("needs root, whom MariaDB knows by its socket")
     (tmp_path / "data").mkdir()
@@ -51,7 +51,7 @@ def server(tool: str, tmp_path: Path) -> Iterator[subprocess.Popen[bytes]]:
         started.wait()
 
 
-def test_a_server_answers_says_no_or_hangs(server: subprocess.Popen[bytes], tmp_path: Path) -> None:
+def test_a_server_answers_refuses_or_hangs(server: subprocess.Popen[bytes], tmp_path: Path) -> None:
     path = str(tmp_path / "s")
     sql.ask(path, QUESTION, within_s=20)
     with pytest.raises(sql.NoAnswer) as refused:
@@ -67,7 +67,7 @@ def test_a_server_answers_says_no_or_hangs(server: subprocess.Popen[bytes], tmp_
 def test_a_new_password_of_roots_does_not_take_the_database_down(
         server: subprocess.Popen[bytes], tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
         capsys: pytest.CaptureFixture[str]) -> None:
-    """It ends the login by the socket; the server is as well as before."""
+    """A password disables unix_socket authentication, but the server is still healthy."""
     path = str(tmp_path / "s")
     monkeypatch.setenv("OCF_RESKEY_socket", path)
     sql.ask(path, "ALTER USER root@localhost IDENTIFIED VIA unix_socket OR mysql_native_password "
@@ -86,7 +86,7 @@ def test_a_new_password_of_roots_does_not_take_the_database_down(
 
 @pytest.mark.parametrize("said", [b"", b"\x01", b"\x00\x00\x00\x00", b"\x01\x00\x00\x00\x09",
                                   b"\x05\x00\x00\x00\x0a123"])
-def test_what_speaks_something_else_does_not_answer(tmp_path: Path, said: bytes) -> None:
+def test_another_protocol_is_no_answer(tmp_path: Path, said: bytes) -> None:
     listening = socket.socket(socket.AF_UNIX)
     listening.bind(str(tmp_path / "s"))
     listening.listen()
@@ -103,6 +103,6 @@ def test_what_speaks_something_else_does_not_answer(tmp_path: Path, said: bytes)
     answering.join()
 
 
-def test_nobody_there_is_no_answer(tmp_path: Path) -> None:
+def test_a_missing_socket_is_no_answer(tmp_path: Path) -> None:
     with pytest.raises(sql.NoAnswer, match="No such file"):
         sql.ask(str(tmp_path / "s"), QUESTION, within_s=5)

@@ -18,7 +18,7 @@ from fournines.findings import Place
 
 if TYPE_CHECKING:
     from fournines.audit.cloud import Accepted, Cloud, File, Goal
-    from fournines.audit.judge import Audit
+    from fournines.audit.evaluate import Audit
     from fournines.nodes.channel import Door
 
 CLUSTER_FILES = (".yaml", ".yml")
@@ -39,7 +39,7 @@ def audit(*paths: str | Path, hosts: Sequence[str] = (), live: bool = False, sud
     nothing could be audited. ``coverage`` accounts for every file.
     """
     from fournines.audit.baseline import with_baseline
-    from fournines.audit.judge import judge
+    from fournines.audit.evaluate import judge
 
     known = read_baseline(baseline)
     with without_gc():
@@ -102,7 +102,7 @@ def _collected(paths: Sequence[Path], formats: Mapping[Path, str], found: Cloud,
                recover_within: str) -> Cloud:
     from fournines.audit.cloud import Cloud
     from fournines.audit.collect import collect
-    from fournines.audit.sleeping import awake
+    from fournines.audit.inactive import awake
 
     missing = next((path for path in paths if not path.exists() and not path.is_symlink()), None)
     if missing is not None:

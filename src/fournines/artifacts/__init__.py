@@ -1,8 +1,8 @@
-"""HOW WANTS ARE WRITTEN: one module per format, each with frozen documents, ``emit`` and ``parse``.
+"""Configuration file formats: one module each, with frozen documents, ``emit`` and ``parse``. No I/O.
 
-``parse(emit(document)) == document`` for every document that ``emit`` accepts; what a format cannot carry is
-refused with ``errors.Unwritable``, so no value can smuggle in a second setting. ``parse`` also reads what
-people write by hand and answers text that is not in the format with ``errors.Unparsable``. Lines, entries and
-blocks that were read know the line they stood on, which is no part of their equality. With a ``complain`` of
-the caller's, ``parse`` tells it each problem and reads the rest of the text. No I/O here.
+``parse(emit(document)) == document`` for every document that ``emit`` accepts. A value that a format cannot
+carry raises ``errors.Unwritable``, so no value can inject a second setting. ``parse`` also reads hand-written
+files, and raises ``errors.Unparsable`` for invalid text. If the caller passes a ``complain`` function,
+``parse`` reports each problem to it and continues. Parsed items record their line number, which does not
+affect equality.
 """

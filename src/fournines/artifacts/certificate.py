@@ -1,5 +1,5 @@
-"""Files of X.509 certificates in PEM (RFC 7468), as servers load them: their own first, then those that
-signed it, with or without the private key. The key is not looked at, and nothing of it is kept."""
+"""X.509 certificate files in PEM (RFC 7468), as servers load them: the leaf, then its issuers, and optionally
+the private key. The key is neither inspected nor kept."""
 
 from __future__ import annotations
 
@@ -16,20 +16,20 @@ from fournines.errors import Unparsable
 
 _FORMAT = "PEM certificate"
 _REFUSED = (ValueError, x509.InvalidVersion, x509.DuplicateExtension, x509.UnsupportedGeneralNameType,
-            UnsupportedAlgorithm)   # what cryptography raises where it reads something strange
+            UnsupportedAlgorithm)   # what cryptography raises for malformed input
 _BLOCK = re.compile(r"-----BEGIN CERTIFICATE-----[^-]{1,100000}-----END CERTIFICATE-----")
 
 
 @dataclass(frozen=True, slots=True)
 class Certificate:
-    """``names`` are the host names and addresses that it is for; a first label may be ``*``."""
+    """``names`` are the host names and addresses that it covers. The first label may be ``*``."""
 
     names: tuple[str, ...]
     expires: datetime
     serial: int
 
     def covers(self, host: str) -> bool:
-        """Whether a client that asked for ``host`` takes it, by RFC 9525, section 6.3."""
+        """Whether a client that connects to ``host`` accepts it, by RFC 9525, section 6.3."""
         wanted = host.lower().rstrip(".")
         _, _, domain = wanted.partition(".")
         return any(name in (wanted, f"*.{domain}") for name in self.names)
@@ -37,13 +37,13 @@ class Certificate:
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """In the order of the file."""
+    """The certificates, in file order."""
 
     certificates: tuple[Certificate, ...]
 
 
 def parse(text: str, complain: Complain = refuse) -> Document:
-    """A file without any certificate, as of a key alone, is an empty document."""
+    """Parse PEM. A file without a certificate, such as a key file, gives an empty document."""
     found = []
     for block in _BLOCK.finditer(text):
         try:
@@ -60,7 +60,7 @@ def _certificate(pem: str) -> Certificate:
 
 
 def _names(read: x509.Certificate) -> tuple[str, ...]:
-    """Those of the extension; only without it, which clients no longer take, that of the subject."""
+    """The subjectAltName entries. Without that extension, the common name, which current clients ignore."""
     try:
         alternative = read.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     except x509.ExtensionNotFound:

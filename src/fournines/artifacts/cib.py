@@ -1,8 +1,8 @@
 """The CIB: Pacemaker's configuration as XML.
 
-Ids of elements that people do not name are made from those of their owners, so that the same values give
-the same text. ``parse`` lists what the values cannot hold (most rules, tickets, tags, alerts) in
-``others``. Sources: Pacemaker Explained 2.1, chapters 3 to 10; its schemas in /usr/share/pacemaker.
+Unnamed elements get ids derived from their parents, so that equal values give equal text. ``parse`` lists
+elements that the model cannot hold (most rules, tickets, tags, alerts) in ``others``. Sources: Pacemaker
+Explained 2.1, chapters 3 to 10; its schemas in /usr/share/pacemaker.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ _ID = re.compile(r"[A-Za-z_][\w.-]*", re.ASCII)
 
 
 def emit(configuration: Configuration) -> str:
-    """A whole ``<cib>`` without status; Unwritable where an id or a value cannot be carried."""
+    """A complete ``<cib>`` without status. Raises Unwritable for an invalid id or value."""
     cib = etree.Element("cib", {"validate-with": SCHEMA, "admin_epoch": "0", "epoch": "0",
                                 "num_updates": "0"})
     root = etree.SubElement(cib, "configuration")
@@ -55,9 +55,9 @@ def emit(configuration: Configuration) -> str:
 
 
 def _id(text: str) -> str:
-    """``text`` where XML takes it for an id."""
+    """Return ``text`` if it is a valid XML id."""
     if not _ID.fullmatch(text):
-        raise Unwritable(f"{FORMAT}: an id", f"{text!r} is no name of letters, digits, points and dashes",
+        raise Unwritable(f"{FORMAT}: an id", f"{text!r} is not a name of letters, digits, dots and dashes",
                          hint="begin it with a letter")
     return text
 
@@ -73,7 +73,7 @@ def _settings(parent: etree._Element, tag: str, set_id: str, values: Mapping[str
 
 
 def _resources(parent: etree._Element, resources: Resources) -> None:
-    """Primitives inside of the groups, and both inside of the clones that they belong to."""
+    """Nest primitives in their groups, and both in their clones."""
     primitives = {each.id: each for each in resources.primitives}
     groups = {each.id: each for each in resources.groups}
     inside = {*(each.of for each in resources.clones),
@@ -90,7 +90,7 @@ def _resources(parent: etree._Element, resources: Resources) -> None:
         elif name in primitives:
             _primitive(into, primitives[name])
         else:
-            raise Unwritable(f"{FORMAT}: {owner}", f"{name} is no resource",
+            raise Unwritable(f"{FORMAT}: {owner}", f"{name} is not a resource",
                              hint="define it, or leave it out")
 
     for clone in resources.clones:
@@ -119,7 +119,7 @@ def _primitive(parent: etree._Element, primitive: Primitive) -> None:
 
 
 def _agent(text: str) -> tuple[str, str, str]:
-    """Class, provider (of OCF agents only) and type."""
+    """Split into class, provider (only for OCF agents) and type."""
     kind, _, rest = text.partition(":")
     provider, _, agent = rest.rpartition(":") if kind == "ocf" else ("", "", rest)
     if not kind or not agent or (kind == "ocf") != bool(provider):

@@ -34,9 +34,9 @@ _REFERENCE = "crmsh-ref"   # stands for a member in the XML that crm configure s
 
 
 def parse(text: str, complain: Complain = refuse) -> Configuration:
-    """The configuration in ``text``, a ``<cib>`` or a ``<configuration>``. Unparsable where it is not XML or
-    something else; with a ``complain`` that returns, what can be read of it."""
-    # Neither entities nor the network: what is audited may have been written by anybody.
+    """Parse a ``<cib>`` or ``<configuration>``. Raises Unparsable for anything else. With a ``complain`` that
+    returns, returns what could be read."""
+    # No entities and no network access, because audited files are untrusted.
     parser = etree.XMLParser(resolve_entities=False, no_network=True, remove_comments=True, remove_pis=True)
     try:
         root = etree.fromstring(text.encode(), parser)
@@ -51,7 +51,7 @@ def parse(text: str, complain: Complain = refuse) -> Configuration:
 
 
 def line_of(element: etree._Element) -> int:
-    """Where it begins; 0 where that is not known."""
+    """The element's first line, or 0 if it is unknown."""
     line: object = element.sourceline
     return line if isinstance(line, int) else 0
 
@@ -66,7 +66,7 @@ def _tag(element: etree._Element) -> str:
 
 
 class _Reading:
-    """One walk over the tree; what the values cannot hold is gathered on the way."""
+    """One walk over the tree. It also collects the elements that the model cannot hold."""
 
     def __init__(self, complain: Complain, root: etree._Element) -> None:
         self.complain = complain
@@ -119,7 +119,7 @@ class _Reading:
         return None
 
     def need(self, element: etree._Element, name: str) -> str:
-        """The attribute, or empty after a complaint."""
+        """A required attribute. If it is missing, report that and return an empty string."""
         value = element.get(name)
         if value is None:
             self.complain(Unparsable(FORMAT, line_of(element), f"<{_tag(element)}> has no {name}"))
@@ -129,7 +129,7 @@ class _Reading:
         self.others.append(Other(_tag(element), element.get("id") or "", line_of(element)))
 
     def resource(self, element: etree._Element) -> str:
-        """Reads it, and gives its id; empty where the values cannot hold it."""
+        """Read a resource and return its id, or an empty string if the model cannot hold it."""
         name = self.need(element, "id")
         if element.tag == _REFERENCE:
             return name
@@ -191,7 +191,7 @@ class _Reading:
                          parameters, line_of(element))
 
     def seconds(self, element: etree._Element, name: str) -> float:
-        """A duration as Pacemaker writes it; 0 where there is none."""
+        """A Pacemaker duration, or 0 if there is none."""
         text = element.get(name) or "0"
         value = seconds_of(text)
         if value is None:
@@ -226,13 +226,13 @@ class _Reading:
         for each in _children(parent, "fencing-level"):
             index = each.get("index") or ""
             if each.get("target") is None or not re.fullmatch(r"[0-9]{1,3}", index):
-                self.other(each)   # by a pattern or an attribute of nodes
+                self.other(each)   # by a node pattern or attribute
                 continue
             devices = tuple(filter(None, self.need(each, "devices").split(",")))
             yield Level(self.need(each, "id"), self.need(each, "target"), int(index), devices, line_of(each))
 
     def constraint(self, element: etree._Element) -> Iterator[Location | Preference | Colocation | Order]:
-        """What it says; of resource sets one for each two neighbours, as crm shell text has them in a row."""
+        """Read a constraint. Resource sets give one per adjacent pair, as in crm shell syntax."""
         name, line = self.need(element, "id"), line_of(element)
         tags = {_tag(each) for each in _children(element)}
         if not tags and element.tag == "rsc_location" and element.get("rsc") and element.get("node"):
@@ -254,7 +254,7 @@ class _Reading:
 
     def neighbours(self, element: etree._Element, one: str, other: str,
                    what: str) -> Iterator[tuple[tuple[str, str], tuple[str, str]]]:
-        """Pairs of resources, each with ``what`` it is to be or to do: the two attributes, or of sets."""
+        """Pairs of resources, each with its role or action (``what``), from the attributes or from sets."""
         sets = list(_children(element, "resource_set"))
         if not sets:
             yield ((self.need(element, one), element.get(f"{one}-{what}") or ""),
@@ -264,7 +264,7 @@ class _Reading:
              _truth(of.get("sequential") or "true")) for of in sets])
 
     def preference(self, element: etree._Element) -> Preference | None:
-        """A location by one rule about one whole number; None where it is anything else."""
+        """A location with a single rule on one integer, or None for any other."""
         rules = list(_children(element))
         tests = [test for rule in rules for test in _children(rule)]
         if element.tag != "rsc_location" or not element.get("rsc") or element.get("role") \
@@ -286,7 +286,7 @@ def _precedence(group: etree._Element) -> tuple[bool, bool, float]:
 
 
 def _role(text: str | None) -> str:
-    """With the names that Pacemaker 2.1 has for what were Master and Slave."""
+    """Translate Master and Slave to the role names of Pacemaker 2.1."""
     return _OLD_ROLES.get(text or "", text or "")
 
 

@@ -1,4 +1,4 @@
-"""chrony.conf and ntp.conf: directives of words, one a line. Read only: the host layer writes its own.
+"""Parse chrony.conf and ntp.conf, which have one directive per line. The host layer writes its own.
 
 Sources: chrony.conf(5), ntp.conf(5).
 """
@@ -14,7 +14,7 @@ _COMMENT = "#%;!"
 
 @dataclass(frozen=True, slots=True)
 class Directive:
-    """``name word ...``; the name in lower case, as chronyd takes it in any."""
+    """``name word ...``. The name is lower-cased, because chronyd ignores its case."""
 
     name: str
     words: tuple[str, ...] = ()
@@ -28,12 +28,12 @@ class Document:
     directives: tuple[Directive, ...] = ()
 
     def named(self, *names: str) -> tuple[Directive, ...]:
-        """Those of these names."""
+        """The directives with these names."""
         return tuple(each for each in self.directives if each.name in names)
 
 
 def parse(text: str, complain: Complain = refuse) -> Document:
-    """The directives that ``text`` holds. Any words are some, so there is nothing to complain of."""
+    """Parse the directives. Any text is valid."""
     found: list[Directive] = []
     for number, line in numbered(text):
         words = line.split("#")[0].split()

@@ -1,7 +1,7 @@
-"""corosync.conf: sections in braces, nested, of ``key: value`` lines; a section may come several times.
+"""corosync.conf: nested sections in braces, with ``key: value`` lines. A section may repeat.
 
-A # begins a comment only at the start of a line. Sources: corosync.conf(5) and exec/coroparse.c, which looks
-for an opening brace, then for a colon, then for a closing brace, and so do we.
+A # starts a comment only at the start of a line. Like exec/coroparse.c, the parser looks for an opening
+brace, then a colon, then a closing brace. Source: corosync.conf(5).
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ FORMAT = "corosync.conf"
 
 @dataclass(frozen=True, slots=True)
 class Section:
-    """``name { entries, sections }``; an entry is ``key: value``, and of two for one key the last holds."""
+    """``name { entries, sections }``. If a key repeats, the last entry wins."""
 
     name: str
     entries: tuple[Entry, ...] = ()
@@ -26,11 +26,11 @@ class Section:
     line: int = field(default=0, compare=False)
 
     def all(self, name: str) -> tuple[Section, ...]:
-        """The sections of that name right below this one."""
+        """The direct subsections with that name."""
         return tuple(section for section in self.sections if section.name == name)
 
     def last(self, key: str) -> Entry | None:
-        """The entry that holds, if any."""
+        """The effective entry, if any."""
         return next((entry for entry in reversed(self.entries) if entry.key == key), None)
 
 
@@ -43,7 +43,7 @@ class Document:
 
 
 def emit(configuration: Document) -> str:
-    """The file's text; Unwritable where a name or value cannot be carried."""
+    """The file's text. Raises Unwritable for a name or value that the format cannot carry."""
     text = notice()
     for line in (*_entry_lines(configuration.entries, FORMAT, ""),
                  *_section_lines(configuration.sections, FORMAT, "")):
@@ -71,7 +71,7 @@ _DEEPEST = 50
 
 
 def parse(text: str, complain: Complain = refuse) -> Document:
-    """The configuration that ``text`` holds; Unparsable where braces do not match or a line is no setting."""
+    """Parse ``text``. Raises Unparsable for unbalanced braces or an invalid line."""
     open_sections: list[tuple[str, int, list[Entry], list[Section]]] = [("", 0, [], [])]
 
     def close() -> None:
@@ -86,7 +86,7 @@ def parse(text: str, complain: Complain = refuse) -> Document:
             name = content.partition("{")[0].strip()
             if not name or len(open_sections) > _DEEPEST:
                 complain(Unparsable(FORMAT, number,
-                                    f"a section is written: name {{, at most {_DEEPEST} deep"))
+                                    f"expected a section as name {{, nested at most {_DEEPEST} deep"))
             else:
                 open_sections.append((name, number, [], []))
         elif ":" in content:
@@ -96,7 +96,7 @@ def parse(text: str, complain: Complain = refuse) -> Document:
             else:
                 complain(Unparsable(FORMAT, number, "a setting has no name"))
         elif "}" not in content:
-            complain(Unparsable(FORMAT, number, "a line is name {, key: value or }"))
+            complain(Unparsable(FORMAT, number, "expected name {, key: value or }"))
         elif len(open_sections) == 1:
             complain(Unparsable(FORMAT, number, "a } closes no section"))
         else:

@@ -19,7 +19,7 @@ KINDS = frozenset((
     "collocation", "order", "rsc_ticket", "property", "rsc_defaults", "op_defaults", "fencing_topology",
     "monitor", "op", "role", "user", "acl_target", "acl_group", "tag", "alert", "xml", "modgroup",
 ))
-"""What a statement may begin with, after ``crm configure`` where it is written in a script."""
+"""The keywords that can start a statement. In a script they follow ``crm configure``."""
 
 _PARTS = frozenset(("params", "meta", "op", "utilization", "operations", "attributes", "instance_attributes",
                     "op_params", "op_meta"))
@@ -29,12 +29,12 @@ _COMMANDS = frozenset((
     "get_property", "get-property", "set", "schema", "validate_all", "validate-all", "configure", "filter",
     "cib", "cibstatus", "template", "ra", "assist", "options", "rsctest", "graph",
 ))
-"""What stands in batches and configures nothing."""
+"""Batch commands that configure nothing."""
 
 
 @dataclass(frozen=True, slots=True)
 class Word:
-    """A word without its quotes, and where it began: line and column from 1."""
+    """An unquoted word, with its line and column from 1."""
 
     text: str
     line: int = field(default=0, compare=False)
@@ -49,7 +49,7 @@ class Word:
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """``params``, ``meta``, ``op`` and so on with the words behind it, up to the next of them."""
+    """``params``, ``meta``, ``op`` or a similar keyword, with the words up to the next one."""
 
     kind: str
     words: tuple[Word, ...] = ()
@@ -67,7 +67,7 @@ class Statement:
 
     @property
     def id(self) -> str:
-        """The first word, which names what most kinds of statement make."""
+        """The first word, which is the id in most statements."""
         return self.words[0].text if self.words else ""
 
 
@@ -79,8 +79,7 @@ class Document:
 
 
 def parse(text: str, complain: Complain = refuse) -> Document:
-    """The statements that ``text`` holds; Unparsable where the crm shell would not take a line as it is
-    meant."""
+    """Parse ``text``. Raises Unparsable if the crm shell would reject or misread a line."""
     statements: list[Statement] = []
     for words in _logical_lines(text, complain):
         while words and words[0].text in ("crm", "configure", "-F", "--force", "crm(live)configure#"):
@@ -116,7 +115,7 @@ def _logical_lines(text: str, complain: Complain) -> Iterator[list[Word]]:
     for number, line in numbered(_COLOUR.sub("", text)):
         content = line.strip()
         if not content:
-            # a blank line behind a backslash is that line's continuation: the statement ends here
+            # a blank line after a backslash ends the statement
             if words and continued:
                 yield words
                 words = []
@@ -151,7 +150,7 @@ _WITH_COMMENT = re.compile(r"\\[ \t]+#.*$|\\[ \t]+\([0-9]+\)[ \t]*$")
 
 
 def _without_backslash(line: str, number: int, complain: Complain) -> tuple[str, bool]:
-    """A line without what continues it, and whether it is continued."""
+    """A line without its continuation backslash, and whether it had one."""
     if line.endswith("\\"):
         return line[:-1], True
     for pattern, what in ((_CONTINUED, "blanks"), (_WITH_COMMENT, "a comment")):
@@ -174,7 +173,7 @@ _PIECE = re.compile(r"""(?P<plain>[^"'\\]+)|\\(?P<escaped>.)
 
 
 def _words(line: str, number: int, complain: Complain) -> list[Word]:
-    """Words as a shell would take them; a comment begins with a # that begins a word."""
+    """Split like a shell. A # at the start of a word starts a comment."""
     words: list[Word] = []
     position = 0
     while position < len(line):

@@ -1,6 +1,6 @@
-"""What ``crm_mon --one-shot --output-as=xml`` prints: the state of a cluster of Pacemaker. Read only.
+"""Parse Pacemaker's cluster state from ``crm_mon --one-shot --output-as=xml``.
 
-Source: Pacemaker's own schemas of its output, /usr/share/pacemaker/api, versions 2.0 to 2.25.
+Source: Pacemaker's output schemas in /usr/share/pacemaker/api, versions 2.0 to 2.25.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ FORMAT = "crm_mon's XML"
 
 @dataclass(frozen=True, slots=True)
 class Member:
-    """A node; ``states`` are those of its marks that are true: online, unclean, standby, maintenance, ..."""
+    """A node. ``states`` are its true flags, such as online, unclean, standby or maintenance."""
 
     name: str
     states: frozenset[str] = frozenset()
@@ -28,8 +28,8 @@ class Member:
 
 @dataclass(frozen=True, slots=True)
 class Resource:
-    """One instance of a resource; ``states``: active, orphaned, blocked, managed, failed; ``target_role`` is
-    empty where it has none."""
+    """One instance of a resource. ``states`` may have active, orphaned, blocked, managed and failed.
+    ``target_role`` may be empty."""
 
     id: str
     role: str = ""
@@ -41,7 +41,7 @@ class Resource:
 
 @dataclass(frozen=True, slots=True)
 class Failures:
-    """How often a resource has failed on a node; ``count`` as it is written, INFINITY for too often."""
+    """A resource's fail count on a node. ``count`` is text, because it can be INFINITY."""
 
     resource: str
     node: str
@@ -61,7 +61,7 @@ class Fenced:
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """``coordinator`` is empty where there is none; ``history``: whether fencing was asked about."""
+    """``coordinator`` is empty if there is no DC. ``history`` is whether fencing history was requested."""
 
     coordinator: str = ""
     quorum: bool = False
@@ -73,7 +73,7 @@ class Document:
 
 
 def parse(text: str, complain: Complain = refuse) -> Document | None:
-    """The state that ``text`` tells; None, with what was wrong to ``complain``, where it is none."""
+    """Parse ``text``. If it is invalid, call ``complain`` and return None."""
     parser = etree.XMLParser(resolve_entities=False, no_network=True)
     try:
         root = etree.fromstring(text.encode(errors="replace"), parser)

@@ -1,4 +1,4 @@
-"""What formats share: entries, the notice at the top of a file, how values become text, what is writable."""
+"""Shared by all formats: entries, the header notice, and the conversion and validation of values."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ MANAGED = "Managed by Fournines; edits here are lost: change the cluster file, t
 
 Scalar: TypeAlias = str | int | float | bool | IPv4Address | IPv4Interface | IPv4Network
 
-_BREAKS = frozenset(("Cc", "Cs", "Zl", "Zp"))  # control characters, lone surrogates, separators of lines
+_BREAKS = frozenset(("Cc", "Cs", "Zl", "Zp"))  # control characters, lone surrogates, line separators
 
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """A key and its value, as most formats have them. ``line`` is where it was read, 0 where it was made."""
+    """A key and its value. ``line`` is 0 unless it was parsed."""
 
     key: str
     value: str
@@ -30,8 +30,8 @@ Complain: TypeAlias = Callable[[Unparsable], None]
 
 
 def refuse(problem: Unparsable) -> None:
-    """The strict way to take a problem in a text, and what every ``parse`` does unless it is given another:
-    one that returns makes it skip what it cannot read and go on."""
+    """Raise the problem. This is the default ``complain`` of every ``parse``. A ``complain`` that returns
+    makes the parser skip the problem and continue."""
     raise problem
 
 
@@ -41,7 +41,7 @@ def notice(comment: str = "#") -> str:
 
 
 def text_of(value: Scalar, yes: str = "true", no: str = "false") -> str:
-    """A value as configuration files write it; whole floats without their ``.0``."""
+    """A value as configuration text. A float that is an integer has no ``.0``."""
     if isinstance(value, bool):
         return yes if value else no
     if isinstance(value, float):
@@ -50,9 +50,10 @@ def text_of(value: Scalar, yes: str = "true", no: str = "false") -> str:
 
 
 def writable(text: str, where: str, *, refuse: str = "", allow: str = "") -> str:
-    """``text`` if it has no control character (but ``allow``) and none of ``refuse``; else Unwritable."""
+    """Return ``text``. Raises Unwritable if it has a character in ``refuse``, or a control character that is
+    not in ``allow``."""
     if text.isprintable() and not any(character in text for character in refuse):
-        return text   # nearly all that is ever written; one by one, a plan would take noticeably longer
+        return text   # the common case; checking each character would slow down a plan
     for position, character in enumerate(text, 1):
         breaks = unicodedata.category(character) in _BREAKS and character not in allow
         if breaks or character in refuse:
@@ -62,7 +63,7 @@ def writable(text: str, where: str, *, refuse: str = "", allow: str = "") -> str
 
 
 def unpadded(text: str, where: str) -> str:
-    """``text`` if it neither begins nor ends with a blank, which readers of the format would drop."""
+    """Return ``text``. Raises Unwritable for leading or trailing whitespace, which a parser would drop."""
     if text != text.strip():
         raise Unwritable(where, "begins or ends with a blank, which this format would lose",
                          hint="choose a value without it")
@@ -70,14 +71,14 @@ def unpadded(text: str, where: str) -> str:
 
 
 def named(text: str, where: str, *, refuse: str = "") -> str:
-    """``text`` if it can be a name in the format: not empty, no blanks at its ends, none of ``refuse``."""
+    """Return ``text`` if it is a valid name: not empty, not padded, and without characters in ``refuse``."""
     if not text:
         raise Unwritable(where, "is empty")
     return unpadded(writable(text, where, refuse=refuse), where)
 
 
 def numbered(text: str) -> Iterator[tuple[int, str]]:
-    """(line number from 1, line without its end); only LF and CRLF end a line, not all that Unicode has."""
+    """Yield (line number from 1, line). Only LF and CRLF end a line, not other Unicode separators."""
     for number, line in enumerate(text.split("\n"), 1):
         yield number, line.removesuffix("\r")
 

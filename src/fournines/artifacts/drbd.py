@@ -1,8 +1,7 @@
-"""drbd.conf and its .res files: statements of words, which end with ; or hold further ones in braces.
+"""drbd.conf and its .res files: statements that end with ; or hold a block in braces.
 
-``include`` is a statement like any other: its file or pattern is a value; to read it is left to the caller.
-Source: user/v84 and user/v9 of drbd-utils, ``drbdadm_scanner.fl`` (words, quotes, limits) and
-``drbdadm_parser.c``; drbd.conf(5).
+``include`` is parsed as an ordinary statement, and the caller reads its files. Sources: drbd.conf(5), and in
+user/v84 and user/v9 of drbd-utils, ``drbdadm_scanner.fl`` (words, quotes, limits) and ``drbdadm_parser.c``.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ class Statement:
 
     @property
     def value(self) -> str:
-        """All after the keyword, with single blanks."""
+        """The words after the keyword, joined by single spaces."""
         return " ".join(self.words[1:])
 
 
@@ -49,20 +48,20 @@ class Section:
 
     @property
     def sections(self) -> tuple[Section, ...]:
-        """Those right below this one."""
+        """The direct subsections."""
         return tuple(item for item in self.items if isinstance(item, Section))
 
     @property
     def statements(self) -> tuple[Statement, ...]:
-        """Those right below this one."""
+        """The statements directly in this section."""
         return tuple(item for item in self.items if isinstance(item, Statement))
 
     def all(self, keyword: str) -> tuple[Section, ...]:
-        """The sections of that keyword right below this one."""
+        """The direct subsections with that keyword."""
         return tuple(section for section in self.sections if section.keyword == keyword)
 
     def last(self, keyword: str) -> Statement | None:
-        """The statement of that keyword right below this one; of two the last holds."""
+        """The last statement with that keyword directly in this section."""
         return next((each for each in reversed(self.statements) if each.keyword == keyword), None)
 
 
@@ -77,12 +76,12 @@ class Document:
 
     @property
     def sections(self) -> tuple[Section, ...]:
-        """Those at the top."""
+        """The top-level sections."""
         return tuple(item for item in self.items if isinstance(item, Section))
 
     @property
     def includes(self) -> tuple[Statement, ...]:
-        """What the file includes: ``value`` is a file or a pattern, relative to the file's directory."""
+        """The include statements. ``value`` is a file or pattern, relative to the file's directory."""
         return tuple(item for item in self.items
                      if isinstance(item, Statement) and item.keyword == "include")
 
@@ -104,11 +103,11 @@ def _item(item: Item | Iterable[Scalar]) -> Item:
 
 
 def emit(configuration: Document) -> str:
-    """The file's text; Unwritable where a word cannot be carried."""
+    """The file's text. Raises Unwritable for a name or value that the format cannot carry."""
     return notice() + "".join(f"{line}\n" for item in configuration.items for line in _lines(item, FORMAT, 0))
 
 
-# An address and its port are three words to the scanner, and one to whoever reads the file.
+# DRBD's scanner reads an address and its port as three words, but they are written as one.
 _BARE = re.compile(r"[a-zA-Z0-9/._-]{1,128}|[0-9]{1,3}(?:\.[0-9]{1,3}){3}:[0-9]{1,5}")
 _KEYWORD = re.compile(r"[a-zA-Z0-9/._-]{1,128}")
 _MOST_QUOTED = 255  # bytes between quotes, a character with its backslash counted once
@@ -150,8 +149,7 @@ _ESCAPED = re.compile(r"\\(.)")
 
 
 def parse(text: str, complain: Complain = refuse) -> Document:
-    """The configuration that ``text`` holds; Unparsable where quotes or braces do not match, or a statement
-    has no end."""
+    """Parse ``text``. Raises Unparsable for unbalanced quotes or braces, or an unterminated statement."""
     reader = _Reader()
     for number, line in numbered(text):
         try:
@@ -163,8 +161,8 @@ def parse(text: str, complain: Complain = refuse) -> Document:
 
 
 class _Reader:
-    """The sections that are open, outermost first (line, words, items so far), and the words since the last
-    mark with the line of their first."""
+    """Parser state: the open sections, outermost first, as (line, words, items), and the pending words with
+    their first line."""
 
     def __init__(self) -> None:
         self._open: list[tuple[int, tuple[str, ...], list[Item]]] = [(0, (), [])]
@@ -172,7 +170,7 @@ class _Reader:
         self._since = 0
 
     def take(self, kind: str, piece: str, number: int) -> None:
-        """One word or mark."""
+        """Consume one word or punctuation mark."""
         if kind != "mark":
             self._since = self._since if self._words else number
             self._words.append(piece)
@@ -214,7 +212,7 @@ class _Reader:
         self._open[-1][2].append(Section(words, tuple(items), since))
 
     def document(self, complain: Complain) -> Document:
-        """All that was taken; what is still open is complained about and closed."""
+        """The parsed document. Anything still open is reported and closed."""
         if self._words:
             complain(Unparsable(FORMAT, self._since, f"the statement {self._words[0]} does not end with ;"))
         elif len(self._open) > 1:
@@ -225,7 +223,7 @@ class _Reader:
 
 
 def _pieces(line: str, number: int) -> Iterator[tuple[str, str]]:
-    """(kind, text) of words and marks; of a quoted word what is between its quotes."""
+    """Yield (kind, text) for each word or mark. Quoted words lose their quotes."""
     position = 0
     while position < len(line):
         match = _TOKEN.match(line, position)

@@ -1,5 +1,5 @@
-"""/proc/drbd of DRBD 8.4, whose ``drbdsetup`` has no status in JSON: the same as ``drbd_status`` reads, by
-minor numbers. DRBD 9 says its version there and nothing else. Read only.
+"""Parse /proc/drbd of DRBD 8.4, whose ``drbdsetup`` has no JSON status, into the model of ``drbd_status``.
+Devices are identified by minor number. DRBD 9 has only its version there.
 
 Source: DRBD 8.4 User's Guide, "Status information in /proc/drbd".
 """

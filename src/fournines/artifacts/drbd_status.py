@@ -1,4 +1,4 @@
-"""What ``drbdsetup status --json`` prints: roles, connections and discs. Read only. Source: drbdsetup(8)."""
+"""Parse roles, connections and disks from ``drbdsetup status --json``. Source: drbdsetup(8)."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ FORMAT = "drbdsetup's JSON"
 
 @dataclass(frozen=True, slots=True)
 class Peer:
-    """The other end of a connection; ``disks`` by volume, ``out_of_sync_kib`` of all of them."""
+    """The peer of a connection. ``disks`` is by volume, and ``out_of_sync_kib`` is their sum."""
 
     name: str
     connection: str
@@ -41,14 +41,14 @@ class Document:
 
 
 def parse(text: str, complain: Complain = refuse) -> Document | None:
-    """The resources that ``text`` tells of; None, with what was wrong to ``complain``, where it is none."""
+    """Parse ``text``. If it is invalid, call ``complain`` and return None."""
     try:
         told = json.loads(text)
     except (ValueError, RecursionError) as problem:
         complain(Unparsable(FORMAT, getattr(problem, "lineno", 0), getattr(problem, "msg", "too deep")))
         return None
     if not isinstance(told, list) or not all(isinstance(each, dict) for each in told):
-        complain(Unparsable(FORMAT, 1, "it is no list of resources"))
+        complain(Unparsable(FORMAT, 1, "it is not a list of resources"))
         return None
     return Document(tuple(
         Resource(_text(each, "name"), _text(each, "role"),

@@ -1,7 +1,7 @@
-"""Files of ``KEY=value`` that both systemd (``EnvironmentFile=``) and a shell (``. file``) read alike.
+"""``KEY=value`` files that systemd (``EnvironmentFile=``) and a shell (``. file``) read alike.
 
-Values are double-quoted where they must be; inside, both readers know exactly four escapes: of the double
-quote, the backslash, the dollar sign and the backquote. Sources: systemd.exec(5), its env-file.c, POSIX sh.
+Values are double-quoted if necessary. Inside quotes both know exactly four escapes: double quote, backslash,
+dollar sign and backquote. Sources: systemd.exec(5), systemd's env-file.c, POSIX sh.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ class Entry:
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """A file of assignments, in order; of two for one key the last holds."""
+    """The assignments, in order. If a key repeats, the last wins."""
 
     entries: tuple[Entry, ...] = ()
 
@@ -41,11 +41,12 @@ _BARE = re.compile(r"[A-Za-z0-9_./:@%+,=-]*")
 
 
 def emit(variables: Document) -> str:
-    """The file's text; Unwritable where a key is no variable's name or a value has control characters."""
+    """The file's text. Raises Unwritable for a name or value that the format cannot carry."""
     lines = [notice()]
     for entry in variables.entries:
         if not _KEY.fullmatch(entry.key):
-            raise Unwritable(FORMAT, "a name is ASCII letters, digits and _, and begins with no digit")
+            raise Unwritable(FORMAT, "a name has only ASCII letters, digits and _, and does not start with "
+                                     "a digit")
         value = writable(entry.value, f"{FORMAT} {entry.key}", allow="\n\t")
         if not _BARE.fullmatch(value):
             value = '"' + re.sub(r'(["\\$`])', r"\\\1", value) + '"'
@@ -61,7 +62,7 @@ _LINE_END = re.compile(r"[ \t\r]*(?:[ \t]#[^\n]*)?(?:\n|\Z)")
 
 
 def parse(text: str) -> Document:
-    """The assignments that ``text`` holds; Unparsable where a line is none. Nothing is substituted."""
+    """Parse ``text`` without substitution. Raises Unparsable for a line that is not an assignment."""
     entries: list[Entry] = []
     position = 0
     while position < len(text):
@@ -72,11 +73,11 @@ def parse(text: str) -> Document:
         number = text.count("\n", 0, position) + 1
         head = _ASSIGNMENT.match(text, position)
         if head is None:
-            raise Unparsable(FORMAT, number, "a variable is written KEY=value")
+            raise Unparsable(FORMAT, number, "expected KEY=value")
         value, position = _value(text, head.end())
         end = _LINE_END.match(text, position)
         if end is None:
-            raise Unparsable(FORMAT, number, "a value with blanks needs quotes, and a quote needs its end")
+            raise Unparsable(FORMAT, number, "a value with spaces needs quotes, and quotes must be closed")
         position = end.end()
         entries.append(Entry(head[1], value))
     return Document(tuple(entries))

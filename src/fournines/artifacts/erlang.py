@@ -20,7 +20,7 @@ FORMAT = "Erlang terms"
 
 @dataclass(frozen=True, slots=True)
 class Atom:
-    """A name that stands for itself."""
+    """An Erlang atom."""
 
     name: str
 
@@ -49,7 +49,8 @@ def pair(key: str, value: Term) -> Tuple:
 
 
 def proplist(settings: Mapping[str, Term]) -> List:
-    """``[{key, value}, ...]`` with atoms for keys; advanced.config is one, of application to proplist."""
+    """``[{key, value}, ...]`` with atoms as keys. advanced.config is a proplist of proplists by application.
+    """
     return List(tuple(pair(key, value) for key, value in settings.items()))
 
 
@@ -59,8 +60,8 @@ def boolean(value: bool) -> Atom:
 
 
 def emit(*terms: Term) -> str:
-    """The file's text: the notice, then each term on lines of its own with a full stop. All but Erlang's own
-    files (inetrc) hold one."""
+    """The file's text: the notice, then each term with a full stop. Only Erlang's own files, such as inetrc,
+    have more than one term."""
     return notice("%%") + "".join(f"{_written(term, 0)}.\n" for term in terms)
 
 
@@ -110,7 +111,7 @@ def _integer(value: int) -> str:
 
 def _float(value: float) -> str:
     if not math.isfinite(value):
-        raise Unwritable(FORMAT, "infinities and not-a-number are no Erlang floats")
+        raise Unwritable(FORMAT, "Erlang has no infinite or NaN floats")
     mantissa, exponent_mark, exponent = repr(value).partition("e")
     return (mantissa if "." in mantissa else f"{mantissa}.0") + exponent_mark + exponent
 
@@ -120,7 +121,7 @@ def _escaped(text: str, quote: str) -> str:
     for character in text:
         code = ord(character)
         if 0xD800 <= code <= 0xDFFF:
-            raise Unwritable(FORMAT, "a lone surrogate is no character")
+            raise Unwritable(FORMAT, "a lone surrogate is not a character")
         if character in (quote, "\\"):
             pieces.append("\\" + character)
         else:
@@ -148,7 +149,7 @@ _DEEPEST = 100
 
 
 def parse(text: str) -> Term:
-    """The one term that ``text`` holds; Unparsable where it holds none, several, or what is no plain data."""
+    """Parse exactly one term. Raises Unparsable for none, several, or anything but plain data."""
     return _Reader(text).document()
 
 
@@ -160,7 +161,7 @@ class _Token:
 
 
 class _Reader:
-    """Looks one token ahead; depth is bounded so that hostile nesting is an error and not a crash."""
+    """Looks one token ahead. Depth is limited, so that deep nesting is an error and not a crash."""
 
     def __init__(self, text: str) -> None:
         self._tokens = _tokenize(text)
@@ -215,7 +216,7 @@ class _Reader:
         return tuple(items)
 
     def _string(self, token: _Token) -> str:
-        """Strings that stand side by side are one."""
+        """Adjacent strings are concatenated."""
         text = _unescaped(token.text[1:-1], token.line)
         while self._peek() == "string":
             more = self._take()
@@ -238,7 +239,7 @@ class _Reader:
         return content
 
     def _number(self, token: _Token) -> bytes:
-        """``255``, or with its bits and order: ``5000:64/native``, here as on little-endian machines."""
+        """``255``, or with size and byte order, as in ``5000:64/native``. Native means little-endian here."""
         bits, order = "8", "big"
         if self._peek() == ":":
             self._take()
@@ -247,7 +248,7 @@ class _Reader:
             self._take()
             order = self._take().text
         if bits not in ("8", "16", "32", "64") or order not in _ORDERS:
-            raise Unparsable(FORMAT, token.line, "of the numbers in a binary, only whole bytes are read")
+            raise Unparsable(FORMAT, token.line, "only whole bytes are supported in a binary")
         try:
             return _whole(token).to_bytes(int(bits) // 8, _ORDERS[order])
         except OverflowError:
@@ -259,7 +260,7 @@ class _Reader:
             self._take()
             kind = self._take()
             if kind.text != "utf8":
-                raise Unparsable(FORMAT, kind.line, "of the types of a binary's segment, only utf8 is read")
+                raise Unparsable(FORMAT, kind.line, "only the type utf8 is supported in a binary")
             return text.encode()
         if any(ord(character) > 255 for character in text):
             raise Unparsable(FORMAT, token.line, "a character above 255 in a binary needs /utf8")
@@ -310,7 +311,7 @@ def _unescaped(text: str, line: int) -> str:
         found = _ESCAPE.sub(character, text)
         found.encode()
     except (ValueError, OverflowError):
-        raise Unparsable(FORMAT, line, "an escape stands for no character") from None
+        raise Unparsable(FORMAT, line, "an escape is not a valid character") from None
     return found
 
 
@@ -320,7 +321,7 @@ def _tokenize(text: str) -> list[_Token]:
     while position < len(text):
         match = _TOKEN.match(text, position)
         if match is None:
-            raise Unparsable(FORMAT, line, "this is no Erlang term, or a quote is not closed")
+            raise Unparsable(FORMAT, line, "this is not an Erlang term, or a quote is not closed")
         assert match.lastgroup is not None
         if match.lastgroup != "space":
             tokens.append(_Token(match.lastgroup, match[0], line))

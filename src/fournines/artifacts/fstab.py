@@ -1,4 +1,4 @@
-"""fstab: what is mounted at boot. Read only, for Fournines mounts by Pacemaker and by units.
+"""Parse fstab. Fournines never writes it, because it mounts through Pacemaker and units.
 
 Source: fstab(5).
 """
@@ -36,14 +36,14 @@ _OCTAL = re.compile(r"\\([0-7]{3})")
 
 
 def parse(text: str, complain: Complain = refuse) -> Document:
-    """The mounts that ``text`` holds; Unparsable where a line names no directory."""
+    """Parse ``text``. Raises Unparsable for a line without a mount point."""
     mounts: list[Mount] = []
     for number, line in numbered(text):
         words = [_OCTAL.sub(lambda match: chr(int(match[1], 8)), word) for word in line.split()]
         if not words or words[0].startswith("#"):
             continue
         if len(words) < 2:
-            complain(Unparsable(FORMAT, number, "a device without a directory"))
+            complain(Unparsable(FORMAT, number, "a device has no mount point"))
             continue
         options = tuple(words[3].split(",")) if len(words) > 3 else ()
         mounts.append(Mount(words[0], words[1], words[2] if len(words) > 2 else "", options, number))

@@ -1,7 +1,7 @@
-"""haproxy.cfg: sections, each with its lines, each line a keyword and its arguments.
+"""haproxy.cfg: sections of lines, each with a keyword and its arguments.
 
-An argument is one value whatever it holds: blanks, quotes, ``#`` and line ends are quoted or escaped as in
-section 2.2 of HAProxy's configuration manual (Quoting and escaping).
+Each argument stays one value: spaces, quotes, ``#`` and newlines are quoted or escaped as in section 2.2 of
+HAProxy's configuration manual.
 """
 
 from __future__ import annotations
@@ -26,9 +26,9 @@ Line: TypeAlias = tuple[str, ...]
 
 @dataclass(frozen=True, slots=True)
 class Section:
-    """``kind`` and its arguments (a name for most kinds, none for global), then its lines of words.
+    """``kind``, its arguments (usually a name, none for global), and its lines of words.
 
-    Where it was read: ``number`` is the line it begins on, and ``numbers`` those of its lines.
+    If it was parsed, ``number`` is its first line and ``numbers`` are those of its lines.
     """
 
     kind: str
@@ -57,7 +57,7 @@ def document(*sections: Section) -> Document:
 
 
 def emit(configuration: Document) -> str:
-    """The file's text; Unwritable where a word cannot be carried."""
+    """The file's text. Raises Unwritable for a name or value that the format cannot carry."""
     text = [notice()]
     for part in configuration.sections:
         if part.kind not in SECTION_KINDS:
@@ -93,9 +93,9 @@ def _word(word: str, where: str) -> str:
 
 
 def parse(text: str, complain: Complain = refuse) -> Document:
-    """The configuration that ``text`` holds; Unparsable where HAProxy would not read it as one.
+    """Parse ``text``. Raises Unparsable if HAProxy could not parse it.
 
-    Environment variables in double quotes are left as they stand.
+    Environment variables in double quotes are not expanded.
     """
     found: list[tuple[int, Line, list[Line], list[int]]] = []
     for number, line in numbered(text):
@@ -160,7 +160,7 @@ def _split(line: str, number: int) -> Line:
 
 
 def _unescaped(piece: str, number: int, in_quotes: bool) -> str:
-    """Escapes stand for bytes, hence the detour; a backslash before any other character is one."""
+    """Escapes stand for bytes, so decode through bytes. Any other backslash is literal."""
     def byte(match: re.Match[bytes]) -> bytes:
         if match[1]:
             return bytes((int(match[1], 16),))

@@ -24,7 +24,7 @@ class Entry:
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """A hosts file, in order; of two lines for one name the first holds."""
+    """The entries, in order. If a name repeats, the first wins."""
 
     entries: tuple[Entry, ...] = ()
 
@@ -45,7 +45,7 @@ _NAME = re.compile(r"(?=.{1,253}\Z)[A-Za-z0-9_](?:[A-Za-z0-9_-]*[A-Za-z0-9_])?"
 
 
 def emit(hosts: Document) -> str:
-    """The file's text; Unwritable for what is no host name."""
+    """The file's text. Raises Unwritable for a name or value that the format cannot carry."""
     lines = [notice()]
     for entry in hosts.entries:
         if not entry.names or not all(_NAME.fullmatch(name) for name in entry.names):
@@ -55,7 +55,7 @@ def emit(hosts: Document) -> str:
 
 
 def parse(text: str, complain: Complain = refuse) -> Document:
-    """The entries that ``text`` holds; Unparsable where a line has no address, no name or no host name."""
+    """Parse ``text``. Raises Unparsable for a line without an address or without valid host names."""
     entries: list[Entry] = []
     for number, line in numbered(text):
         words = line.partition("#")[0].split()

@@ -1,7 +1,7 @@
-"""Ini files in the three dialects that the cluster's programs read: my.cnf (MariaDB), oslo.config and uWSGI.
+"""INI files in three dialects: my.cnf (MariaDB), oslo.config and uWSGI.
 
-Keys may repeat (multi-valued options of oslo.config, ``plugin_load_add``) and, in my.cnf, stand bare.
-Sources: MariaDB mysys/my_default.c, oslo_config/iniparser.py and cfg.py, uWSGI core/ini.c.
+Keys may repeat (multi-valued options of oslo.config, ``plugin_load_add``), and in my.cnf they may have no
+value. Sources: MariaDB mysys/my_default.c, oslo_config/iniparser.py and cfg.py, uWSGI core/ini.c.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from fournines.errors import Unparsable, Unwritable
 
 
 class Dialect(StrEnum):
-    """Who reads the file."""
+    """The program that reads the file."""
 
     MY_CNF = "my.cnf"
     OSLO = "oslo.config"
@@ -36,7 +36,7 @@ class Dialect(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """``key = value``; ``value`` None is a key that stands alone (my.cnf only)."""
+    """``key = value``. ``value`` is None for a bare key, which only my.cnf has."""
 
     key: str
     value: str | None
@@ -54,7 +54,7 @@ class Section:
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """A file in one dialect. A section may come twice; programs read both as one."""
+    """A file in one dialect. A section may repeat, and programs merge the parts."""
 
     dialect: Dialect
     sections: tuple[Section, ...] = ()
@@ -65,8 +65,8 @@ Sections: TypeAlias = Mapping[str, Mapping[str, Value]]
 
 _NOT_IN_NAMES = "[]%"
 _NOT_IN_KEYS = "=:#;[]%\"'\\! "
-_INCLUDES = ("!include", "!includedir")  # my.cnf: entries with the path for a value
-_MY_CNF_LINE_BYTES = 4094  # my_default.c reads with a buffer of 4096; what is longer is cut in two
+_INCLUDES = ("!include", "!includedir")  # my.cnf: entries whose value is the path
+_MY_CNF_LINE_BYTES = 4094  # my_default.c has a buffer of 4096 bytes, and splits longer lines
 _MY_CNF_ESCAPES = {"\\": "\\\\", '"': '\\"', "\n": "\\n", "\t": "\\t", "\r": "\\r", "\b": "\\b"}
 _MY_CNF_UNESCAPES = {"n": "\n", "t": "\t", "r": "\r", "b": "\b", "s": " ", '"': '"', "'": "'", "\\": "\\"}
 
@@ -87,7 +87,7 @@ def uwsgi(sections: Sections) -> Document:
 
 
 def emit(document: Document) -> str:
-    """The file's text; Unwritable where the dialect cannot carry a name or a value."""
+    """The file's text. Raises Unwritable for a name or value that the format cannot carry."""
     lines = [notice()]
     for section in document.sections:
         where = f"{document.dialect} section"
@@ -97,9 +97,9 @@ def emit(document: Document) -> str:
 
 
 def parse(text: str, dialect: Dialect, complain: Complain = refuse) -> Document:
-    """The document that ``text`` holds, read as its program does; Unparsable where that would refuse it.
+    """Parse ``text`` as its program does. Raises Unparsable if the program would refuse it.
 
-    Entries before the first section go into a section without a name. Only my.cnf's includes may be there.
+    Entries before the first section go into an unnamed section. Only my.cnf's includes are valid there.
     """
     reader = _Reader(dialect, complain)
     for number, line in numbered(text):
@@ -111,7 +111,7 @@ def parse(text: str, dialect: Dialect, complain: Complain = refuse) -> Document:
 
 
 class _Reader:
-    """What was read so far: sections by name and line, and the lines of a value that may go on."""
+    """Parser state: the sections so far, and the lines of a value that may continue."""
 
     def __init__(self, dialect: Dialect, complain: Complain) -> None:
         self._dialect = dialect
@@ -181,7 +181,7 @@ def _line(dialect: Dialect, section: str, entry: Entry) -> str:
     key = named(entry.key, naming, refuse=_NOT_IN_KEYS)
     if entry.value is None:
         if dialect is not Dialect.MY_CNF:
-            raise Unwritable(where, "has no value, and only my.cnf has keys that stand alone")
+            raise Unwritable(where, "has no value, and only my.cnf allows bare keys")
         return key
     line = f"{key} = {_WRITE[dialect](entry.value, where)}".rstrip()
     if dialect is Dialect.MY_CNF and len(line.encode()) > _MY_CNF_LINE_BYTES:
@@ -206,11 +206,11 @@ def _write_oslo(value: str, where: str) -> str:
 
 
 def _write_uwsgi(value: str, where: str) -> str:
-    """``%`` is doubled against magic variables; uWSGI replaces the other three even so."""
+    """Double ``%`` to disable magic variables. The other three placeholders cannot be escaped."""
     unpadded(writable(value, where), where)
     for opening in ("%(", "$(", "@("):
         if opening in value:
-            raise Unwritable(where, f"holds {opening}, which uWSGI replaces by something else")
+            raise Unwritable(where, f"contains {opening}, which uWSGI would expand")
     return value.replace("%", "%%")
 
 
@@ -222,7 +222,7 @@ _WRITE = {Dialect.MY_CNF: _write_my_cnf, Dialect.OSLO: _write_oslo, Dialect.UWSG
 def _section_name(dialect: Dialect, line: str, number: int) -> str:
     name, bracket, rest = line[1:].partition("]")
     if not bracket or not name.strip():
-        raise Unparsable(dialect, number, "a section is written [name]")
+        raise Unparsable(dialect, number, "expected a section as [name]")
     if rest.strip() and dialect is not Dialect.MY_CNF:
         raise Unparsable(dialect, number, "nothing may follow the ] of a section")
     return name.strip()
@@ -242,7 +242,7 @@ def _entry(dialect: Dialect, line: str, number: int) -> Entry:
         raise Unparsable(dialect, number, "a setting has no name")
     if not separator:
         if dialect is Dialect.OSLO:
-            raise Unparsable(dialect, number, "a setting is written: name = value")
+            raise Unparsable(dialect, number, "expected name = value")
         return Entry(key, None if dialect is Dialect.MY_CNF else "", number)
     return Entry(key, _READ[dialect](value), number)
 

@@ -1,8 +1,8 @@
-"""keepalived.conf: lines of words, and blocks of lines in braces, nested.
+"""keepalived.conf: lines of words, and nested blocks in braces.
 
-A block's lines are settings (``vrrp_instance``) or values (``virtual_ipaddress``); both are lines here.
-Source: keepalived.conf(5) and keepalived's lib/parser.c. Most keywords know double quotes but no escapes in
-them, so a word may hold blanks and comment characters, but neither a double quote nor a backslash.
+A block holds settings (``vrrp_instance``) or values (``virtual_ipaddress``); both are lines here. Most
+keywords accept double quotes but no escapes, so a word may contain spaces and comment characters, but no
+double quote or backslash. Sources: keepalived.conf(5) and Keepalived's lib/parser.c.
 """
 
 from __future__ import annotations
@@ -69,7 +69,7 @@ def _item(item: Item | Iterable[Scalar] | str) -> Item:
 
 
 def emit(configuration: Document) -> str:
-    """The file's text; Unwritable where a word cannot be carried."""
+    """The file's text. Raises Unwritable for a name or value that the format cannot carry."""
     text = notice("!")
     for item in configuration.items:
         text += "\n" + "".join(f"{line}\n" for line in _lines(item, FORMAT, 0))
@@ -78,7 +78,7 @@ def emit(configuration: Document) -> str:
 
 _REFUSED = '"\\$'  # quotes, escapes and parameters, which are all read inside quotes too
 _BARE = re.compile(r"[^\s'#!{}@~][^\s'#!{}]*")
-_LINE_BYTES = 1000  # MAXBUF is 1024: what is longer is read as two lines
+_LINE_BYTES = 1000  # MAXBUF is 1024, and a longer line is read as two
 
 
 def _lines(item: Item, where: str, depth: int) -> Iterable[str]:
@@ -122,17 +122,16 @@ _GOES_ON = re.compile(r"(?:[^\\]|\\.)*\\", re.DOTALL)
 
 
 def parse(text: str, complain: Complain = refuse) -> Document:
-    """The configuration that ``text`` holds; Unparsable where quotes or braces do not match.
+    """Parse ``text``. Raises Unparsable for unbalanced quotes or braces.
 
-    Parameters (``$NAME``, ``${NAME}``), conditions (``@node``) and includes are left as words. What the file
-    defines over several lines, or repeats (``~SEQ``, ``~LST``), says nothing before it is written out, and is
-    left out.
+    Parameters (``$NAME``, ``${NAME}``), conditionals (``@node``) and includes stay as words. Multi-line
+    definitions and repetitions (``~SEQ``, ``~LST``) mean nothing before expansion, and are left out.
     """
     return replace(read(_plain(numbered(text)), complain), text=text)
 
 
 def goes_on(line: str) -> bool:
-    """Whether the next line belongs to it: it ends with a backslash."""
+    """Whether the line ends with a continuation backslash."""
     return _GOES_ON.fullmatch(line) is not None
 
 
@@ -146,7 +145,7 @@ def _plain(lines: Iterable[tuple[int, str]]) -> Iterator[tuple[int, str]]:
 
 
 def read(lines: Iterable[tuple[int, str]], complain: Complain) -> Document:
-    """The configuration that numbered lines hold."""
+    """Parse numbered lines."""
     reader = _Reader()
     for number, line in lines:
         try:
@@ -194,7 +193,7 @@ class _Reader:
         self._open.append((*self._head(number), []))
 
     def _head(self, number: int) -> tuple[int, tuple[str, ...]]:
-        """Line and words before a brace, which may also be those of the line before it."""
+        """The line and words before a brace. They may be on the previous line."""
         if self._words:
             words, self._words = tuple(self._words), []
             return number, words
@@ -210,7 +209,7 @@ class _Reader:
 
 
 def _pieces(line: str, number: int) -> Iterable[str]:
-    """Braces as they are, and words with a mark before them: a quoted brace is a word."""
+    """Split into braces and words. Words get a prefix, because a quoted brace is a word."""
     position = 0
     while position < len(line):
         match = _TOKEN.match(line, position)
@@ -224,5 +223,5 @@ def _pieces(line: str, number: int) -> Iterable[str]:
 
 
 def _unquoted(word: str) -> str:
-    """Without the quotes, and without the backslash before a character that would mean something alone."""
+    """Remove quotes, and backslashes before special characters."""
     return _QUOTED.sub(lambda match: match[match.lastindex or 0], word)

@@ -1,7 +1,7 @@
-"""memcached.conf as Debian's start script reads it: command-line options, one to a line, with their values.
+"""memcached.conf as Debian's start script reads it: one command-line option per line.
 
-Source: scripts/systemd-memcached-wrapper in Debian's memcached: a line is joined to the command as it stands,
-unless it begins with a #; ``logfile`` is the wrapper's own.
+Source: scripts/systemd-memcached-wrapper in Debian's memcached. It appends each line to the command unless
+the line starts with #. ``logfile`` is the wrapper's own option.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ class Option:
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """The options, in order; of two for one name the last holds, but ``-l`` adds an address."""
+    """The options, in order. If one repeats the last wins, except that ``-l`` adds an address."""
 
     options: tuple[Option, ...] = ()
 
@@ -40,11 +40,11 @@ _VALUED = frozenset("lpUumcsatMRCbBIoPnfFLdD")
 
 
 def emit(configuration: Document) -> str:
-    """The file's text; Unwritable where a name is none or a value would be read as something else."""
+    """The file's text. Raises Unwritable for a name or value that the format cannot carry."""
     lines = [notice()]
     for option in configuration.options:
         if not _NAME.fullmatch(option.name) or option.name in _LONG:
-            raise Unwritable(FORMAT, "an option is one letter, or a long name that no letter stands for")
+            raise Unwritable(FORMAT, "an option is one letter, or a long name that has no short form")
         where = f"{FORMAT} -{option.name}"
         value = writable(option.value, where, refuse=" \t'\"\\#=")
         if value.startswith("-") or value != value.strip():
@@ -55,7 +55,7 @@ def emit(configuration: Document) -> str:
 
 
 def parse(text: str, complain: Complain = refuse) -> Document:
-    """The options that ``text`` holds; Unparsable where a line begins with none."""
+    """Parse ``text``. Raises Unparsable for a line that does not start with an option."""
     options: list[Option] = []
     for number, line in numbered(text):
         if not line.strip() or line.lstrip()[0] == "#" or line.split()[0] == "logfile":
@@ -69,7 +69,7 @@ def parse(text: str, complain: Complain = refuse) -> Document:
 
 
 def of_words(words: Iterable[str], line: int = 0) -> tuple[Option, ...]:
-    """The options among the arguments of a memcached command; Unparsable where a value belongs to none."""
+    """Parse the arguments of a memcached command. Raises Unparsable for a value without an option."""
     return tuple(_options(iter(words), line))
 
 
@@ -78,7 +78,7 @@ def _options(words: Iterator[str], line: int) -> Iterator[Option]:
     for word in words:
         if not word.startswith("-"):
             if not name:
-                raise Unparsable(FORMAT, line, "a line is an option with its value: -l 10.0.0.1")
+                raise Unparsable(FORMAT, line, "expected an option and its value, such as -l 10.0.0.1")
             yield Option(name, word, line)
             name = ""
             continue

@@ -1,8 +1,7 @@
-"""The values of Pacemaker's configuration: what a cluster runs, where and in which order.
+"""The model of Pacemaker's configuration: what a cluster runs, where, and in which order.
 
-``Resources`` are what layers ask for, ``Configuration`` is the whole of what people write; ``cib.py`` has it
-as XML. Every value knows the ``line`` it was read from, 0 where it was made.
-Sources: Pacemaker Explained 2.1, chapters 3 to 10.
+Layers request ``Resources``. ``Configuration`` is a complete configuration, which ``cib.py`` writes as XML.
+Each value has the ``line`` that it was parsed from, or 0. Source: Pacemaker Explained 2.1, chapters 3 to 10.
 """
 
 from __future__ import annotations
@@ -17,9 +16,11 @@ T = TypeVar("T")
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """An action and its limits in seconds. ``interval_s`` 0 is the action itself, else it recurs; ``role`` is
-    Promoted, Unpromoted, Started, Stopped or empty; ``on_fail`` empty leaves Pacemaker's default.
-    ``parameters`` are such as OCF_CHECK_LEVEL."""
+    """An operation, with times in seconds. It recurs unless ``interval_s`` is 0.
+
+    ``role`` is Promoted, Unpromoted, Started, Stopped or empty. An empty ``on_fail`` keeps Pacemaker's
+    default. ``parameters`` are instance attributes such as OCF_CHECK_LEVEL.
+    """
 
     name: str
     interval_s: float
@@ -54,8 +55,7 @@ class Group:
 
 @dataclass(frozen=True, slots=True)
 class Clone:
-    """``of``, a primitive or a group, on several nodes; where ``promotable``, promoted on some of them, which
-    is not to be said again in ``meta``."""
+    """Runs ``of``, a primitive or a group, on several nodes. Do not repeat ``promotable`` in ``meta``."""
 
     id: str
     of: str
@@ -66,8 +66,8 @@ class Clone:
 
 @dataclass(frozen=True, slots=True)
 class Location:
-    """``resource`` (in ``role``) runs rather on ``node`` (``score`` above 0) or not (below); ``INFINITY`` is
-    must."""
+    """``resource`` (in ``role``) prefers ``node`` if ``score`` is positive, and avoids it if negative.
+    ``INFINITY`` is mandatory."""
 
     id: str
     resource: str
@@ -79,7 +79,7 @@ class Location:
 
 @dataclass(frozen=True, slots=True)
 class Preference:
-    """``resource`` runs rather, by ``score``, where the node's ``attribute`` is at least ``least``."""
+    """``resource`` prefers, by ``score``, nodes whose ``attribute`` is at least ``least``."""
 
     id: str
     resource: str
@@ -150,8 +150,7 @@ class Property:
 
 @dataclass(frozen=True, slots=True)
 class Level:
-    """The fencing devices of ``target`` that are tried together at ``index``, from 1; the next where one
-    fails."""
+    """The fencing devices of ``target`` at level ``index``, from 1. If one fails, the next level is tried."""
 
     id: str
     target: str

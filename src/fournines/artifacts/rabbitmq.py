@@ -1,4 +1,4 @@
-"""RabbitMQ: rabbitmq.conf (``a.b.c = value``) and broker definitions (JSON); advanced.config: ``erlang.py``.
+"""RabbitMQ's rabbitmq.conf (``a.b.c = value``) and JSON definitions. For advanced.config see ``erlang.py``.
 
 Sources: rabbitmq.com/configure, /definitions and /passwords; the grammar is cuttlefish's conf_parse.peg.
 """
@@ -44,7 +44,7 @@ _KEY = re.compile(r"[A-Za-z0-9_-]+(?:\.[A-Za-z0-9_-]+)*")
 
 
 def emit(configuration: Document) -> str:
-    """The file's text; Unwritable where cuttlefish could not read a key or a value back."""
+    """The file's text. Raises Unwritable for a name or value that the format cannot carry."""
     lines = [notice()]
     for entry in configuration.entries:
         if not _KEY.fullmatch(entry.key):
@@ -54,17 +54,17 @@ def emit(configuration: Document) -> str:
         if not value:
             raise Unwritable(where, "is empty, and the format has no empty values")
         if not value.isascii():
-            raise Unwritable(where, "is not ASCII, which RabbitMQ reads as another text or not at all")
+            raise Unwritable(where, "is not ASCII, so RabbitMQ would misread or reject it")
         if "$(" in value:
-            raise Unwritable(where, "holds $(, which begins a reference to another setting")
+            raise Unwritable(where, "contains $(, which starts a reference to another setting")
         if value[0] == "'":
-            raise Unwritable(where, "begins with an apostrophe, which newer RabbitMQ takes for a quote")
+            raise Unwritable(where, "starts with an apostrophe, which newer RabbitMQ reads as a quote")
         lines.append(f"{entry.key} = {value}\n")
     return "".join(lines)
 
 
 def parse(text: str, complain: Complain = refuse) -> Document:
-    """The settings that ``text`` holds; Unparsable where a line is none."""
+    """Parse ``text``. Raises Unparsable for a line that is not a setting."""
     entries: list[Entry] = []
     for number, line in numbered(text):
         content = line.partition("#")[0].strip()
@@ -72,7 +72,7 @@ def parse(text: str, complain: Complain = refuse) -> Document:
             continue
         key, separator, value = (part.strip() for part in content.partition("="))
         if not separator or not value or not _KEY.fullmatch(key):
-            complain(Unparsable(FORMAT, number, "a setting is written: name.of.setting = value"))
+            complain(Unparsable(FORMAT, number, "expected name.of.setting = value"))
             continue
         entries.append(Entry(key, value, number))
     return Document(tuple(entries))
@@ -92,14 +92,15 @@ def password_hash(password: str, salt: bytes) -> str:
     try:
         digest = hashlib.sha256(salt + password.encode()).digest()
     except UnicodeError:
-        raise Unwritable(DEFINITIONS, "a password holds a lone surrogate, which is no character") from None
+        raise Unwritable(DEFINITIONS, "a password contains a lone surrogate, which is not "
+                                      "a character") from None
     return base64.b64encode(salt + digest).decode("ascii")
 
 
 @dataclass(frozen=True, slots=True)
 class User:
-    """An account; ``password_hash`` comes from the function of that name. It is empty for one that was read
-    with its password in clear, which is not kept, or with none."""
+    """An account. ``password_hash`` comes from the function of that name. It is empty if the parsed account
+    had no password or a clear-text one, which is not kept."""
 
     name: str
     password_hash: str = field(repr=False)
@@ -131,11 +132,10 @@ class Policy:
 
 @dataclass(frozen=True, slots=True)
 class Definitions:
-    """What the broker holds beside messages; imported at boot (``load_definitions``) or by rabbitmqctl.
+    """The broker's metadata, imported at boot (``load_definitions``) or by rabbitmqctl.
 
-    ``default_queue_type`` is what a queue becomes in any of the virtual hosts when its client names no type
-    and the type fits it (a transient or exclusive one stays classic); empty leaves that to the broker, or was
-    read where they differ.
+    ``default_queue_type`` applies in all virtual hosts when a client names no type. Transient and exclusive
+    queues stay classic. If it is empty, the broker's default applies, or the parsed virtual hosts differ.
     """
 
     users: tuple[User, ...] = ()
@@ -146,9 +146,9 @@ class Definitions:
 
 
 def emit_definitions(definitions: Definitions) -> str:
-    """As JSON, which has no comments, hence no notice."""
+    """The definitions as JSON. JSON has no comments, so there is no notice."""
     if definitions.default_queue_type and not definitions.vhosts:
-        raise Unwritable(DEFINITIONS, "a default queue type is a virtual host's, and there is none")
+        raise Unwritable(DEFINITIONS, "a default queue type needs a virtual host, and there is none")
     content = {
         "users": [{**asdict(user), "hashing_algorithm": HASHING, "limits": {}} for user in definitions.users],
         "vhosts": [_vhost(name, definitions.default_queue_type) for name in definitions.vhosts],
@@ -170,8 +170,8 @@ def _policy(policy: Policy) -> dict[str, object]:
 
 
 def parse_definitions(text: str) -> Definitions:
-    """The definitions that ``text`` holds, also as ``rabbitmqctl export_definitions`` writes them; what the
-    broker has of other kinds is left out. Unparsable where ``text`` is no JSON or of another shape."""
+    """Parse definitions, including the output of ``rabbitmqctl export_definitions``. Kinds that the model
+    lacks are left out. Raises Unparsable for invalid JSON or another structure."""
     try:
         content = json.loads(text)
     except json.JSONDecodeError as error:
@@ -199,13 +199,13 @@ def _default_queue_type(vhosts: list[_Fields]) -> str:
 
 
 def _is_setting(value: object) -> bool:
-    """What a policy may set; lists are the brokers of ``ha-params``."""
+    """Whether it is a valid policy value. Lists are the brokers in ``ha-params``."""
     return isinstance(value, str | int) or (isinstance(value, list)
                                             and all(isinstance(item, str) for item in value))
 
 
 class _Fields:
-    """A JSON object whose fields are taken out with their types. Without line numbers: errors name line 1."""
+    """Typed access to the fields of a JSON object. There are no line numbers, so errors name line 1."""
 
     def __init__(self, value: object, name: str) -> None:
         if not isinstance(value, dict):

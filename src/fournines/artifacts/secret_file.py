@@ -10,7 +10,7 @@ from fournines.artifacts.document import Complain, refuse
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """``length`` in characters, without blanks at the ends."""
+    """``length`` is in characters, without surrounding whitespace."""
 
     digest: str
     length: int

@@ -1,6 +1,6 @@
-"""local_settings.py: Horizon's settings, a file of Python, of which the plain assignments are read.
+"""Parse the literal assignments in Horizon's local_settings.py. The file is never executed.
 
-Nothing of it is ever run. Source: Horizon's documentation, Settings reference.
+Source: Horizon's documentation, Settings reference.
 """
 
 from __future__ import annotations
@@ -17,13 +17,13 @@ _LONGEST = 200_000   # characters; the one that Horizon ships has 40,000
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """``NAME = value`` for values that are texts, numbers or truths."""
+    """``NAME = value`` for strings, numbers and booleans."""
 
     entries: tuple[Entry, ...] = ()
 
 
 def parse(text: str, complain: Complain = refuse) -> Document:
-    """The assignments at the top of the file; Unparsable where it is no Python."""
+    """Parse the top-level assignments. Raises Unparsable for invalid Python."""
     if len(text) > _LONGEST:
         complain(Unparsable(FORMAT, 1, f"it is longer than {_LONGEST} characters"))
         return Document()
@@ -34,7 +34,7 @@ def parse(text: str, complain: Complain = refuse) -> Document:
         complain(Unparsable(FORMAT, min(max(problem.lineno or 1, 1), last), f"no Python: {problem.msg}"))
         return Document()
     except (ValueError, RecursionError, MemoryError):
-        complain(Unparsable(FORMAT, 1, "no Python that can be read"))
+        complain(Unparsable(FORMAT, 1, "this is not valid Python"))
         return Document()
     found = []
     for node in tree.body:

@@ -1,7 +1,7 @@
-"""Scripts of shells and of the database's client, as far as the commands go that they run one after another.
+"""Extract the sequence of commands from shell and SQL scripts.
 
-No script is refused: what is no command means nothing here.
-Source: POSIX, Shell Command Language, 2.2 (Quoting) and 2.9 (Shell Commands).
+No script is rejected, and anything that is not a command is ignored. Source: POSIX, Shell Command Language,
+2.2 (Quoting) and 2.9 (Shell Commands).
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ _PREFIXES = frozenset(("sudo", "env", "nohup", "exec", "time", "then", "do", "el
 
 @dataclass(frozen=True, slots=True)
 class Command:
-    """The words of a command without what only runs it (sudo, assignments); quotes are taken off."""
+    """The unquoted words of a command, without prefixes such as sudo and assignments."""
 
     words: tuple[str, ...]
     line: int = field(default=0, compare=False)
@@ -30,11 +30,11 @@ class Command:
 
     @property
     def plain(self) -> tuple[str, ...]:
-        """The words behind the name that are no options."""
+        """The positional arguments."""
         return tuple(word for word in self.words[1:] if not word.startswith("-"))
 
     def has(self, *options: str) -> bool:
-        """Whether one of these options is given, alone or with a value behind ``=``."""
+        """Whether one of these options is given, alone or as ``option=value``."""
         return any(word.partition("=")[0] in options for word in self.words[1:])
 
 
@@ -46,12 +46,13 @@ class Document:
 
 
 def parse(text: str, complain: Complain = refuse) -> Document:
-    """The commands in ``text``. Never complains: a shell's language is more than what is read here."""
+    """The commands in ``text``. Reports no problems, because only a subset of the shell language is parsed.
+    """
     return Document(tuple(_commands(text)))
 
 
 def parse_sql(text: str, complain: Complain = refuse) -> Document:
-    """A script of SQL as the commands that run its lines: ``mysql -e LINE``. Never complains either."""
+    """An SQL script as one ``mysql -e LINE`` command per line. Reports no problems."""
     return Document(tuple(Command(("mysql", "-e", line.strip()), number) for number, line in numbered(text)
                           if line.strip() and not line.lstrip().startswith(("--", "#", "/*"))))
 

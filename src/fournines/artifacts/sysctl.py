@@ -27,8 +27,8 @@ FORMAT = "sysctl.d"
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """A file of settings, in order; of two for one key the last holds. A key that begins with ``-`` may be
-    unknown to the kernel."""
+    """The settings, in order. If a key repeats, the last wins. A key that starts with ``-`` may be unknown to
+    the kernel."""
 
     entries: tuple[Entry, ...] = ()
 
@@ -42,7 +42,7 @@ _KEY = re.compile(r"-?[A-Za-z0-9_*/-]+(?:\.[A-Za-z0-9_*/-]+)*")
 
 
 def emit(settings: Document) -> str:
-    """The file's text; Unwritable where a key or value cannot be carried."""
+    """The file's text. Raises Unwritable for a name or value that the format cannot carry."""
     lines = [notice()]
     for entry in settings.entries:
         if not _KEY.fullmatch(entry.key):
@@ -56,7 +56,7 @@ def emit(settings: Document) -> str:
 
 
 def parse(text: str, complain: Complain = refuse) -> Document:
-    """The settings that ``text`` holds; Unparsable where a line is none."""
+    """Parse ``text``. Raises Unparsable for a line that is not a setting."""
     entries: list[Entry] = []
     for number, line in numbered(text):
         content = line.strip()
@@ -64,7 +64,7 @@ def parse(text: str, complain: Complain = refuse) -> Document:
             continue
         key, separator, value = (part.strip() for part in content.partition("="))
         if not separator or not value or not _KEY.fullmatch(key):
-            complain(Unparsable(FORMAT, number, "a setting is written: key = value"))
+            complain(Unparsable(FORMAT, number, "expected key = value"))
             continue
         entries.append(Entry(key, value, number))
     return Document(tuple(entries))

@@ -1,7 +1,7 @@
-"""systemd units and drop-ins: sections of ``Key=value`` where keys repeat and an empty value resets a list.
+"""systemd units and drop-ins: sections of ``Key=value``, where keys repeat and an empty value resets a list.
 
-Values are written as they are: specifiers (``%n``) and word quoting are the setting's own; ``command`` writes
-an argument list so that systemd runs exactly it. Sources: systemd.syntax(7), systemd.service(5).
+Values are written unchanged, so specifiers (``%n``) and quoting are up to the caller. ``command`` quotes an
+argument list so that systemd runs exactly that. Sources: systemd.syntax(7), systemd.service(5).
 """
 
 from __future__ import annotations
@@ -29,8 +29,7 @@ FORMAT = "systemd unit"
 
 @dataclass(frozen=True, slots=True)
 class Section:
-    """``[Unit]``, ``[Service]``, ``[Install]``, ... and its entries, in order; one with an empty value resets
-    what came before."""
+    """A section such as ``[Service]`` with its entries, in order. An empty value resets earlier ones."""
 
     name: str
     entries: tuple[Entry, ...] = ()
@@ -59,12 +58,12 @@ def document(sections: Mapping[str, Mapping[str, Value]]) -> Document:
 
 
 def command(argv: Sequence[Scalar]) -> str:
-    """The value of an ``Exec*=`` setting that runs exactly this: quotes, ``%`` and ``$`` are plain."""
+    """The value of an ``Exec*=`` setting that runs exactly ``argv``. Quotes, ``%`` and ``$`` are literal."""
     return " ".join(word(text_of(argument)).replace("$", "$$") for argument in argv)
 
 
 def word(text: str) -> str:
-    """One word of a setting that splits its value, such as ``Environment=``; quoted where it must be."""
+    """One word of a setting that splits its value, such as ``Environment=``, quoted if necessary."""
     writable(text, f"{FORMAT}: a word", allow="\n\t\r")
     escaped = text.replace("\\", "\\\\").replace('"', '\\"').replace("%", "%%")
     escaped = escaped.replace("\n", "\\n").replace("\t", "\\t").replace("\r", "\\r")
@@ -73,7 +72,7 @@ def word(text: str) -> str:
 
 
 def emit(unit: Document) -> str:
-    """The file's text; Unwritable where a name or value cannot be carried."""
+    """The file's text. Raises Unwritable for a name or value that the format cannot carry."""
     lines = [notice()]
     for section in unit.sections:
         lines.append(f"\n[{named(section.name, f'{FORMAT} section', refuse='[]')}]\n")
@@ -88,27 +87,27 @@ def emit(unit: Document) -> str:
 
 
 def parse(text: str, complain: Complain = refuse) -> Document:
-    """The unit that ``text`` holds, continued lines joined; Unparsable where systemd would ignore a line."""
+    """Parse ``text`` and join continued lines. Raises Unparsable for a line that systemd would ignore."""
     found: list[tuple[str, list[Entry]]] = []
     for number, line in _logical_lines(text):
         if line.startswith("["):
             if not line.endswith("]") or len(line) < 3:
-                complain(Unparsable(FORMAT, number, "a section is written [Name]"))
+                complain(Unparsable(FORMAT, number, "expected a section as [Name]"))
             else:
                 found.append((line[1:-1], []))
             continue
         key, separator, value = line.partition("=")
         if not separator or not key.strip():
-            complain(Unparsable(FORMAT, number, "a setting is written Key=value"))
+            complain(Unparsable(FORMAT, number, "expected Key=value"))
         elif not found:
-            complain(Unparsable(FORMAT, number, "a setting stands before the first [Section]"))
+            complain(Unparsable(FORMAT, number, "a setting comes before the first [Section]"))
         else:
             found[-1][1].append(Entry(key.strip(), value.strip(), number))
     return Document(tuple(Section(name, tuple(entries)) for name, entries in found))
 
 
 def _logical_lines(text: str) -> list[tuple[int, str]]:
-    """(number of the first line, text) without comments, which may also stand between continued lines."""
+    """(first line number, text) of each logical line. Comments are removed, even between continued lines."""
     joined: list[tuple[int, list[str]]] = []
     continued = False
     for number, line in numbered(text):

@@ -1,6 +1,6 @@
-"""What ``systemctl show --property=Id,ActiveState,UnitFileState`` prints of several units. Read only.
+"""Parse the output of ``systemctl show --property=Id,ActiveState,UnitFileState`` for several units.
 
-A block of ``Name=value`` for each unit, an empty line between them; systemctl(1), show.
+Each unit is a block of ``Name=value`` lines, separated by an empty line. Source: systemctl(1), show.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ _AT_BOOT = frozenset(("enabled", "enabled-runtime", "linked", "linked-runtime", 
 
 @dataclass(frozen=True, slots=True)
 class Unit:
-    """``wanted``: it runs, tries to, or has failed; or it is to start at boot."""
+    """A unit is ``wanted`` if it is active, activating, failed or enabled."""
 
     name: str
     wanted: bool
@@ -25,13 +25,13 @@ class Unit:
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """The units, in the order in which they are told."""
+    """The units, in output order."""
 
     units: tuple[Unit, ...] = ()
 
 
 def parse(text: str, complain: Complain = refuse) -> Document:
-    """The units that ``text`` tells; Unparsable where a line has no equals sign, or a block no name."""
+    """Parse ``text``. Raises Unparsable for a line without an equals sign, or a block without an Id."""
     units: list[Unit] = []
     block: dict[str, str] = {}
     last = 0
@@ -40,7 +40,7 @@ def parse(text: str, complain: Complain = refuse) -> Document:
         if equals:
             block[name], last = value, number
         elif name:
-            complain(Unparsable(FORMAT, number, "a property is written: name=value"))
+            complain(Unparsable(FORMAT, number, "expected name=value"))
         elif block:
             if block.get("Id"):
                 units.append(_unit(block))

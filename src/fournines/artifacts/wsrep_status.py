@@ -1,4 +1,4 @@
-"""What ``mariadb --batch`` prints for SHOW GLOBAL STATUS: lines of name, tabulator, value. Read only."""
+"""Parse the output of ``mariadb --batch`` for SHOW GLOBAL STATUS: a name, a tab and a value per line."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ class Document:
 
 
 def parse(text: str, complain: Complain = refuse) -> Document:
-    """The variables that ``text`` holds; Unparsable where a line has no tabulator."""
+    """Parse ``text``. Raises Unparsable for a line without a tab."""
     entries: list[Entry] = []
     for number, line in numbered(text):
         name, tabulator, value = line.partition("\t")
         if tabulator and name:
             entries.append(Entry(name.lower(), value.strip(), number))
         elif line.strip():
-            complain(Unparsable(FORMAT, number, "a variable is written: name, tabulator, value"))
+            complain(Unparsable(FORMAT, number, "expected a name, a tab and a value"))
     return Document(tuple(entries))

@@ -1,12 +1,12 @@
-"""WHAT WOULD BREAK IT: configuration files as they lie on nodes, judged by rules. Nothing is changed.
+"""The audit: evaluates nodes' configuration files against rules, and changes nothing.
 
-    collect   paths on this computer -> Cloud          the only module here that reads anything
-    formats   a file's path -> its reader
-    cloud     nodes -> files -> documents, with the lines on which things stand
-    systems   what the documents mean: proxies and servers, members, brokers, services, addresses
-    rules     one function each, registered by ``rule``
-    timing    what a failure costs by the timers that are found, as chains
-    change    the corrected text of a line, as a value
-    fixing    a cloud and its findings -> diffs, each tried by judging again
-    judge     a cloud -> findings; the suppressed ones are told apart, not left out
+    collect, live   read local paths or running nodes into a Cloud; the only modules with I/O
+    formats         the parser for each path
+    cloud           nodes, their files, and the parsed documents with line numbers
+    systems         models of HAProxy, Galera, Pacemaker and the other audited systems
+    rules           one function per rule, registered by ``rule``
+    evaluate        runs the rules, and marks accepted findings
+    change, fixing  suggested edits, and the diffs of those that a second audit confirms
+    timing          how long each failure lasts with the configured timers
+    spof            single and double points of failure in a cluster file
 """

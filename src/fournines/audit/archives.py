@@ -23,7 +23,7 @@ LARGEST_BYTES = 64 * 1024 * 1024
 MOST_MEMBERS = 500_000
 MOST_KEPT_BYTES = 512 * 1024 * 1024
 MOST_BYTES = 16 * 1024**3
-"""What is larger when unpacked is not read to its end, and said so."""
+"""An archive that unpacks to more than this is not read to its end, and that is reported."""
 
 _SUFFIXES = (".tar", ".tar.gz", ".tgz", ".tar.bz2", ".tbz", ".tbz2", ".tar.xz", ".txz")
 _SCRIPTS = (".sh", ".bash", ".sql")
@@ -37,7 +37,7 @@ def is_archive(path: Path) -> bool:
 
 @dataclass
 class _Kept:
-    """What one pass has gathered: contents and links by the member's path, without ./ and leading /."""
+    """File contents and links from one pass, by member path without a leading ./ or /."""
 
     contents: dict[str, bytes] = field(default_factory=dict)
     links: dict[str, str] = field(default_factory=dict)
@@ -98,7 +98,7 @@ def _gather(archive: tarfile.TarFile, shown: str, kept: _Kept, prefix: str) -> N
             return
         name = prefix + posixpath.normpath("/" + member.name).lstrip("/")
         wanted = any(_places(name))
-        if (member.issym() or member.islnk()) and (wanted or split(name)[1]):   # or it may lead to one
+        if (member.issym() or member.islnk()) and (wanted or split(name)[1]):   # or it may link to one
             target = prefix + member.linkname if member.islnk() else _target(name, member.linkname)
             kept.links[name] = posixpath.normpath("/" + target).lstrip("/")
         elif member.isfile() and wanted:
@@ -116,7 +116,7 @@ def _gather(archive: tarfile.TarFile, shown: str, kept: _Kept, prefix: str) -> N
 
 
 def _target(name: str, link: str) -> str:
-    """Where a symbolic link leads in the archive: an absolute one from the folder that holds the etc."""
+    """The target of a symbolic link in the archive. An absolute one starts at the parent of etc."""
     root = split(name)[0]
     return posixpath.join(root, link.lstrip("/")) if link.startswith("/") else posixpath.join(
         posixpath.dirname(name), link)

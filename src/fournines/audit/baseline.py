@@ -6,7 +6,7 @@ import json
 from collections import Counter
 from dataclasses import replace
 
-from fournines.audit.judge import Audit, Verdict
+from fournines.audit.evaluate import Audit, Violation
 from fournines.errors import FourninesError
 
 IN_BASELINE = "it is in the baseline"
@@ -31,7 +31,7 @@ def with_baseline(audit: Audit, baseline: Counter[str]) -> Audit:
     """Mark the findings in the baseline as accepted, each as often as it is listed."""
     left = baseline.copy()
 
-    def marked(verdict: Verdict) -> Verdict:
+    def marked(verdict: Violation) -> Violation:
         if verdict.accepted or not left[verdict.fingerprint]:
             return verdict
         left[verdict.fingerprint] -= 1

@@ -1,4 +1,4 @@
-"""A change of one line, or of what begins there, that a rule is certain of: a value, applied to text only."""
+"""Edits that a rule can suggest with certainty. They are values, and are applied only to text."""
 
 from __future__ import annotations
 
@@ -9,8 +9,11 @@ from typing import TypeAlias
 
 @dataclass(frozen=True, slots=True)
 class Swap:
-    """What matches ``pattern`` becomes ``by``: the only match of the line, or with ``column`` (from 1) the
-    first from there on. A line of which nothing is left goes."""
+    """Replace ``pattern`` with ``by``. A line that becomes empty is removed.
+
+    Without ``column`` the line must have exactly one match. With it (from 1), the first match from there on
+    is replaced.
+    """
 
     pattern: str
     by: str
@@ -19,21 +22,21 @@ class Swap:
 
 @dataclass(frozen=True, slots=True)
 class Remove:
-    """The line goes; with ``block`` everything up to the brace that closes what it opens."""
+    """Remove the line. With ``block``, also everything up to the matching closing brace."""
 
     block: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class Append:
-    """Words at the end of the line."""
+    """Append words to the line."""
 
     text: str
 
 
 @dataclass(frozen=True, slots=True)
 class Below:
-    """Lines under it, indented as the next one; ``at_end``: at the end of the file."""
+    """Insert lines below it, indented like the next line. With ``at_end``, at the end of the file."""
 
     lines: tuple[str, ...]
     at_end: bool = False
@@ -50,7 +53,7 @@ def _indent(line: str) -> str:
 
 
 class Draft:
-    """A text with changes made to it: ``before`` as it was, in ``slots`` what each line of it has become."""
+    """A text being edited. ``before`` is the original, and ``slots`` holds the result for each line."""
 
     def __init__(self, text: str) -> None:
         self.before = text
@@ -63,10 +66,10 @@ class Draft:
         return "\n".join(line for slot in self.slots for line in slot)
 
     def make(self, line: int, change: Change) -> bool:
-        """Make a change at a line (0: the whole file); False where the text is not what it was thought to be,
-        and nothing is changed."""
+        """Apply a change at a line, or at 0 for the whole file. Return False, and change nothing, if the text
+        is not as expected."""
         if (line, change) in self._made:
-            return True   # two findings that one change ends
+            return True   # one change fixes two findings
         made = self._tried(line, change)
         if made:
             self._made.add((line, change))
@@ -104,7 +107,7 @@ class Draft:
         return True
 
     def _is_nothing(self, line: int, left: str) -> bool:
-        """Whether a line may go of which only this is left; the end of a continued statement stays."""
+        """Whether a line with only this left can be removed. The end of a continued statement must stay."""
         continued = line > 1 and self.original[line - 2].rstrip().endswith("\\")
         return re.fullmatch(r"\s*\\\s*", left) is not None if continued \
             else _LEFT_OVER.fullmatch(left) is not None
@@ -130,7 +133,7 @@ class Draft:
         if change.at_end or line == 0:
             last = max((number for number, slot in enumerate(self.slots) if any(slot)), default=0)
             if last == len(self.slots) - 1 and self.slots[last] != [""]:
-                self.slots.append([""])   # the last line had no end
+                self.slots.append([""])   # the last line had no newline
                 self.original.append("")
             self.slots[last] = [*self.slots[last], *change.lines]
             return True
@@ -145,12 +148,12 @@ class Draft:
 
 
 def new_value(key: str, old: str, new: str, column: int = 0) -> Swap:
-    """``key old`` (with = or : between, in quotes or not) gets another value."""
+    """Change the value in ``key old``, which may have = or : between them and may be quoted."""
     name = "".join("[-_]" if letter in "-_" else re.escape(letter) for letter in key)
     return Swap(rf"(?<![\w.-])({name})(\s*[:=]\s*|\s+)([\"']?){re.escape(old)}\3(?![\w.%-])",
                 rf"\1\2\g<3>{new}\3", column)
 
 
 def without_word(key: str, old: str, column: int = 0) -> Swap:
-    """``key=old`` among other words goes."""
+    """Remove ``key=old`` from a line with other words."""
     return Swap(rf"(?<!\S){re.escape(key)}=([\"']?){re.escape(old)}\1(?!\S)[ \t]?", "", column)

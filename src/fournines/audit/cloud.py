@@ -17,9 +17,10 @@ D = TypeVar("D")
 
 @dataclass(frozen=True, slots=True)
 class Ignore:
-    """A comment in a file that accepts what a rule says about a line, or about the file as a whole.
+    """A comment that accepts a rule's finding about a line or about the whole file.
 
-    ``line`` is that of the comment; ``about`` the line that it is about. Without a reason it accepts nothing.
+    ``line`` is the comment's line, and ``about`` the line that it applies to. Without a reason it accepts
+    nothing.
     """
 
     rules: tuple[str, ...]
@@ -53,37 +54,37 @@ class File:
     empty: bool = False
 
     def at(self, line: int = 0, column: int = 0) -> Place:
-        """The place of a line, of a word in it; that of the whole file without one."""
+        """The place of a line or a word, or of the whole file if no line is given."""
         return Place(self.shown, line, column)
 
 
 @dataclass(frozen=True, slots=True)
 class Pipeline:
-    """An api-paste.ini: no options of the service, but the filters before it."""
+    """An api-paste.ini. It holds a service's middleware, not its options."""
 
     filters: ini.Document
 
 
 @dataclass(frozen=True, slots=True)
 class Wsgi:
-    """What uWSGI is started with: no options of the service, but how it is served."""
+    """A uWSGI configuration. It says how a service is served, and holds none of its options."""
 
     settings: ini.Document
 
     def option(self, name: str) -> ini.Entry | None:
-        """The one that holds: of several the last."""
+        """The effective option, which is the last one with that name."""
         return next((entry for section in reversed(self.settings.sections) if section.name == "uwsgi"
                      for entry in reversed(section.entries) if entry.key == name), None)
 
 
 @dataclass(frozen=True, slots=True)
 class Enabled:
-    """A link that makes systemd start at boot what its name says; nothing of it is read."""
+    """A link that makes systemd start a unit at boot. Only its name is read."""
 
 
 @dataclass(frozen=True, slots=True)
 class Unread:
-    """A file or directory that could not be read, why, and what to do if that is not about access."""
+    """A path that could not be read, with the reason, and a remedy unless access was denied."""
 
     shown: str
     why: str
@@ -100,7 +101,7 @@ class Skipped:
 
 @dataclass(frozen=True, slots=True)
 class Asleep:
-    """A file of a program that nothing starts on any node."""
+    """A file of a program that is not started on any node."""
 
     program: str
     file: File
@@ -108,7 +109,7 @@ class Asleep:
 
 @dataclass(frozen=True, slots=True)
 class Accepted:
-    """A rule of which a cluster file accepts all that it says, why, and that file."""
+    """A rule whose findings a cluster file accepts, with the reason and that file."""
 
     rule: str
     reason: str
@@ -117,7 +118,7 @@ class Accepted:
 
 @dataclass(frozen=True, slots=True)
 class Goal:
-    """How long clients may notice a single failure, and where that is stated (empty: nowhere)."""
+    """The recovery target, and where it is stated. That place is empty for the default."""
 
     seconds: float
     stated: str

@@ -15,9 +15,9 @@ from pathlib import Path
 
 from fournines.audit.archives import is_archive, scan_archive
 from fournines.audit.cloud import Cloud, Enabled, File, Unread
+from fournines.audit.commands import LOOKS
 from fournines.audit.formats import SERVICES, by_name, decoded, kind_of, project_of, read
 from fournines.audit.layouts import BESIDE_ETC, GENERATED, MACHINES, SINGLE_FILES, TREES, node_name
-from fournines.audit.looks import LOOKS
 from fournines.audit.loose import assigned
 from fournines.audit.recognise import is_recognisable, kind_in, resembles
 from fournines.audit.skipping import without_unused

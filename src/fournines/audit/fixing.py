@@ -1,8 +1,8 @@
-"""Corrected texts: of the changes that rules are certain of, those after which the finding is gone and
-nothing new is found, as unified diffs. Nothing is written; changes are tried by auditing the changed texts.
+"""Turn the rules' suggested edits into unified diffs. Nothing is written.
 
-The diffs have no context lines, for what stands around may be secret; a line that may hold a secret is not
-changed at all.
+An edit is kept only if a new audit of the edited text shows that its finding is gone and no new one appears.
+The diffs have no context lines, because those may hold secrets. A line that may hold a secret is never
+edited.
 """
 
 from __future__ import annotations
@@ -16,19 +16,19 @@ from dataclasses import dataclass, replace
 from fournines.artifacts.pacemaker import Configuration
 from fournines.audit.change import Draft, Remove
 from fournines.audit.cloud import Cloud, File
+from fournines.audit.evaluate import Audit, Violation, judge
 from fournines.audit.formats import read
-from fournines.audit.judge import Audit, Verdict, judge
 
 _SECRET = re.compile(r"(?i)passw|passphrase|pass\b|secret|cookie|token_?key|_auth\b|auth_|://[^/\s:@]*:[^@\s]+@")
 
 
 @dataclass(frozen=True, slots=True)
 class Fixed:
-    """A file with what its diff ends; ``diff`` is for ``patch -p0``."""
+    """A file and the findings that its diff fixes. ``diff`` is for ``patch -p0``."""
 
     file: str
     diff: str
-    ends: tuple[Verdict, ...]
+    ends: tuple[Violation, ...]
 
     def as_data(self) -> dict[str, object]:
         return {"file": self.file, "diff": self.diff, "ends": [verdict.as_data() for verdict in self.ends]}
@@ -36,10 +36,10 @@ class Fixed:
 
 @dataclass(frozen=True, slots=True)
 class Fixes:
-    """``by_hand``: what no certain text ends, with the advice of its rule."""
+    """The diffs, and in ``by_hand`` the findings that have no safe edit."""
 
     files: tuple[Fixed, ...]
-    by_hand: tuple[Verdict, ...]
+    by_hand: tuple[Violation, ...]
 
     def as_data(self) -> dict[str, object]:
         """Plain data for ``--json``."""
@@ -48,14 +48,15 @@ class Fixes:
 
 
 def fixes(cloud: Cloud, audit: Audit) -> Fixes:
-    """What can be corrected with certainty, and what is left."""
+    """Split the findings into those with a safe edit and the rest."""
     trial = _Trial(cloud, audit)
     certain = [verdict for verdict in audit.open if verdict.change is not None]
     made = trial.grown((), tuple(sorted(certain, key=lambda verdict: not isinstance(verdict.change, Remove))))
     drafts = trial.drafted(made) or {}
     left, done = trial.after(drafts), set(map(id, made))
     gone = [verdict for verdict in audit.open if verdict.place.file in drafts
-            and (id(verdict) in done or not left[_kind(verdict)])]   # some end with another's change
+            # some are fixed by another finding's edit
+            and (id(verdict) in done or not left[_kind(verdict)])]
     files = tuple(Fixed(name, _diff(name, drafts[name]),
                         tuple(verdict for verdict in gone if verdict.place.file == name))
                   for name in sorted(drafts))
@@ -64,15 +65,15 @@ def fixes(cloud: Cloud, audit: Audit) -> Fixes:
 
 
 class _Trial:
-    """Tries changes on the texts, all at once where that works, else half by half."""
+    """Tests edits on the texts: all at once if that works, otherwise by bisection."""
 
     def __init__(self, cloud: Cloud, audit: Audit) -> None:
         self._cloud = cloud
         self._files = {file.shown: file for file in cloud.files}
         self._before = _counted(audit)
 
-    def grown(self, made: tuple[Verdict, ...], more: tuple[Verdict, ...]) -> tuple[Verdict, ...]:
-        """``made`` with as many more as keep the promise."""
+    def grown(self, made: tuple[Violation, ...], more: tuple[Violation, ...]) -> tuple[Violation, ...]:
+        """``made``, extended by every further edit that passes the test."""
         if not more or self._keeps((*made, *more)):
             return (*made, *more)
         if len(more) == 1:
@@ -80,8 +81,8 @@ class _Trial:
         half = len(more) // 2
         return self.grown(self.grown(made, more[:half]), more[half:])
 
-    def drafted(self, verdicts: Sequence[Verdict]) -> dict[str, Draft] | None:
-        """The files with these changes; None where one cannot be made."""
+    def drafted(self, verdicts: Sequence[Violation]) -> dict[str, Draft] | None:
+        """The files with these edits, or None if one cannot be applied."""
         drafts: dict[str, Draft] = {}
         for verdict in verdicts:
             file = self._files.get(verdict.place.file)
@@ -94,8 +95,8 @@ class _Trial:
                 return None
         return None if any(_secret(draft) for draft in drafts.values()) else drafts
 
-    def _keeps(self, verdicts: Sequence[Verdict]) -> bool:
-        """Whether these findings are gone after their changes, and none is there that was not before."""
+    def _keeps(self, verdicts: Sequence[Violation]) -> bool:
+        """Whether the edits remove these findings and cause no new one."""
         drafts = self.drafted(verdicts)
         if drafts is None:
             return False
@@ -104,7 +105,7 @@ class _Trial:
                    for kind, count in (*after.items(), *((kind, 0) for kind in gone)))
 
     def after(self, drafts: Mapping[str, Draft]) -> Counter[tuple[str, str, str]]:
-        """What is found with these texts instead, counted."""
+        """Count the findings with these texts in place of the originals."""
         files = tuple(_changed(file, drafts.get(file.shown)) for file in self._cloud.files)
         return _counted(judge(replace(self._cloud, files=files)))
 
@@ -119,8 +120,8 @@ def _counted(audit: Audit) -> Counter[tuple[str, str, str]]:
     return Counter(map(_kind, audit.open))
 
 
-def _kind(verdict: Verdict) -> tuple[str, str, str]:
-    """What two findings share that differ in their lines, or in a number that is told."""
+def _kind(verdict: Violation) -> tuple[str, str, str]:
+    """A key that is equal for findings that differ only in their line or in a quoted number."""
     return verdict.rule.id, verdict.severity, verdict.place.file
 
 
@@ -130,7 +131,7 @@ def _secret(draft: Draft) -> bool:
 
 
 def _differing(slot: list[str], line: str) -> list[str]:
-    """What a diff shows of a line: what was added, and the line itself unless it stays."""
+    """The text that a diff shows for a line: the additions, and the line itself if it changed."""
     return [text for text in slot if text != line] + ([] if line in slot else [line])
 
 
@@ -141,6 +142,6 @@ def _diff(name: str, draft: Draft) -> str:
 
 
 def _lines(text: str) -> list[str]:
-    """With their ends; nothing but a newline ends a line."""
+    """Split at newlines only, and keep them."""
     parts = text.split("\n")
     return [f"{part}\n" for part in parts[:-1]] + ([parts[-1]] if parts[-1] else [])

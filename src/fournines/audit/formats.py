@@ -49,14 +49,14 @@ Reader: TypeAlias = Callable[[str, Complain], object]
 SERVICES = ("aodh", "barbican", "ceilometer", "cinder", "designate", "glance", "gnocchi", "heat", "ironic",
             "keystone", "magnum", "manila", "masakari", "mistral", "neutron", "nova", "octavia", "placement",
             "sahara", "trove", "watcher")
-"""The OpenStack services whose files below /etc/SERVICE are read as those of oslo.config."""
+"""The OpenStack services whose files below /etc/SERVICE are read as oslo.config files."""
 
 _PROJECT = re.compile(rf"(?:.*/)?(?P<name>{'|'.join(SERVICES)})(?:/.+|[-_.][^/]*|-[^/]+/[^/]+\.ini)")
 
 
 def project_of(path: str) -> str:
-    """``neutron`` for /etc/neutron/plugins/ml2/ml2_conf.ini, and for a neutron-server.conf anywhere; empty
-    for the files of others."""
+    """The OpenStack project of a file, or an empty string. It is ``neutron`` for
+    /etc/neutron/plugins/ml2/ml2_conf.ini, and for a neutron-server.conf anywhere."""
     match = _PROJECT.fullmatch(inner_path(path))
     return match["name"] if match is not None else ""
 
@@ -86,7 +86,7 @@ def _enabled(text: str, complain: Complain) -> Enabled:
 
 
 def _whole(parse: Callable[[str], object]) -> Reader:
-    """A reader of a format that has no lines to skip: what cannot be understood is the whole file."""
+    """A reader for a format in which no line can be skipped, so that any error rejects the whole file."""
     def read(text: str, complain: Complain) -> object:
         try:
             return parse(text)
@@ -101,7 +101,7 @@ _CERTIFICATES = (
     rf".*/(?:haproxy|rabbitmq|mysql|{'|'.join(SERVICES)})/(?:.+/)?[^/]+\.(?:pem|crt|cer)"
     r"|.*/etc/(?:ssl/private|pki/tls/(?:certs|private)|letsencrypt/live/[^/]+)/(?!ca-bundle)"
     r"[^/]+\.(?:pem|crt|cer)")
-"""Those of servers; /etc/ssl/certs has the hundred of the world's authorities."""
+"""Server certificates. /etc/ssl/certs is left out, because it holds the public CAs."""
 
 _SERVICE = f"(?:{'|'.join(SERVICES)})"
 
@@ -219,7 +219,8 @@ _MOST_PROBLEMS = 100
 
 
 def _first(problems: list[Unparsable]) -> tuple[Unparsable, ...]:
-    """A file of another format is one mistake and not a million; how many more there are is said."""
+    """Keep the first problems and count the rest, so that a file in another format does not flood the report.
+    """
     if len(problems) <= _MOST_PROBLEMS:
         return tuple(problems)
     next_one = problems[_MOST_PROBLEMS]
@@ -233,8 +234,8 @@ _COMMENT = re.compile(r"[ \t]*(?:[#!;%].*)?")
 
 
 def _ignores(text: str) -> Iterator[Ignore]:
-    """``# fournines: ignore HAP003 because ...``: about its own line, or, alone on one, the next with
-    content."""
+    """Parse ``# fournines: ignore HAP003 because ...``. It applies to its own line or, if it stands alone, to
+    the next line with content."""
     if "fournines:" not in text:
         return
     waiting: list[Ignore] = []

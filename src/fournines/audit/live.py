@@ -1,7 +1,8 @@
-"""Live nodes as sources: one batch of requests to each, which reads files and runs the commands of ``looks``.
+"""Collect from running nodes, with one batch of requests each that reads files and runs the read-only
+commands in ``commands``.
 
-Beside these no command is run on a node but the agent itself (``python3``, see nodes/agent/), which leaves
-when it has answered; nothing is written there.
+The only other process is the node agent (``python3``, see nodes/agent/), which exits after answering. Nothing
+is written on the node.
 """
 
 from __future__ import annotations
@@ -12,11 +13,11 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 
 from fournines.audit.cloud import Cloud, File, Unread
+from fournines.audit.commands import LOOKS, Look
 from fournines.audit.formats import PATTERN, by_name, read
+from fournines.audit.inactive import awake
 from fournines.audit.layouts import BESIDE_ETC, GENERATED
-from fournines.audit.looks import LOOKS, Look
 from fournines.audit.skipping import without_unused
-from fournines.audit.sleeping import awake
 from fournines.blueprint.requests import Failed, ReadTree, Reply, Run
 from fournines.errors import Unreachable
 from fournines.nodes.node import Node
@@ -27,14 +28,14 @@ LOOK_TIMEOUT_S = 20.0
 
 
 def described() -> Iterator[str]:
-    """What is done on a node, a line each: everything, so that somebody can allow just that."""
+    """Everything that is done on a node, one line each, so that an administrator can allow exactly that."""
     yield ReadTree(PATHS, PATTERN).describe()
     yield from (Run(look.argv).describe() for look in LOOKS)
 
 
 @dataclass(frozen=True, slots=True)
 class _Answer:
-    """What a node told; ``failed`` are the looks that came to nothing, with the reason."""
+    """A node's reply. ``failed`` are the commands that failed, with the reason."""
 
     node: str
     files: tuple[File, ...] = ()
@@ -43,7 +44,7 @@ class _Answer:
 
 
 async def collect_live(nodes: Mapping[str, Node]) -> Cloud:
-    """The audited files and answers of all nodes; a node that does not answer is unread, with the reason."""
+    """The files and command output of all nodes. An unreachable node is reported as unread."""
     answers = await asyncio.gather(*(_ask(node) for node in nodes.values()))
     files = tuple(file for answer in answers for file in answer.files)
     cloud = awake(without_unused(Cloud(files, tuple(each for answer in answers for each in answer.unread))))
@@ -72,7 +73,8 @@ async def _ask(node: Node) -> _Answer:
 
 
 def _missed(look: Look, answer: _Answer, cloud: Cloud) -> bool:
-    """Whether a node has what the command is about: others need not have the program."""
+    """Whether the node has the component that the command reports on. Other nodes need not have the program.
+    """
     return (any(look.of(file.path, file.document) for file in cloud.files if file.node == answer.node)
             or any(look.of(each.shown, None) for each in answer.unread))
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-_START = 256 * 1024   # characters that are looked at
+_START = 256 * 1024   # characters to inspect
 _SIGNS = {kind: re.compile(pattern.replace(" ", r"[^\S\n]"), re.MULTILINE) for kind, pattern in {
     "crm-mon": r"^ *<(?:crm_mon|pacemaker-result)\b",
     "cib": r"\A\s*(?:<\?xml[^>]*>\s*)?(?:<!--(?s:.*?)-->\s*)?<(?:cib|configuration>\s*<crm_config)\b",

@@ -1,6 +1,6 @@
-"""A rule: a function from a cloud to hits, and what is said about it. ``RULES`` is the catalogue.
+"""A rule is a function from a cloud to hits, with its description. ``RULES`` is the catalog.
 
-The numbers of the rules are those of the catalogue they come from; one that goes is never given again.
+The id of a removed rule is never reused.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from fournines.findings import Place, Severity
 
 
 class Effect(StrEnum):
-    """What a rule's violation costs when it comes to it; from worst to least."""
+    """The consequence of a violation, from worst to least."""
 
     DATA = "data lost, or two masters"
     OUTAGE = "an outage"
@@ -40,14 +40,16 @@ _LABELS = {Effect.DATA: "data loss or split-brain", Effect.OUTAGE: "outage",
 
 @dataclass(frozen=True, slots=True)
 class Hit:
-    """A rule found something: where, what, and where it differs from the rule's own, how bad and what to
-    do. ``change``: the corrected text of that line, where the rule is certain of it."""
+    """One violation of a rule."""
 
     where: Place
     what: str
     severity: Severity | None = None
+    """Overrides the rule's severity."""
     fix: str = ""
+    """Overrides the rule's remedy."""
     change: Change | None = None
+    """An edit of that line, if the rule is certain of it."""
 
 
 Hits: TypeAlias = Iterator[Hit]
@@ -56,19 +58,21 @@ Detect: TypeAlias = Callable[[Cloud], Hits]
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """``consequence``: what happens in which failure. ``errata``: of the 2014 guide. ``versions``: where only
-    some are meant."""
+    """An audit rule."""
 
     id: str
     severity: Severity
     effect: Effect
     title: str
     consequence: str
+    """What happens in which failure."""
     fix: str
     source: str
     detect: Detect
     errata: tuple[str, ...] = ()
+    """The related errata of the 2014 HA Guide."""
     versions: str = ""
+    """The affected versions, if not all are."""
 
 
 RULES: dict[str, Rule] = {}
@@ -78,7 +82,7 @@ def rule(
     id: str, severity: Severity, effect: Effect, title: str, *, consequence: str, fix: str, source: str,
     errata: tuple[str, ...] = (), versions: str = "",
 ) -> Callable[[Detect], Detect]:
-    """Register the function below it as a rule."""
+    """Register the decorated function as a rule."""
     def register(detect: Detect) -> Detect:
         if id in RULES:
             raise ValueError(f"there are two rules {id}")

@@ -19,7 +19,7 @@ from fournines.findings import Severity
 
 if TYPE_CHECKING:
     from fournines.audit.cloud import Cloud
-    from fournines.audit.judge import Audit
+    from fournines.audit.evaluate import Audit
 
 
 def add_to(app: typer.Typer) -> None:
@@ -81,7 +81,7 @@ def audit(
     `fournines audit /etc --fix` · `fournines audit --explain HAP005`
     """
     from fournines.audit.baseline import with_baseline
-    from fournines.audit.judge import judge
+    from fournines.audit.evaluate import judge
     from fournines.report.audit.findings_view import show_audit, summary
     from fournines.report.console import plain_screen
 

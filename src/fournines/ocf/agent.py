@@ -1,7 +1,7 @@
-"""Agent: what every resource agent has, by the OCF standard: parameters from the environment, meta-data, exit
-codes, and the way from an action's name to what is done.
+"""The base class of OCF resource agents: parameters from the environment, meta-data, exit codes and action
+dispatch.
 
-Pacemaker shows the last ``ocf-exit-reason`` of a failed action to its operators, so each failure has one.
+Pacemaker shows operators the last ``ocf-exit-reason`` of a failed action, so every failure sets one.
 """
 
 from __future__ import annotations
@@ -13,12 +13,12 @@ import time
 SUCCESS, ERR_GENERIC, ERR_ARGS, ERR_UNIMPLEMENTED = 0, 1, 2, 3
 ERR_PERM, ERR_INSTALLED, ERR_CONFIGURED, NOT_RUNNING = 4, 5, 6, 7
 
-DEFAULT_TIMEOUT_S = 60.0   # where nobody says how long Pacemaker will wait, as with ocf-tester
+DEFAULT_TIMEOUT_S = 60.0   # if the caller gives no timeout, as with ocf-tester
 _LANGUAGE = "en"
 
 
 class Failure(Exception):
-    """An action ended with an exit code other than 0; the reason is for the operator."""
+    """An action ended with a non-zero exit code. The reason is shown to the operator."""
 
     def __init__(self, code: int, reason: str) -> None:
         super().__init__(reason)
@@ -26,7 +26,7 @@ class Failure(Exception):
 
 
 class Parameter:
-    """One parameter of an agent. ``kind`` is string, integer or boolean; ``about`` a sentence or more."""
+    """One parameter of an agent. ``kind`` is string, integer or boolean, and ``about`` is its description."""
 
     __slots__ = ("about", "default", "kind", "name", "short")
 
@@ -41,23 +41,24 @@ class Agent:
     short = ""
     about = ""
     parameters: tuple[Parameter, ...] = ()
-    # Advice to whoever configures the resource, in seconds: start, stop, monitor and the monitor's interval.
+    # Advised values in seconds: the start, stop and monitor timeouts, and the monitor interval.
     start_s, stop_s, monitor_s, interval_s = 120, 60, 30, 30
 
     def start(self) -> None:
-        """Return once the service serves; ``Failure`` otherwise. May be repeated."""
+        """Return once the service is ready, or raise ``Failure``. Idempotent."""
         raise NotImplementedError
 
     def stop(self) -> None:
-        """Return once nothing of the service is left. May be repeated."""
+        """Return once no process of the service is left. Idempotent."""
         raise NotImplementedError
 
     def monitor(self) -> None:
-        """Return where the service serves; ``Failure`` NOT_RUNNING where it was not started here."""
+        """Return if the service is healthy. Raises ``Failure`` with NOT_RUNNING if it was not started here.
+        """
         raise NotImplementedError
 
     def validate(self) -> None:
-        """``Failure`` where the parameters or this node cannot work."""
+        """Raise ``Failure`` if the parameters are invalid or this node cannot run the service."""
         raise NotImplementedError
 
     def value(self, name: str) -> str:
@@ -75,7 +76,7 @@ class Agent:
             raise Failure(ERR_CONFIGURED, f"{name} is not a number of seconds: {self.value(name)}") from None
 
     def main(self, argv: list[str]) -> int:
-        """Carry out the action named by the first argument; its exit code."""
+        """Run the action named by the first argument, and return its exit code."""
         actions = {"start": self._start, "stop": self.stop, "monitor": self._monitor,
                    "status": self._monitor, "validate-all": self.validate,
                    "usage": self._usage, "help": self._usage}
@@ -86,7 +87,7 @@ class Agent:
         try:
             actions[action]()
         except Failure as failure:
-            # Not running is an answer, unless it is the answer to something that should run.
+            # NOT_RUNNING is an error only for an action that expects a running service.
             if failure.code != NOT_RUNNING or not is_probe():
                 print(f"ocf-exit-reason:{failure}", file=sys.stderr)
             return failure.code
@@ -104,7 +105,7 @@ class Agent:
 
 
 def timeout_s() -> float:
-    """How long Pacemaker waits for the action under way."""
+    """Pacemaker's timeout for the current action."""
     try:
         return float(os.environ["OCF_RESKEY_CRM_meta_timeout"]) / 1000
     except (KeyError, ValueError):
@@ -112,29 +113,29 @@ def timeout_s() -> float:
 
 
 def is_probe() -> bool:
-    """Whether Pacemaker only asks what is already running here."""
+    """Whether this is a probe, Pacemaker's one-time check of what already runs here."""
     return os.environ.get("OCF_RESKEY_CRM_meta_interval", "0") == "0"
 
 
 def depth() -> int:
-    """How thoroughly to look: 0 where the operation says OCF_CHECK_LEVEL=0, else all that is possible."""
+    """The check level: 0 if the operation sets OCF_CHECK_LEVEL=0, otherwise the deepest."""
     level = os.environ.get("OCF_CHECK_LEVEL", "")
     return int(level) if level.isdigit() else 10
 
 
 def note(text: str) -> None:
-    """Into Pacemaker's log."""
+    """Write to Pacemaker's log."""
     print(f"INFO: {text}", file=sys.stderr)
 
 
 def run(*argv: str) -> int:
-    """A command to its end; its exit code. What it says goes to Pacemaker's log."""
+    """Run a command and return its exit code. Its output goes to Pacemaker's log."""
     pid = os.posix_spawnp(argv[0], argv, dict(os.environ))
     return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
 
 
 def wait(pause_s: float) -> None:
-    """Look again after a moment; how often is bounded by the caller, or by Pacemaker's own timeout."""
+    """Pause between polls. The caller or Pacemaker's timeout limits the number of polls."""
     time.sleep(pause_s)
 
 

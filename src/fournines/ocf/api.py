@@ -1,8 +1,8 @@
-"""ApiAgent: a service that answers over HTTP.
+"""The agent for a service with an HTTP API.
 
-Its monitor asks for what the service says of its versions, which any of its processes can tell without
-database, cache or Keystone. With an account it also does one errand of a client; that fails for many reasons
-that are not this service's, so it counts only while what the service depends on answers.
+The monitor requests the version document, which any worker can serve without the database, the cache or
+Keystone. With an account it also makes one authenticated request. That can fail for many outside reasons, so
+a failure counts only while the service's dependencies respond.
 """
 
 from __future__ import annotations
@@ -13,11 +13,11 @@ from fournines.ocf.identity import Refused, Token
 from fournines.ocf.service import ServiceAgent
 from fournines.ocf.settings_file import option
 from fournines.ocf.unit import Process
-from fournines.ocf.web import Answer, NoAnswer
+from fournines.ocf.web import HttpReply, NoAnswer
 
 ANYWHERE = ("", "0.0.0.0", "::")  # noqa: S104 - read from a configuration, not bound to
 HERE = "127.0.0.1"
-OWN_FAILURE = 500   # from here on an answer blames the service itself
+OWN_FAILURE = 500   # from this status on, the service itself is at fault
 MISSING = 404
 
 
@@ -33,9 +33,13 @@ PATIENCE = Parameter("answer_within", "integer", "10", "Seconds for an answer",
 
 
 class ApiAgent(ServiceAgent):
-    """``port`` is the service's own; ``versions`` the path of its version document, which has ``mark``;
-    ``bind`` names the options for address and port in ``[DEFAULT]`` of its configuration, "" where it has
-    none; ``errand`` is a path that a client may read, in which ``{project}`` is its project."""
+    """Base class for HTTP services.
+
+    ``port``: the service's default port.
+    ``versions``: the path of its version document, which must contain ``mark``.
+    ``bind``: the address and port options in ``[DEFAULT]``, or empty strings.
+    ``errand``: the path of the authenticated request, in which ``{project}`` is the project id.
+    """
 
     port = 0
     versions = "/"
@@ -45,7 +49,7 @@ class ApiAgent(ServiceAgent):
 
     @property
     def url(self) -> str:
-        """Where the service listens: as the parameter says, or else its configuration."""
+        """The service's URL, from the parameter or else from its configuration."""
         if url := self.value("url").rstrip("/"):
             return url
         host, port = (option(self.value("config"), "DEFAULT", name) if name else "" for name in self.bind)
@@ -75,7 +79,7 @@ class ApiAgent(ServiceAgent):
                                        f"with the versions of {self.name}")
 
     def deeper(self) -> None:
-        """The errand of a client; ``Failure`` where its failing is this service's fault."""
+        """Make the authenticated request. Raises ``Failure`` if it fails and this service is at fault."""
         try:
             token = identity.issue(self, self.seconds("answer_within"))
         except (NoAnswer, Refused) as problem:
@@ -91,12 +95,12 @@ class ApiAgent(ServiceAgent):
             note(f"GET {self.url}{self.errand}: answered {answer.status}; may {self.value('os_username')} "
                  "read it?")
 
-    def _errand(self, token: Token) -> Answer:
+    def _errand(self, token: Token) -> HttpReply:
         return web.ask(f"{self.url}{self.errand.format(project=token.project)}",
                        self.seconds("answer_within"), headers={"X-Auth-Token": token.secret})
 
     def blame(self, reason: str) -> None:
-        """``Failure`` with that reason, unless the database is to blame."""
+        """Raise ``Failure`` with that reason, unless the database is down."""
         if not dependencies.database_answers(self.value("config")):
             note(f"{reason}; but its database does not answer, so it does not count against {self.name}")
             return

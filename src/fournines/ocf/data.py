@@ -1,7 +1,7 @@
-"""DataAgent: a service whose data are on a disk, which may stop answering while the service still does.
+"""The agent for a service with data on a disk, which can hang while the service still responds.
 
-What a database or a broker has in memory it answers without its disk, for as long as it is asked for nothing
-else. So the disk is judged by itself, and first: a question may have to wait for it.
+A database or broker answers from memory until a request needs the disk. So the disk is checked separately,
+and first, because a query may block on it.
 """
 
 from __future__ import annotations
@@ -30,8 +30,8 @@ class DataAgent(ServiceAgent):
         self.well(running)
 
     def stop(self) -> None:
-        """``Failure`` at once where the monitor has given the disk up, and it still hangs. The parameters of
-        the monitor are not the stop's: Pacemaker gives it those of the start."""
+        """Raise ``Failure`` at once if the monitor declared the disk hung and it still is. Pacemaker gives a
+        stop the parameters of the start, not those of the monitor."""
         if self._writes.are_given_up:
             raise Failure(ERR_GENERIC, "its disk does not answer, and whoever waits for that cannot be ended")
         self._writes.end()

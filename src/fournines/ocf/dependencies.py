@@ -1,5 +1,5 @@
-"""Whether what a service depends on answers. A service must not be restarted or moved for a fault that lies
-elsewhere: the restart would not help, and everything after it in its group would go down as well."""
+"""Checks of a service's dependencies. A service must not be restarted or moved for a fault elsewhere: that
+would not help, and would stop the later members of its group too."""
 
 from __future__ import annotations
 
@@ -15,14 +15,13 @@ WITHIN_S = 2.0
 
 
 def database_answers(config: str) -> bool:
-    """Whether the database of ``[database] connection`` greets; True where none is named, for then it is no
-    excuse."""
+    """Whether the database in ``[database] connection`` sends its greeting. True if none is configured."""
     found = places(option(config, "database", "connection"), SQL_PORT)
     return not found or any(_sql_greets(*place) for place in found)
 
 
 def brokers(*configs: str) -> list[tuple[str, int]]:
-    """The members of the broker that ``transport_url`` names, in the first of the files that has it."""
+    """The brokers in ``transport_url``, from the first file that sets it."""
     for config in configs:
         if found := places(option(config, "DEFAULT", "transport_url"), BROKER_PORT):
             return found
@@ -30,7 +29,8 @@ def brokers(*configs: str) -> list[tuple[str, int]]:
 
 
 def broker_answers(members: list[tuple[str, int]], within_s: float = WITHIN_S) -> bool:
-    """Whether one of them speaks AMQP. A port that is only open does not: its broker may be frozen."""
+    """Whether a broker answers the AMQP header. An open port is not enough, because the broker may be frozen.
+    """
     return any(_broker_greets(*member, within_s) for member in members)
 
 
@@ -44,7 +44,7 @@ def _broker_greets(host: str, port: int, within_s: float) -> bool:
 
 
 def _exchange(host: str, port: int, said: bytes, size: int, within_s: float) -> bytes:
-    """The first ``size`` bytes that a server sends; fewer where it is not there."""
+    """The first ``size`` bytes that a server sends, or fewer if it is down."""
     heard = b""
     try:
         with socket.create_connection((host, port), timeout=within_s) as link:

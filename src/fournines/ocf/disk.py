@@ -1,11 +1,10 @@
-"""Whether a disk still takes writes: a process writes a block there every second, and notes since when the
-write under way lasts.
+"""Detects a hung disk: a separate process writes a block every second, and records when each write started.
 
-A device that has stopped answering gives no error. Who writes to it waits, and cannot even be killed; of an
-agent that waited so Pacemaker would never hear (its mainloop.c, ``child_timeout_callback``: "will not die").
-So the agent reads notes, which are in memory, and a process beside it does the waiting.
+A hung device returns no error. A process that writes to it blocks and cannot be killed, and Pacemaker would
+never get the result of an agent in that state (its mainloop.c, ``child_timeout_callback``: "will not die").
+So the agent only reads the writer's state file, which is in memory.
 
-    python3 -IS disk.py DIRECTORY NOTES     writes until the notes are gone, or what it writes to
+    python3 -IS disk.py DIRECTORY NOTES     writes until the state file or the test file is removed
 """
 
 from __future__ import annotations
@@ -19,31 +18,32 @@ import time
 
 FILE, BLOCK = ".fournines-disk", 4096
 EVERY_S, PAUSE_S = 1.0, 0.1
-FULL = (errno.ENOSPC, errno.EDQUOT)   # such a disk answers, and to move what is on it would not help
-DRBD = "147"   # its major number, see devices.txt of the kernel
-BOOT_S = 180.0   # about what it takes a node to serve again that was fenced
+FULL = (errno.ENOSPC, errno.EDQUOT)   # such a disk still responds, and moving its data would not help
+DRBD = "147"   # its major number; see the kernel's devices.txt
+BOOT_S = 180.0   # roughly how long a fenced node takes to serve again
 
 
 class Writes:
-    """What is known of the writes to a directory; ``notes`` is the file with it, in memory."""
+    """The state of the test writes to a directory. ``notes`` is the state file, on a tmpfs."""
 
     def __init__(self, notes: str) -> None:
         self._notes, self._given_up = notes, f"{notes}.given-up"
 
     def begin(self, directory: str) -> None:
-        """Start the process, unless it is there."""
+        """Start the writer process unless it is running."""
         os.makedirs(os.path.dirname(self._notes), exist_ok=True)
         with open(self._notes, "a", encoding="utf-8") as file:
             if not is_ours(file.fileno()):
                 return
-            file.truncate(0)   # what a process has left that was killed
-        null = os.open(os.devnull, os.O_RDWR)   # Pacemaker reads what an agent says until all have closed it
+            file.truncate(0)   # left by a writer that was killed
+        # Pacemaker reads an agent's output until every process has closed it
+        null = os.open(os.devnull, os.O_RDWR)
         os.posix_spawn(sys.executable, (sys.executable, "-IS", __file__, directory, self._notes), {},
                        file_actions=[(os.POSIX_SPAWN_DUP2, null, number) for number in range(3)], setsid=True)
         os.close(null)
 
     def end(self) -> None:
-        """The process ends before its next write."""
+        """Make the writer exit before its next write."""
         for path in (self._notes, self._given_up):
             try:
                 os.unlink(path)
@@ -52,12 +52,12 @@ class Writes:
 
     @property
     def failure(self) -> str:
-        """Why the last write was refused; empty where none was."""
+        """The error of the last write, or an empty string."""
         return text_of(self._notes).partition(" ")[2]
 
     def give_up(self, directory: str, within_s: float) -> bool:
-        """Whether a write lasts for longer than ``within_s``, which is remembered. Waits until it does, or
-        has ended."""
+        """Wait until the current write ends or exceeds ``within_s``. Record and return whether it exceeded
+        it."""
         while since := self._since():
             lasts_s = time.monotonic() - float(since)
             if lasts_s > within_s:
@@ -71,17 +71,17 @@ class Writes:
 
     @property
     def are_given_up(self) -> bool:
-        """Whether that write still lasts."""
+        """Whether the write that exceeded its limit is still pending."""
         since = self._since()
         return bool(since) and since == text_of(self._given_up)
 
     def _since(self) -> str:
-        """When the write under way began, in seconds of the clock that never jumps; empty where none is."""
+        """The monotonic start time of the pending write, or an empty string."""
         return text_of(self._notes).partition(" ")[0]
 
 
 def text_of(path: str) -> str:
-    """Empty where there is no such file."""
+    """A file's text, or an empty string if it does not exist."""
     try:
         with open(path, encoding="utf-8") as file:
             return file.read()
@@ -90,8 +90,8 @@ def text_of(path: str) -> str:
 
 
 def has_to_stay(directory: str, lasts_s: float) -> bool:
-    """Whether DRBD is below ``directory``, and says that to leave this node, where a write has lasted for so
-    long, would be to leave the one that works."""
+    """Whether ``directory`` is on DRBD, and DRBD's state shows that failing over after a write this slow
+    would leave the working node."""
     with open("/proc/self/mountinfo", encoding="utf-8") as file:
         devices = [words[2] for line in file if (words := line.split())[4] == directory]
     major, _, minor = devices[-1].partition(":") if devices else ("", "", "")
@@ -103,9 +103,9 @@ def has_to_stay(directory: str, lasts_s: float) -> bool:
 
 
 def holds_back(text: str, minor: str) -> bool:
-    """From /proc/drbd: writes wait for the other node, and go on once that is given up or fenced. The device
-    is suspended (its flags begin with s, not r), or something still has to be acknowledged (pe). A write that
-    only the disk here has not done yet is neither."""
+    """Whether /proc/drbd shows that writes wait for the peer, and will resume once it is disconnected or
+    fenced. That is so if I/O is suspended (the flags start with s, not r) or acknowledgements are pending
+    (pe). A write that waits only for the local disk shows neither."""
     lines = iter(text.splitlines())
     for line in lines:
         if line.lstrip().startswith(f"{minor}: cs:"):
@@ -115,15 +115,15 @@ def holds_back(text: str, minor: str) -> bool:
 
 
 def is_worth_waiting(text: str, minor: str, lasts_s: float) -> bool:
-    """From /proc/drbd: the other node's side is not up to date, so that node could not take over. All would
-    wait until this one has booted, and for that long its disk may as well answer again."""
+    """Whether /proc/drbd shows that the peer is not up to date, so that it could not take over. The service
+    would be down until this node has rebooted, and the disk may recover in that time."""
     alone = any(line.lstrip().startswith(f"{minor}: cs:") and "/UpToDate " not in line
                 for line in text.splitlines())
     return alone and lasts_s < BOOT_S
 
 
 def is_ours(descriptor: int) -> bool:
-    """Whether the notes are locked by us now. Who writes them has them locked for as long as it lives."""
+    """Try to lock the state file, and return whether that worked. The writer holds the lock while it runs."""
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
@@ -132,7 +132,7 @@ def is_ours(descriptor: int) -> bool:
 
 
 def write(path: str, block: mmap.mmap, flags: int) -> None:
-    """As a database commits: back once it is on the disk."""
+    """Write and sync, as a database commit does."""
     descriptor = os.open(path, os.O_RDWR | os.O_DSYNC | flags, 0o600)
     try:
         os.pwrite(descriptor, block, 0)
@@ -141,20 +141,20 @@ def write(path: str, block: mmap.mmap, flags: int) -> None:
 
 
 def note(notes: int, text: str) -> None:
-    """In place of what was noted. Who reads meanwhile sees nothing, never a part."""
+    """Replace the recorded state. A concurrent reader sees it empty, never partial."""
     os.ftruncate(notes, 0)
     os.pwrite(notes, text.encode(), 0)
 
 
 def main(directory: str, path: str) -> None:
-    """Only the first write makes the file: where it is gone, the volume is not mounted any more."""
+    """Only the first write creates the file. If it is missing later, the volume was unmounted."""
     notes, block = os.open(path, os.O_RDWR), mmap.mmap(-1, BLOCK)
     if not is_ours(notes):
         return
-    # Past the page cache, in which a writer may have to wait for other disks; not every file system can.
+    # Bypass the page cache, where a writer can block on other disks. Not every file system supports that.
     made, direct, refused = os.O_CREAT, os.O_DIRECT, ""
     while os.fstat(notes).st_nlink:
-        if not refused:   # a refusal stays noted until a write succeeds
+        if not refused:   # an error stays recorded until a write succeeds
             note(notes, str(time.monotonic()))
         try:
             write(os.path.join(directory, FILE), block, made | direct)

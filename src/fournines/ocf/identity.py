@@ -1,4 +1,4 @@
-"""The account with which a monitor looks deeper: parameters, the file with its password, and its token."""
+"""The Keystone account for authenticated monitor checks: its parameters, password file and token."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import stat
 
 from fournines.ocf import web
 from fournines.ocf.agent import ERR_CONFIGURED, ERR_INSTALLED, ERR_PERM, Agent, Failure, Parameter
-from fournines.ocf.web import Answer, NoAnswer
+from fournines.ocf.web import HttpReply, NoAnswer
 
 PARAMETERS = (
     Parameter("os_username", "string", "", "User for a deeper look",
@@ -29,7 +29,7 @@ PARAMETERS = (
 
 
 class Token:
-    """What Keystone issued: ``secret`` and the id of the project it is for."""
+    """A Keystone token (``secret``) and the id of its project."""
 
     __slots__ = ("project", "secret")
 
@@ -43,7 +43,7 @@ def wanted(agent: Agent) -> bool:
 
 
 def keystone(agent: Agent) -> str:
-    """Keystone's address without a version, "" where none was given."""
+    """Keystone's URL without a version, or an empty string."""
     url = agent.value("os_auth_url") or agent.value("keystone_get_token_url")
     for ending in ("/", "/tokens", "/auth", "/v2.0", "/v3", "/"):
         url = url.removesuffix(ending)
@@ -51,7 +51,7 @@ def keystone(agent: Agent) -> str:
 
 
 def validate(agent: Agent) -> None:
-    """``Failure`` unless the account is complete, or there is none."""
+    """Raise ``Failure`` if an account is given but incomplete."""
     if agent.value("os_password"):
         raise Failure(ERR_CONFIGURED, "os_password is not accepted, for the cluster's configuration is no "
                                       "place for a secret: write it into a file (mode 0600, root) on each "
@@ -71,7 +71,7 @@ def validate(agent: Agent) -> None:
 
 
 def password(agent: Agent) -> str:
-    """The password; ``Failure`` where others than root could read it."""
+    """The password. Raises ``Failure`` if users other than root can read its file."""
     path = agent.value("os_password_file")
     try:
         with open(path, encoding="utf-8") as file:
@@ -84,8 +84,8 @@ def password(agent: Agent) -> str:
 
 
 def issue(agent: Agent, within_s: float) -> Token:
-    """A token on the project. ``Refused`` with the status where Keystone has none for us; ``NoAnswer``."""
-    import json  # only who looks deeper needs it
+    """Get a project-scoped token. Raises ``Refused`` with the HTTP status, or ``NoAnswer``."""
+    import json  # imported late, because only authenticated checks need it
 
     domain = {"name": agent.value("os_domain_name")}
     user = {"name": agent.value("os_username"), "domain": domain, "password": password(agent)}
@@ -102,8 +102,8 @@ def issue(agent: Agent, within_s: float) -> Token:
 
 
 class Refused(Exception):
-    """Keystone answered, but issued nothing."""
+    """Keystone responded, but issued no token."""
 
-    def __init__(self, answer: Answer) -> None:
+    def __init__(self, answer: HttpReply) -> None:
         super().__init__(f"Keystone answered {answer.status} to a request for a token")
         self.status = answer.status

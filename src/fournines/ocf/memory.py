@@ -1,4 +1,4 @@
-"""Memory: what an agent's last look saw, and since when it is so; kept until the node is started anew."""
+"""State that an agent keeps between monitor runs, until the node reboots."""
 
 from __future__ import annotations
 
@@ -9,21 +9,21 @@ FOLDER = "/run/resource-agents"
 
 
 def place(agent: str, about: str) -> str:
-    """The file for what an agent remembers about something of the resource that it was called for."""
+    """The path of a state file for the current resource."""
     folder = os.environ.get("HA_RSCTMP", "") or FOLDER
     instance = os.environ.get("OCF_RESOURCE_INSTANCE", "") or agent
     return os.path.join(folder, f"{agent}-{instance.replace('/', '_')}.{about}")
 
 
 class Memory:
-    """Of each subject: when it was first seen as it is, in seconds of the clock that never jumps, and how."""
+    """For each subject, its last state and the monotonic time when that state was first seen."""
 
     def __init__(self, agent: str, about: str) -> None:
         self._path = place(agent, about)
 
     def ages(self, states: dict[str, str]) -> dict[str, float]:
-        """For how many seconds each subject has been in its state, as far as anybody looked; 0 the first
-        time. What is not in ``states`` is forgotten."""
+        """The seconds that each subject has been seen in its state, 0 at first. Subjects that are not in
+        ``states`` are dropped."""
         now = time.monotonic()
         seen = {**dict.fromkeys(states, now), **{name: when for name, (when, state) in self._seen().items()
                                                  if states.get(name) == state and when <= now}}
@@ -42,7 +42,7 @@ class Memory:
             return {}
 
     def forget(self) -> None:
-        """None of it holds any longer."""
+        """Discard all recorded state."""
         try:
             os.unlink(self._path)
         except FileNotFoundError:

@@ -39,8 +39,8 @@ def parameters(unit: str, plugin_config: str) -> tuple[Parameter, ...]:
 
 
 class NetworkAgent(ReportingAgent):
-    """``namespaces`` are the prefixes of the network namespaces that the agent makes. Those that stayed on a
-    node after the agent went elsewhere would answer for addresses that are in use there."""
+    """``namespaces`` are the prefixes of the agent's network namespaces. If they stayed after a failover,
+    they would answer for addresses that the other node now uses."""
 
     namespaces: tuple[str, ...] = ()
 
@@ -68,7 +68,7 @@ class NetworkAgent(ReportingAgent):
             self._heard_of()
 
     def _heard_of(self) -> None:
-        """``Failure`` when Neutron answers that it has not heard from the agent in time."""
+        """Raise ``Failure`` if Neutron reports that the agent's heartbeat is overdue."""
         import json
 
         host = option(self.value("config"), "DEFAULT", "host") or os.uname().nodename
@@ -92,7 +92,7 @@ class NetworkAgent(ReportingAgent):
 
 
 def namespaces(prefixes: tuple[str, ...]) -> list[str]:
-    """Names of the node's network namespaces that begin with one of them."""
+    """The node's network namespaces that start with one of the prefixes."""
     try:
         return [name for name in sorted(os.listdir(NAMESPACES)) if name.startswith(prefixes)]
     except FileNotFoundError:

@@ -1,8 +1,7 @@
-"""ReportingAgent: a service without an address of its own, which works by messages.
+"""The agent for a service that has no listening port and works through the message broker.
 
-What it does is seen from outside, without any other service's help: its processes get on with something, and
-it holds a connection to its broker. Neutron's own records say more, where an account was given and Neutron
-answers; where it does not, that is not this service's fault.
+The checks need no other service: its processes must make progress, and it must hold a broker connection. With
+an account, Neutron's agent list is checked too. If Neutron does not respond, this service is not at fault.
 """
 
 from __future__ import annotations
@@ -32,12 +31,12 @@ class ReportingAgent(ServiceAgent):
 
     @property
     def configs(self) -> tuple[str, ...]:
-        """Its configuration files, the most special first."""
+        """Its configuration files, the most specific first."""
         return (self.value("config"),)
 
     @property
     def silence_s(self) -> float:
-        """How long it may do nothing."""
+        """How long it may be idle."""
         if self.value("silent_for"):
             return self.seconds("silent_for")
         given = option(self.value("config"), "DEFAULT", "agent_down_time")
@@ -59,12 +58,12 @@ class ReportingAgent(ServiceAgent):
                       self.silence_s)
 
     def movements(self, processes: list[Process]) -> dict[str, int]:
-        """What must change from time to time: of each process, how often its main thread waited."""
+        """Counters that must keep changing: the voluntary context switches of each process's main thread."""
         return {f"process_{process.pid}_of_{process.started}": waits(process, every_thread=False)
                 for process in processes}
 
     def serving(self, running: dict[str, list[Process]]) -> bool:
-        """Connected, unless there is no broker that answers: it will connect once there is."""
+        """Whether it is connected, or no broker responds. It will connect once one does."""
         members = dependencies.brokers(*self.configs)
         processes = [process for group in running.values() for process in group]
         return (not self.always_connected or not members or has_connection(processes, members)
@@ -77,9 +76,9 @@ class ReportingAgent(ServiceAgent):
 
 
 def moving(memory: Memory, movements: dict[str, int], silence_s: float) -> None:
-    """``Failure`` when one of them is what it was ``silence_s`` seconds ago. One that is frozen or blocked
-    does not begin to wait for anything anew, nor does one that spins; a service that reports at intervals
-    does at every one."""
+    """Raise ``Failure`` if a counter has not changed for ``silence_s`` seconds. A frozen, blocked or spinning
+    process makes no voluntary context switches, while a healthy service makes one at every report interval.
+    """
     ages = memory.ages({name: str(count) for name, count in movements.items()})
     for name, age_s in ages.items():
         if age_s > silence_s:
@@ -87,7 +86,7 @@ def moving(memory: Memory, movements: dict[str, int], silence_s: float) -> None:
 
 
 def waits(process: Process, *, every_thread: bool) -> int:
-    """How often the process's main thread, or all of them, have waited for something since they exist."""
+    """The voluntary context switches of the process's main thread, or of all its threads."""
     threads = os.listdir(f"/proc/{process.pid}/task") if every_thread else [str(process.pid)]
     total = 0
     for thread in threads:
@@ -98,8 +97,8 @@ def waits(process: Process, *, every_thread: bool) -> int:
 
 def connected(memory: Memory, processes: list[Process], members: list[tuple[str, int]],
               silence_s: float) -> None:
-    """``Failure`` when none of the processes has had a connection to a broker for ``silence_s`` seconds while
-    one answers."""
+    """Raise ``Failure`` if a broker responds, but no process has been connected to one for ``silence_s``
+    seconds."""
     if not members or has_connection(processes, members):
         memory.forget()
     elif not dependencies.broker_answers(members):

@@ -1,5 +1,5 @@
-"""ServiceAgent: a service that systemd holds for Pacemaker. What it is asked is for its two kinds to say:
-``api.ApiAgent`` and ``reporting.ReportingAgent``."""
+"""The agent for a systemd service under Pacemaker. ``api.ApiAgent`` and ``reporting.ReportingAgent`` add the
+health checks."""
 
 from __future__ import annotations
 
@@ -35,8 +35,8 @@ def units(default: str) -> Parameter:
 
 
 class ServiceAgent(Agent):
-    """``program`` is the name by which the service's own processes are told from others in its unit; "" where
-    all of them are the service."""
+    """``program`` distinguishes the service's processes from others in its unit. If it is empty, all count.
+    """
 
     program = ""
 
@@ -46,15 +46,15 @@ class ServiceAgent(Agent):
         return tuple(name if "." in name else f"{name}.service" for name in self.value("unit").split())
 
     def well(self, running: dict[str, list[Process]]) -> None:
-        """``Failure`` unless the service, whose processes by unit these are, does its work."""
+        """Raise ``Failure`` unless the service is healthy. It gets the processes by unit."""
         raise NotImplementedError
 
     def serving(self, running: dict[str, list[Process]]) -> bool:
-        """Whether a start is complete; the service is well."""
+        """Whether a healthy service has finished starting."""
         return True
 
     def clean(self) -> None:
-        """Remove what the service leaves behind on a node after its processes."""
+        """Remove what the service leaves on a node after its processes have ended."""
 
     def validate(self) -> None:
         config = self.value("config")
@@ -72,14 +72,15 @@ class ServiceAgent(Agent):
             self.well(self._running())
             return
         except Failure:
-            pass   # not there, or not well: what Pacemaker wants now is a service that is
+            pass   # stopped or unhealthy, and Pacemaker wants a healthy service
         unit.start(self.units)
         while True:   # until Pacemaker's timeout
             for name in self.units:
                 if not unit.processes(name):
                     raise Failure(ERR_GENERIC, f"{name} ended after its start; journalctl -u {name} says why")
             try:
-                running = self._running()   # fails at first: before it is the program, it is systemd's
+                # fails at first, while the process is still systemd's and has not called exec
+                running = self._running()
                 self.well(running)
                 if self.serving(running):
                     return
@@ -95,8 +96,8 @@ class ServiceAgent(Agent):
         return {name: unit.processes(name, self.program) for name in self.units}
 
     def _running(self) -> dict[str, list[Process]]:
-        """The service's processes by unit; ``Failure`` where one is missing or suspended. One that systemd is
-        just starting anew is not missing: a restart in place is no failure."""
+        """The service's processes by unit. Raises ``Failure`` if one is missing or suspended. A process that
+        systemd is restarting does not count as missing."""
         found = self._found()
         if not all(found.values()):
             unit.settle(self.units)

@@ -1,13 +1,13 @@
-"""Options of a service's own configuration file, as far as an agent has to know them.
+"""Read single options from a service's configuration file.
 
-Not ``configparser``: that takes longer to import than everything else an agent does.
+``configparser`` is not used, because importing it takes longer than everything else that an agent does.
 """
 
 from __future__ import annotations
 
 
 def option(path: str, section: str, name: str) -> str:
-    """The last value that the file gives the option, "" where it gives none or cannot be read."""
+    """The option's last value, or an empty string if it is unset or the file cannot be read."""
     found, inside = "", False
     try:
         with open(path, encoding="utf-8", errors="replace") as file:
@@ -25,7 +25,7 @@ def option(path: str, section: str, name: str) -> str:
 
 
 def places(url: str, default_port: int) -> list[tuple[str, int]]:
-    """Every host and port of an address such as ``rabbit://user:password@host:port,user@host/path``."""
+    """Every host and port in a URL such as ``rabbit://user:password@host:port,user@host/path``."""
     _, colon, rest = url.partition("://")
     if not colon:
         return []

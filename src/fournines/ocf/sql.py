@@ -1,7 +1,7 @@
-"""One question to MariaDB over its UNIX socket, as root, whom it knows by the kernel's word for it.
+"""Send one query to MariaDB over its Unix socket, as root with unix_socket authentication.
 
-The few packets of the protocol that this takes are written here: a client library takes longer to import
-than all else that an agent does. Source: MariaDB's client/server protocol, connection phase and COM_QUERY.
+The few packets are built here, because importing a client library takes longer than everything else that an
+agent does. Source: MariaDB's client/server protocol, connection phase and COM_QUERY.
 """
 
 from __future__ import annotations
@@ -14,12 +14,12 @@ LARGEST_PACKET = 1 << 24
 PROTOCOL_VERSION, COM_QUERY = 10, 3
 OK, ERROR, AUTH_SWITCH = 0x00, 0xFF, 0xFE
 MOST_SWITCHES = 3
-# Too many connections; root has a password now, or is nobody whom the server knows by its socket.
+# Too many connections, or root now needs a password or lacks unix_socket authentication.
 TURNED_AWAY = (1040, 1045, 1698)
 
 
 class NoAnswer(Exception):
-    """The server did not answer in time, or with an error; ``code`` is the server's own, 0 for silence."""
+    """The server timed out or returned an error. ``code`` is the server's error code, or 0 for a timeout."""
 
     def __init__(self, reason: str, code: int = 0) -> None:
         super().__init__(reason)
@@ -27,7 +27,7 @@ class NoAnswer(Exception):
 
 
 def ask(path: str, query: str, within_s: float, user: str = "root") -> None:
-    """Returns once the server has begun to answer ``query`` with rows."""
+    """Return once the server starts to send the result set of ``query``."""
     connection = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
     connection.settimeout(within_s)
     try:
@@ -55,7 +55,7 @@ def _log_in(connection: socket.socket, user: str) -> None:
             return
         if answer[0] != AUTH_SWITCH:
             raise NoAnswer("answers the login with something unknown")
-        # The other way to log in needs nothing from here: the kernel says who is at this end.
+        # unix_socket authentication needs no data, because the kernel identifies the peer.
         _send(connection, number + 1, b"")
     raise NoAnswer("does not come to an end with the login")
 
@@ -65,7 +65,7 @@ def _send(connection: socket.socket, number: int, payload: bytes) -> None:
 
 
 def _receive(connection: socket.socket) -> tuple[int, bytes]:
-    """Number and payload of a packet; NoAnswer where it is an error."""
+    """A packet's sequence number and payload. Raises NoAnswer for an error packet."""
     head = _exactly(connection, 4)
     payload = _exactly(connection, int.from_bytes(head[:3], "little"))
     if not payload:

@@ -1,8 +1,7 @@
-"""A service's systemd unit: its processes as the kernel shows them, and how it is started and ended.
+"""A service's systemd unit: listing its processes, starting it and stopping it.
 
-systemd holds every process of the service in one control group, so that stop ends all of them, also those
-that were orphaned, and outlives the agent that asked for it. The kernel, not systemd, is asked what runs:
-that costs no process.
+systemd keeps all processes of the service in one control group. So they outlive the agent, and a stop ends
+orphans too. Processes are listed from /proc, which avoids starting systemctl.
 """
 
 from __future__ import annotations
@@ -15,7 +14,7 @@ from fournines.ocf.agent import ERR_GENERIC, Failure, run, timeout_s, wait
 UNIT_FOLDERS = ("/etc/systemd/system", "/run/systemd/system", "/lib/systemd/system",
                 "/usr/lib/systemd/system")
 PAUSE_S = 0.1
-FORCE_AFTER = 0.6   # of the time that Pacemaker gives a stop; a stop that takes longer has the node fenced
+FORCE_AFTER = 0.6   # of Pacemaker's stop timeout; a stop that exceeds it gets the node fenced
 
 
 class Process:
@@ -28,12 +27,12 @@ class Process:
 
     @property
     def suspended(self) -> bool:
-        """Whether somebody stopped it (SIGSTOP)."""
+        """Whether it is stopped by SIGSTOP."""
         return self.state == "T"
 
 
 def processes(unit: str, program: str = "") -> list[Process]:
-    """The unit's processes, oldest first; of those only the ones that run ``program``, where one is given."""
+    """The unit's processes, oldest first. If ``program`` is given, only those that run it."""
     found = [process for name in os.listdir("/proc") if name.isdigit()
              if (process := _member(name, unit, program)) is not None]
     return sorted(found, key=lambda process: (process.started, process.pid))
@@ -45,20 +44,21 @@ def _member(pid: str, unit: str, program: str) -> Process | None:
             return None
         if program and program not in _command(pid):
             return None
-        fields = read(f"/proc/{pid}/stat").rpartition(")")[2].split()   # the name before it may be anything
+        # the name before it can contain anything
+        fields = read(f"/proc/{pid}/stat").rpartition(")")[2].split()
     except OSError:   # it ended meanwhile
         return None
     return None if fields[0] in "ZX" else Process(int(pid), fields[0], int(fields[19]))
 
 
 def _command(pid: str) -> set[str]:
-    """The names that the process may go by: an interpreter, its script, a title that it gave itself."""
+    """The names that the process can have: its interpreter, its script, or its own title."""
     words = read(f"/proc/{pid}/cmdline").replace("\0", " ").split()[:3]
     return {word.strip("():").rpartition("/")[2] for word in words}
 
 
 def read(path: str) -> str:
-    """A file's text, whatever bytes it has."""
+    """A file's text, tolerating invalid bytes."""
     with open(path, encoding="utf-8", errors="replace") as file:
         return file.read()
 
@@ -71,13 +71,13 @@ def exists(unit: str) -> bool:
 
 
 def systemctl(*argv: str) -> int:
-    """Its exit code."""
+    """Run systemctl and return its exit code."""
     return run("systemctl", "--no-ask-password", *argv)
 
 
 def settle(units: tuple[str, ...]) -> None:
-    """Return once systemd has done with them what somebody asked for, such as a restart."""
-    import subprocess  # here: slow to import, and only needed where something is missing
+    """Wait until systemd has finished its jobs for these units, such as a restart."""
+    import subprocess  # imported late, because it is slow and only needed if a process is missing
 
     ask = ("systemctl", "show", "--property=Job", *units)   # "Job=", and a number while there is one
     while any(map(str.isdigit, subprocess.run(ask, capture_output=True, text=True, check=False).stdout)):
@@ -85,10 +85,10 @@ def settle(units: tuple[str, ...]) -> None:
 
 
 def start(units: tuple[str, ...]) -> None:
-    """Ask systemd to start them; ``Failure`` where it cannot."""
+    """Start the units, or raise ``Failure``."""
     code = systemctl("start", *units)
     if code:
-        # After several failed starts in a row systemd refuses more. Pacemaker counts them, and decides.
+        # Clear systemd's start limit. Pacemaker counts the failures and decides.
         systemctl("reset-failed", *units)
         code = systemctl("start", *units)
     if code:
@@ -97,8 +97,8 @@ def start(units: tuple[str, ...]) -> None:
 
 
 def stop(units: tuple[str, ...]) -> None:
-    """Return once no process of them is left. systemd asks them to end, and kills them after the unit's own
-    TimeoutStopSec; where that is longer than Pacemaker waits, they are killed in time."""
+    """Stop the units and wait until no process is left. systemd kills them after TimeoutStopSec; if
+    Pacemaker's timeout is shorter, they are killed before it."""
     force_at = time.monotonic() + FORCE_AFTER * timeout_s()
     forced = False
     systemctl("--no-block", "stop", *units)

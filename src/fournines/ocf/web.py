@@ -1,4 +1,4 @@
-"""One HTTP exchange, as little as an agent needs of it: no redirects, no proxies, one bound for all of it."""
+"""A minimal HTTP client for agents: no redirects, no proxies, and one timeout for the whole exchange."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ CHUNK = 1 << 16
 
 
 class NoAnswer(Exception):
-    """Refused, silent for too long, or not HTTP."""
+    """The connection was refused or timed out, or the reply was not HTTP."""
 
 
-class Answer:
-    """``status``, ``headers`` (names in lower case) and ``body`` of what came back."""
+class HttpReply:
+    """An HTTP response. The names in ``headers`` are in lower case."""
 
     __slots__ = ("body", "headers", "status")
 
@@ -23,7 +23,7 @@ class Answer:
 
 
 def split(url: str) -> tuple[str, int, str]:
-    """Host, port and path of ``http://HOST:PORT/PATH``; ValueError where it is something else."""
+    """Split ``http://HOST:PORT/PATH`` into host, port and path. Raises ValueError for anything else."""
     scheme, colon, rest = url.partition("://")
     if not colon or scheme.lower() != "http":
         raise ValueError(f"not an http:// address: {url}")
@@ -37,9 +37,9 @@ def split(url: str) -> tuple[str, int, str]:
 
 
 def ask(url: str, within_s: float, *, method: str = "GET", headers: dict[str, str] | None = None,
-        body: bytes = b"", through: str = "") -> Answer:
-    """One request, over TCP or ``through`` a UNIX socket. The whole exchange has ``within_s`` seconds, so a
-    server that trickles is found too."""
+        body: bytes = b"", through: str = "") -> HttpReply:
+    """Send one request over TCP, or ``through`` a Unix socket. ``within_s`` limits the whole exchange, so a
+    server that trickles data times out too."""
     try:
         host, port, path = split(url)
     except ValueError as problem:
@@ -81,7 +81,7 @@ def _opened(host: str, port: int, through: str, within_s: float) -> socket.socke
 
 
 def _complete(received: bytearray) -> bool:
-    """Whether all that the head announced is there; without an announcement the end of the stream is it."""
+    """Whether the announced Content-Length has arrived. Without one, the response ends with the stream."""
     head, blank, body = bytes(received).partition(b"\r\n\r\n")
     if not blank:
         return False
@@ -94,7 +94,7 @@ def _headers(head: bytes) -> dict[str, str]:
     return {name.strip().lower(): value.strip() for name, _, value in pairs}
 
 
-def _parsed(received: bytes, asked: str) -> Answer:
+def _parsed(received: bytes, asked: str) -> HttpReply:
     head, blank, body = received.partition(b"\r\n\r\n")
     words = head.split(b"\r\n")[0].split()
     if not blank or len(words) < 2 or not words[0].startswith(b"HTTP/") or not words[1].isdigit():
@@ -103,4 +103,4 @@ def _parsed(received: bytes, asked: str) -> Answer:
     length = headers.get("content-length", "")
     if length.isdigit() and len(body) < int(length):
         raise NoAnswer(f"{asked}: the answer breaks off")
-    return Answer(int(words[1]), headers, body)
+    return HttpReply(int(words[1]), headers, body)

@@ -1,4 +1,4 @@
-"""Certificates: made here, since they have to end on a certain day."""
+"""Certificates, generated here so that they expire on a given day."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def _key() -> EllipticCurvePrivateKey:
 
 
 def pem(days: float, *names: str, serial: int = 1) -> str:
-    """A certificate that ends so long after the files were read."""
+    """A certificate that expires this long after the files were read."""
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "api.example")])
     ends: datetime = READ_AT + timedelta(days=days)
     builder = (x509.CertificateBuilder().subject_name(subject).issuer_name(subject)

@@ -33,7 +33,7 @@ FAULTS = (
           {"my.cnf": "[client]\nport = 3306\n", "kolla-galera": "[mysqld]\nwsrep_on = OFF  <--\n"
                                                                 "wsrep_provider = /galera.so\n"},
           {"my.cnf": "[mysqld]\nwsrep_on = OFF\n", "kolla-galera": ON}),
-    Fault("GAL002",   # in Percona XtraDB Cluster wsrep_on is on, and no option of files
+    Fault("GAL002",   # Percona XtraDB Cluster always has wsrep_on, and it is not a file option
           {"my.cnf": "[mysqld]  <--\npxc_strict_mode = ENFORCING\n" + MEMBERS},
           {"my.cnf": PERCONA + MEMBERS}),
     Fault("GAL003",
@@ -48,7 +48,7 @@ FAULTS = (
     Fault("GAL004",
           {"my.cnf": WHOLE + "wsrep_node_address = 10.0.0.9  <--\n"},
           {"my.cnf": WHOLE + "wsrep_node_address = 10.0.0.3:4567\n"}),
-    Fault("GAL004",   # nobody can say whether a name and an address are the same member
+    Fault("GAL004",   # a name and an address may be the same member
           {"my.cnf": ON + SIX + "wsrep_node_address = fd00::9  <--\n"},
           {"my.cnf": ON + SIX + "wsrep_node_address = fd00::1\n",
            "ctl2 my.cnf": ON + SIX + "wsrep_node_address = [fd00::2]:4567\n",

@@ -80,12 +80,12 @@ FAULTS = (
                                                                "fall 5  <--\n"},
           {"haproxy": "defaults\n timeout check 1s\n" + API + " server a 10.0.0.1:5000 check inter 2000 fall "
                                                               "3\n"}),
-    Fault("HAP007",   # a backend that a frontend names; one that nobody names is there for its checks
+    Fault("HAP007",   # a backend that a frontend uses; an unused one exists only for its checks
           {"haproxy": "frontend f\n bind :5000\n use_backend b if TRUE\nbackend b\n timeout check 10s\n"
                       " server a 10.0.0.1:5000 check inter 2000 fall 5  <--\n"},
           {"haproxy": "frontend f\n bind :5000\n default_backend g\nbackend b\n timeout check 10s\n"
                       " server a 10.0.0.1:5000 check inter 2000 fall 5\n"}),
-    # Each defaults section begins anew, unless it says from; the latest holds, with a name or without
+    # Each defaults section starts from scratch unless it has from; the latest applies, named or not
     Fault("HAP007", {"haproxy": LATE.format("a", "from a") + "  <--\n"}, {"haproxy": LATE.format("", "")}),
     Fault("HAP007", {"haproxy": LATE.format("a", "b from a") + "  <--\n"}, {"haproxy": LATE.format("", "b")}),
     Fault("HAP008",

@@ -29,7 +29,7 @@ FAULTS = (
     Fault("KAD001",
           {"keepalived": peer(), "ctl2 keepalived": peer(router="51  <--", vip="10.0.0.101")},
           {"keepalived": peer(), "ctl2 keepalived": peer(router="52", vip="10.0.0.101")}),
-    Fault("KAD001",   # IPv4 and IPv6 count their ids apart, and so do groups that do not hear each other
+    Fault("KAD001",   # IPv4 and IPv6 have separate ids, and so do groups that cannot hear each other
           {"keepalived": peer() + peer(router="51  <--", vip="10.0.0.101")},
           {"keepalived": peer() + peer(vip="fd00::100")}),
     Fault("KAD001",
@@ -59,12 +59,12 @@ FAULTS = (
            "ctl2 keepalived": peer(priority="100", more=TRACKED, before=CHECK)},
           {"keepalived": peer(more=TRACKED, before=CHECK),
            "ctl2 keepalived": peer(priority="140", more=TRACKED, before=CHECK)}),
-    Fault("KAD004",   # the smallest lead counts, not that over the last
+    Fault("KAD004",   # the smallest lead counts, not the lead over the lowest priority
           {"keepalived": peer(more=TRACKED, before=CHECK.replace("-20", "-20  <--")),
            "ctl2 keepalived": peer(priority="130"), "ctl3 keepalived": peer(priority="50")},
           {"keepalived": peer(more=TRACKED, before=CHECK),
            "ctl2 keepalived": peer(priority="131"), "ctl3 keepalived": peer(priority="50")}),
-    Fault("KAD004",   # nobody takes over from a living router, whatever its priority
+    Fault("KAD004",   # no backup preempts a running master, whatever its priority
           {"keepalived": peer(more=" nopreempt\n" + TRACKED, before=CHECK.replace("-20", "-60  <--")),
            "ctl2 keepalived": peer(priority="100", more=" nopreempt\n")},
           {"keepalived": peer(more=" nopreempt\n" + TRACKED, before=CHECK.replace(" weight -20\n", "")),

@@ -152,14 +152,14 @@ FAULTS = (
     crm(NODES + FENCE.format(1, 1).replace("\n", "  <--\n"), NODES + FENCES, "FEN001"),
     crm(NODES + "primitive f stonith:fence_pdu params pcmk_host_map=\"n1:1;n2:2;n9:3\"  <--\n",
         NODES + "primitive f stonith:fence_pdu params pcmk_host_map=\"n1:1;n2:2\"\n", "FEN001"),
-    # Machines with pacemaker_remote have to be fenced as members are, virtual ones are restarted
+    # Pacemaker Remote nodes need fencing like members; guest nodes are restarted
     crm(NODES + REMOTE + "primitive f stonith:fence_pdu params pcmk_host_list=n1,n2  <--\n",
         NODES + "node vm1\n" + REMOTE + "primitive f stonith:fence_pdu params pcmk_host_list=n1,n2,comp1\n",
         "FEN001"),
     crm("primitive f stonith:external/ssh  <--\n", FENCES, "FEN002"),
     crm("primitive f stonith:fence_redfish  <--\n", "primitive f stonith:fence_redfish\n" + FENCES, "FEN003"),
     crm(NODES + FENCES.replace("pcmk_delay_base", "x").replace("\n", "  <--\n", 1), NODES + FENCES, "FEN004"),
-    # Both wait for 5 s, then shoot at once; the agent's own delay is a head start too
+    # Both wait 5 s and then fence at once; the agent's own delay also counts
     crm(NODES + FENCE.format(1, 5).replace("\n", "  <--\n") + FENCE.format(2, 5),
         NODES + FENCE.format(1, 5).replace("pcmk_delay_base", "delay") + FENCE.format(2, 0), "FEN004"),
     crm(NODES + "primitive f stonith:fence_sbd params pcmk_delay_base=5s  <--\n",
@@ -169,7 +169,7 @@ FAULTS = (
     crm("property stonith-timeout=9s\nprimitive f stonith:fence_pdu params pcmk_delay_base=a:2s;b:9s  <--\n",
         "property stonith-timeout=9s\nprimitive f stonith:fence_pdu params pcmk_delay_base=a:2s;b:8s\n",
         "FEN005"),
-    # A device's own limit holds in place of the cluster's
+    # A device's timeout overrides the cluster's
     crm("primitive f stonith:fence_pdu params pcmk_reboot_timeout=20 power_timeout=20  <--\n",
         "primitive f stonith:fence_azure_arm params pcmk_reboot_timeout=900 power_timeout=240\n", "FEN005"),
     crm("property stonith-timeout=10s stonith-watchdog-timeout=10s  <--\n",
@@ -205,7 +205,7 @@ FAULTS = (
         '<nvpair id="y" name="notify" value="true"/></meta_attributes>'
         '<primitive id="d" class="ocf" provider="linbit" type="drbd"/></clone></resources>', "PCM019"),
     cib(BESIDE_BUNDLE.format("  <--", "100"), BESIDE_BUNDLE.format("", "INFINITY"), "PCM010"),
-    # Of three resources crmsh makes sets
+    # crmsh turns three resources into a set
     cib(STACK_AND_IP.format("  <--", ""), STACK_AND_IP.format(
         "", '<rsc_order id="o"><resource_set id="s" action="promote"><resource_ref id="c"/></resource_set>'
             '<resource_set id="t" action="start"><resource_ref id="fs"/><resource_ref id="ip"/>'

@@ -1,4 +1,4 @@
-"""Recovery: settings that are right each alone, and too long or too many together."""
+"""Recovery: settings that are valid one by one, but too slow together."""
 
 from __future__ import annotations
 

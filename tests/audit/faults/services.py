@@ -18,7 +18,7 @@ FAULTS = (
     Fault("OSL001",
           {"nova": "[DEFAULT]\ntransport_url = rabbit://u:p@10.0.0.100:5672/  <--\n", "keepalived": VIP},
           {"nova": "[DEFAULT]\ntransport_url = kafka://$my_ip/\n", "keepalived": VIP}),
-    Fault("OSL001",   # a load balancer knows them for it
+    Fault("OSL001",   # they are listed behind a load balancer
           {"nova": "[DEFAULT]\ntransport_url = rabbit://u:p@10.0.0.100:5672/  <--\n", "keepalived": VIP},
           {"nova": "[DEFAULT]\ntransport_url = rabbit://u:p@10.0.0.100:5672/\n", "keepalived": VIP,
            "haproxy": "listen broker\n bind 10.0.0.100:5672\n mode tcp\n server a 10.0.0.1:5672 check\n"}),
@@ -91,7 +91,7 @@ FAULTS = (
     Fault("OSL011",
           {"cinder": "[DEFAULT]\nenabled_backends = lvm-1\n[lvm-1]\nvolume_drivr = x  <--\n"},
           {"cinder": "[DEFAULT]\nenabled_backends = lvm-1\n[lvm-1]\nvolume_driver = x\n"}),
-    Fault("OSL011",   # what a login needs depends on its kind; what values below it use is the file's own
+    Fault("OSL011",   # login options depend on auth_type; variables that other values use are the file's own
           {"nova": "[keystone_authtoken]\nauth_type = password\nusernme = nova  <--\n"},
           {"nova": "[keystone_authtoken]\nauth_type = password\nusername = nova\n"
                    "[DEFAULT]\nhere = /srv\nstate_path = $here/nova\n"}),
@@ -100,7 +100,7 @@ FAULTS = (
     Fault("OSL013",
           {"neutron-uwsgi": f"{UWSGI}wsgi-file = /usr/bin/neutron-api\nthreads = 2\nthreads = 32  <--\n"},
           {"neutron-uwsgi": f"{UWSGI}wsgi-file = /usr/bin/neutron-api\nprocesses = 8\n"}),
-    Fault("OSL013",   # Debian's file is not in force beside another; neutron.wsgi has Python's own locks
+    Fault("OSL013",   # Debian's file is not used if there is another; neutron.wsgi uses Python's own locks
           {"own-uwsgi": f"{UWSGI}wsgi-file = /venv/bin/neutron-api\nthreads = 8  <--\n",
            "neutron-uwsgi": f"{UWSGI}wsgi-file = /usr/bin/neutron-api\nthreads = 32\n"},
           {"own-uwsgi": f"{UWSGI}module = neutron.wsgi.api:application\nthreads = 8\n",
@@ -114,7 +114,7 @@ FAULTS = (
           {"haproxy": "listen k\n bind 10.0.0.100:5000\nlisten c\n bind *:11211\n",
            "glance": "[keystone_authtoken]\nauth_url = http://10.0.0.100:5000/v3\n"
                      "memcached_servers = 10.0.0.100:11211\n"}),
-    Fault("OSL009",   # statistics on a node's own address are no reason why its services should not be there
+    Fault("OSL009",   # a statistics page on a node's address does not mean that HAProxy serves clients there
           {"haproxy": "listen k\n bind 10.0.0.1:5000\nlisten s\n bind 10.0.0.2:8404\n stats enable\n",
            "glance": "[keystone_authtoken]\nmemcached_servers = 10.0.0.1:11211  <--\n"},
           {"haproxy": "listen s\n bind 10.0.0.1:8404\n stats enable\n"

@@ -1,4 +1,4 @@
-"""What commands on nodes tell, and what all nodes must have alike: clocks, cookies, keys, units."""
+"""Command output from nodes, and what must be equal on all nodes: clocks, cookies, keys, units."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ FENCED = '<fence_event target="{}" action="reboot" status="{}"/>{}\n'
 
 
 def mon(broken: dict[str, str], rule: str = "PCM026", more: str = "", right_more: str = "") -> Fault:
-    """The state of a cluster that is well, and the same with pieces exchanged."""
+    """The state of a healthy cluster, and the same with parts replaced."""
     text = WELL.format(more)
     for old, new in broken.items():
         assert old in text
@@ -40,7 +40,7 @@ def replica(*broken: str) -> Fault:
 
 
 def in_proc(*broken: str) -> Fault:
-    """What DRBD 8.4 says."""
+    """/proc/drbd of DRBD 8.4."""
     text = ("version: 8.4.11 (api:1/proto:86-101)\n 0: cs:%s ro:%s/%s ds:%s/%s C r-----\n"
             "    ns:116173 nr:673497 dw:744222 dr:120729 al:14 bm:0 lo:0 pe:0 ua:0 ap:0 ep:1 wo:f oos:%s\n")
     return Fault("DRB010", {"drbd-proc": "<--\n" + text % broken},

@@ -10,7 +10,7 @@ from pathlib import Path
 from tests.audit.planting import PATHS
 
 from fournines.audit.collect import collect
-from fournines.audit.judge import Verdict, judge
+from fournines.audit.evaluate import Violation, judge
 
 _CHOICE = re.compile(r"<<(.*?)\|\|(.*?)>>", re.DOTALL)
 GITHUB = "https://github.com"
@@ -43,7 +43,7 @@ class Outage:
         return chosen(self.files)[1]
 
 
-def audited(texts: Mapping[str, str], folder: Path) -> tuple[Verdict, ...]:
+def audited(texts: Mapping[str, str], folder: Path) -> tuple[Violation, ...]:
     """The findings in these files, laid out as one folder for each node."""
     for name, text in texts.items():
         node, _, kind = name.rpartition(" ")

@@ -10,8 +10,8 @@ import pytest
 from rich.console import Console
 
 from fournines.audit.cloud import Cloud, File, Unread
+from fournines.audit.evaluate import Audit, judge
 from fournines.audit.formats import read
-from fournines.audit.judge import Audit, judge
 from fournines.audit.rule import RULES
 from fournines.report.audit.findings_view import show_audit, show_rule
 from fournines.report.audit.sarif import sarif_of
@@ -40,7 +40,7 @@ def shown(audit: Audit) -> str:
     return screen.getvalue()
 
 
-def test_an_audit_is_told_worst_first_and_once_for_all_nodes(audit: Audit) -> None:
+def test_findings_are_shown_worst_first_and_once_for_all_nodes(audit: Audit) -> None:
     assert shown(audit).splitlines() == [
         "error: outage",
         f"  HAP001 {CTL1}:8: server b of web has no health check (2 places)",
@@ -64,7 +64,7 @@ def test_an_audit_is_told_worst_first_and_once_for_all_nodes(audit: Audit) -> No
     ]
 
 
-def test_nothing_found_is_said() -> None:
+def test_a_clean_audit_says_so() -> None:
     assert "\nnothing found: 1 file of 1 node" in shown(judge(Cloud((file("a"),)), []))
 
 

@@ -1,1 +1,1 @@
-"""What programs say of themselves, kept as data: resource agents, options of OpenStack services."""
+"""Data taken from the programs themselves: resource agents' meta-data and OpenStack's options."""

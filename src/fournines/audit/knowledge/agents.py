@@ -1,7 +1,7 @@
-"""Resource agents: their parameters, and the timeouts and intervals that they advise.
+"""Resource agents: their parameters, and their advised timeouts and intervals.
 
-agents.json is what the agents of Debian 12's packages answer to ``meta-data`` (scripts/agents writes it).
-Those that no package of Debian has are here: the agent of RabbitMQ's own packages, and OpenStack's.
+agents.json holds the ``meta-data`` output of Debian 12's agents; scripts/agents writes it. Agents that Debian
+does not package are listed here: RabbitMQ's own, and OpenStack's.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from typing import Any
 
 @dataclass(frozen=True, slots=True)
 class Agent:
-    """``timeouts_s`` by operation; ``interval_s`` of its monitor, 0 where it advises none."""
+    """``timeouts_s`` is by operation. ``interval_s`` is the advised monitor interval, or 0."""
 
     parameters: frozenset[str]
     required: frozenset[str] = frozenset()
@@ -83,7 +83,7 @@ def _packaged() -> Mapping[str, Agent]:
 
 @cache
 def agent(name: str) -> Agent | None:
-    """The agent CLASS:PROVIDER:TYPE; None for one that is not known here."""
+    """The agent CLASS:PROVIDER:TYPE, or None if it is unknown."""
     if name == "ocf:rabbitmq:rabbitmq-server":
         return _RABBITMQ
     if name.startswith("ocf:openstack:"):
@@ -92,8 +92,8 @@ def agent(name: str) -> Agent | None:
 
 
 def exists(name: str) -> bool:
-    """Whether an agent may be there. One of a provider that is known whole has to be known; of OpenStack's,
-    which others have made too, it must not be a known one with its words in another order."""
+    """Whether an agent may exist. For a provider whose list is complete, it must be listed. OpenStack's
+    agents have several sources, so only a known name with its words reordered is rejected."""
     provider, _, kind = name.rpartition(":")
     if provider == "ocf:openstack" and kind not in OPENSTACK:
         return sorted(kind.split("-")) not in [sorted(known.split("-")) for known in OPENSTACK]
@@ -101,6 +101,6 @@ def exists(name: str) -> bool:
 
 
 def unknown_parameters(name: str, given: frozenset[str]) -> frozenset[str]:
-    """Those of ``given`` that the agent does not have; none for an agent that is not known."""
+    """The parameters in ``given`` that the agent does not have. Empty for an unknown agent."""
     known = agent(name)
     return given - known.parameters - _COMMON if known else frozenset()

@@ -1,7 +1,7 @@
-"""Options of OpenStack services, by what their packages list in three releases of Debian.
+"""The options of OpenStack services, as their packages in three Debian releases list them.
 
-options.json is written by scripts/oslo_options. Where an option is known is a set of bits, one for each
-release from the oldest.
+scripts/oslo_options writes options.json. The releases that know an option are a bit set, starting with the
+oldest.
 """
 
 from __future__ import annotations
@@ -16,30 +16,30 @@ from typing import Any
 DEFAULT = "DEFAULT"
 
 GONE = {
-    "notifier_strategy": "notifications are [oslo_messaging_notifications] driver",
-    "rabbit_host": "the brokers are in transport_url", "rabbit_hosts": "the brokers are in transport_url",
-    "rabbit_port": "the brokers are in transport_url", "rabbit_userid": "the account is in transport_url",
-    "rabbit_password": "the account is in transport_url", "rabbit_virtual_host": "it is in transport_url",
-    "rpc_backend": "the scheme of transport_url says it",
-    "rabbit_max_retries": "connections are tried for ever (so was 0)",
-    "rabbit_durable_queues": "the name is amqp_durable_queues, and quorum queues are durable",
-    "sql_connection": "the name is [database] connection",
-    "sql_idle_timeout": "it is connection_recycle_time",
-    "idle_timeout": "it is connection_recycle_time",
-    "auth_host": "the address is in auth_url", "auth_port": "the address is in auth_url",
-    "auth_protocol": "the address is in auth_url", "identity_uri": "it is auth_url",
-    "neutron_url": "it is [neutron] endpoint_override", "registry_host": "Glance has no registry any more",
-    "os_auth_url": "it is [service_credentials] auth_url", "verbose": "the level of logs is debug alone",
+    "notifier_strategy": "use [oslo_messaging_notifications] driver",
+    "rabbit_host": "list the brokers in transport_url", "rabbit_hosts": "list the brokers in transport_url",
+    "rabbit_port": "list the brokers in transport_url", "rabbit_userid": "put the account in transport_url",
+    "rabbit_password": "put the account in transport_url", "rabbit_virtual_host": "put it in transport_url",
+    "rpc_backend": "the scheme of transport_url selects it",
+    "rabbit_max_retries": "connections are now retried forever, as 0 used to mean",
+    "rabbit_durable_queues": "use amqp_durable_queues; quorum queues are always durable",
+    "sql_connection": "use [database] connection",
+    "sql_idle_timeout": "use connection_recycle_time",
+    "idle_timeout": "use connection_recycle_time",
+    "auth_host": "put the address in auth_url", "auth_port": "put the address in auth_url",
+    "auth_protocol": "put the address in auth_url", "identity_uri": "use auth_url",
+    "neutron_url": "use [neutron] endpoint_override", "registry_host": "Glance no longer has a registry",
+    "os_auth_url": "use [service_credentials] auth_url", "verbose": "only debug sets the log level",
 }
-"""Options that older releases than these had, in any service, and what to write instead."""
+"""Options that only older releases had, in any service, with their replacements."""
 
 NOTHING_LOST = frozenset(("rpc_backend", "rabbit_max_retries", "registry_host", "verbose"))
-"""Of these, those that have no successor to which their value would have to go."""
+"""Those that have no successor to move their value to."""
 
 
 @dataclass(frozen=True, slots=True)
 class Moved:
-    """An old name: ``releases`` still read it, and it is ``[section] name`` now."""
+    """A renamed option. ``releases`` still read the old name, and the new one is ``[section] name``."""
 
     releases: int
     section: str
@@ -48,7 +48,8 @@ class Moved:
 
 @dataclass(frozen=True, slots=True)
 class Options:
-    """What one service's files may hold, with its libraries': by section, in lower case but for DEFAULT."""
+    """The options of one service and its libraries, by section. Sections other than DEFAULT are in lower
+    case."""
 
     known: Mapping[str, Mapping[str, int]]
     moved: Mapping[str, Mapping[str, Moved]]
@@ -60,7 +61,7 @@ class Options:
 
 
 def section_key(section: str) -> str:
-    """oslo.config reads sections in any case, but for DEFAULT."""
+    """oslo.config ignores the case of section names, except for DEFAULT."""
     return section if section == DEFAULT else section.lower()
 
 
@@ -73,12 +74,12 @@ def _told() -> dict[str, Any]:
 
 @cache
 def releases() -> tuple[str, ...]:
-    """The releases of OpenStack, from the oldest."""
+    """The OpenStack releases, oldest first."""
     return tuple(each["release"] for each in _told()["releases"])
 
 
 def named(bits: int) -> str:
-    """``Victoria and Zed``."""
+    """The names of a set of releases, such as ``Victoria and Zed``."""
     return " and ".join(name for number, name in enumerate(releases()) if bits >> number & 1)
 
 
@@ -90,19 +91,19 @@ def newest() -> int:
 
 @cache
 def listed_services() -> frozenset[str]:
-    """Those of which all lists could be had; nothing can be said of the options of others."""
+    """The services whose option lists are complete. The options of others cannot be checked."""
     return frozenset(_told()["services"].split())
 
 
 @cache
 def login() -> frozenset[str]:
-    """Options of the plugins of keystoneauth, which stand where auth_type does."""
+    """The options of keystoneauth's plugins, which go in the section that has auth_type."""
     return frozenset(_told()["login"].split())
 
 
 @cache
 def options_of(service: str) -> Options:
-    """Those of one service, such as ``nova``, and of every library."""
+    """The options of one service, such as ``nova``, and of all libraries."""
     known: dict[str, dict[str, int]] = {}
     moved: dict[str, dict[str, Moved]] = {}
     for key, groups in _told()["known"].items():
@@ -116,7 +117,7 @@ def options_of(service: str) -> Options:
         owner, _, section = key.partition(" ")
         if owner in ("", service):
             names = moved.setdefault(section, {})
-            for old, said in olds.items():   # a library's come first; a service may have copies elsewhere
+            for old, said in olds.items():   # a library's come first; a service may repeat them elsewhere
                 bits, new = said.split(" ", 1)
                 names.setdefault(old, Moved(int(bits), *new.rsplit(" ", 1)))
     return Options(known, moved, frozenset(name for names in known.values() for name in names))

@@ -208,13 +208,13 @@ def asks_elsewhere(cloud: Cloud) -> Hits:
 
 
 _FLAWS = {
-    "neutron-agent-l3": "its monitor looked for a connection to port 9696, which the agent does not have "
-                        "(before July 2014), its meta-data did not know plugin_config (before October 2014), "
-                        "and its stop leaves addresses and namespaces behind: two nodes answer for one "
+    "neutron-agent-l3": "its monitor required a connection to port 9696, which the agent does not have "
+                        "(before July 2014), its meta-data lacked plugin_config (before October 2014), and "
+                        "its stop leaves addresses and namespaces behind, so two nodes answer for one "
                         "gateway",
-    "neutron-agent-dhcp": "its stop kills every dnsmasq of the node, libvirt's too",
-    "neutron-dhcp-agent": "the agent that was meant, neutron-agent-dhcp, kills every dnsmasq of the node "
-                          "when it stops, libvirt's too",
+    "neutron-agent-dhcp": "stopping it kills every dnsmasq on the node, including libvirt's",
+    "neutron-dhcp-agent": "the intended agent, neutron-agent-dhcp, kills every dnsmasq on the node when it "
+                          "stops, including libvirt's",
 }
 
 
@@ -230,10 +230,10 @@ def harmful_agent(cloud: Cloud) -> Hits:
 
 
 _NATIVE = {
-    "neutron-agent-l3": "routers are highly available by themselves since Juno (l3_ha)",
+    "neutron-agent-l3": "routers have built-in high availability since Juno (l3_ha)",
     "neutron-agent-dhcp": "several agents serve one network (dhcp_agents_per_network)",
     "neutron-dhcp-agent": "several agents serve one network (dhcp_agents_per_network)",
-    "neutron-metadata-agent": "the agent keeps no state: let it run on every node",
+    "neutron-metadata-agent": "the agent is stateless, so run it on every node",
     "ceilometer-agent-central": "several agents share the work since Juno (coordination, backend_url)",
 }
 
@@ -286,4 +286,4 @@ def images_left_behind(cloud: Cloud) -> Hits:
             if not elsewhere and not any(_beside(cluster, each, "Filesystem")):
                 at: Place = chosen[0].at if chosen else each.at
                 yield Hit(at, f"{each.id} fails over, but its image directory does not",
-                          Severity.INFO if cluster.ours else None)   # ours use the images layer
+                          Severity.INFO if cluster.ours else None)   # Fournines uses the images layer

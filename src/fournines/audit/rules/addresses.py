@@ -15,8 +15,8 @@ from fournines.audit.systems.pacemaker import moving
 from fournines.audit.systems.proxysql import proxysql_listeners
 from fournines.audit.systems.rabbitmq import brokers
 from fournines.audit.systems.services import (
+    Daemon,
     Option,
-    Service,
     are_addresses,
     asked_by,
     brokers_of,
@@ -133,7 +133,7 @@ def _port(text: str) -> int:
 def nothing_listens(cloud: Cloud) -> Hits:
     listened: dict[str, set[int]] = {}
     everywhere: set[int] = set()
-    for_clients: set[str] = set()   # where services are offered, and not only HAProxy's own answers
+    for_clients: set[str] = set()   # addresses with client services, not only HAProxy's own pages
     for balancer in balancers(cloud):
         for proxy in balancer.proxies:
             for bind in proxy.binds:
@@ -171,7 +171,7 @@ def drift(cloud: Cloud) -> Hits:
                       f"the brokers of {service.name} ({', '.join(sorted(hosts))}) differ from those of "
                       f"other services ({', '.join(sorted(most))})", None if comparable else Severity.INFO)
     yield from _accounts(cloud)
-    first: dict[tuple[str, str, str], tuple[Service, Option]] = {}
+    first: dict[tuple[str, str, str], tuple[Daemon, Option]] = {}
     for service in services(cloud):
         for section, name in _SHARED:
             shared = service.option(section, name)
@@ -202,7 +202,7 @@ def _several_cells(cloud: Cloud) -> bool:
 
 def _accounts(cloud: Cloud) -> Iterator[Hit]:
     """Find services that use one schema with different accounts, whose privileges may differ."""
-    first: dict[tuple[str, str], tuple[Service, str]] = {}
+    first: dict[tuple[str, str], tuple[Daemon, str]] = {}
     for service in services(cloud):
         for option, endpoint in databases_of(service):
             match = re.fullmatch(r"[^:]+://([^:@/]*)[^/]*/([^?]+).*", option.value)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from fournines.audit.cloud import Cloud
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.galera import Server, servers
-from fournines.audit.systems.services import Service, databases_of, services
+from fournines.audit.systems.services import Daemon, databases_of, services
 from fournines.findings import Place, Severity
 
 DEFAULT_CONNECTIONS = 151
@@ -41,7 +41,7 @@ def _limit(server: Server) -> tuple[int | None, Place]:
     return (int(option.value) if option.value.isdecimal() and len(option.value) < 10 else None), option.at
 
 
-def _connections(service: Service, *, overflowing: bool = True) -> int:
+def _connections(service: Daemon, *, overflowing: bool = True) -> int:
     """A lower bound. It assumes one process if no worker count is set, and ignores unlimited pools."""
     pool = service.number("database", "max_pool_size", DEFAULT_POOL)
     overflow = service.number("database", "max_overflow", DEFAULT_OVERFLOW) if overflowing else 0

@@ -97,7 +97,7 @@ def _promotable(cluster: Cluster) -> Iterator[tuple[Container, Primitive]]:
 
 
 def _stacked(cluster: Cluster) -> Iterator[tuple[Primitive, Container]]:
-    """Each file system that lies on a DRBD resource, with the clone of that."""
+    """Each file system on a DRBD resource, with that resource's clone."""
     for filesystem in cluster.of_type("Filesystem"):
         device = filesystem.parameter("device")
         for clone, inner in _promotable(cluster):
@@ -143,7 +143,7 @@ BELOW = ("mysql", "galera", "mariadb", "rabbitmq-server", "rabbitmq-cluster", "r
 
 
 def _after_the_database(cluster: Cluster) -> Hits:
-    """Groups of OpenStack services with a database or broker in the same cluster, and no order between."""
+    """Find groups of OpenStack services that are not ordered after the cluster's database or broker."""
     below = {name for each in cluster.of_type(*BELOW)
              for name in (each.id, *(around.id for around in cluster.around(each.id)))}
     for group in cluster.containers:

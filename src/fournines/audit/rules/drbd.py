@@ -24,7 +24,8 @@ def not_synchronous(cloud: Cloud) -> Hits:
     for resource in resources(cloud):
         protocol = resource.net("protocol")
         if protocol is None:
-            yield Hit(resource.at, f"{resource.name} names no protocol: 8.3 refuses it, later ones use C",
+            yield Hit(resource.at, f"{resource.name} sets no protocol: DRBD 8.3 refuses that, and later "
+                                   "versions use C",
                       Severity.INFO)
         elif protocol.value.upper() in ("A", "B"):
             yield Hit(protocol.at, f"{resource.name} replicates with protocol {protocol.value.upper()}",

@@ -40,7 +40,7 @@ def _number(setting: Setting) -> int | None:
 
 @rule("DRB101", Severity.ERROR, Effect.DATA, "A quorum of half the nodes or fewer",
       consequence="Both sides of a partition have quorum, and both may be promoted.",
-      fix="quorum majority;", source=f"{MANUAL}, quorum", versions="DRBD 9")
+      fix="set quorum majority", source=f"{MANUAL}, quorum", versions="DRBD 9")
 def minority_quorum(cloud: Cloud) -> Hits:
     for resource in resources(cloud):
         quorum, nodes = _quorum(resource), len(_diskful(resource))
@@ -76,7 +76,8 @@ def _connected(resource: Resource) -> list[set[str]]:
 @rule("DRB103", Severity.WARNING, Effect.OUTAGE, "Nodes of a resource that are not connected",
       consequence="When one of the two is primary, the other gets no writes from it and does not count for "
                   "its quorum.",
-      fix="a connection-mesh with all hosts, or a connection for each pair", source=f"{MANUAL}, description",
+      fix="add a connection-mesh with all hosts, or a connection for each pair",
+      source=f"{MANUAL}, description",
       versions="DRBD 9")
 def missing_connection(cloud: Cloud) -> Hits:
     for resource in resources(cloud):
@@ -110,7 +111,7 @@ def same_address(cloud: Cloud) -> Hits:
 
 @rule("DRB107", Severity.ERROR, Effect.OUTAGE, "Quorum needs every node",
       consequence="When any one node fails, the others lose quorum: writes stop, and none can be promoted.",
-      fix="quorum majority with three nodes or more; the third can be a diskless tiebreaker",
+      fix="use quorum majority with three or more nodes; the third can be a diskless tiebreaker",
       source=f"{MANUAL}, quorum", versions="DRBD 9")
 def quorum_of_all(cloud: Cloud) -> Hits:
     for resource in resources(cloud):
@@ -124,8 +125,8 @@ def quorum_of_all(cloud: Cloud) -> Hits:
 
 
 @rule("DRB108", Severity.WARNING, Effect.OUTAGE, "Quorum needs every disk",
-      consequence="When one disk or node fails, writes stop although the other copies are up to date.",
-      fix="a quorum-minimum-redundancy below the number of nodes with a disk",
+      consequence="When one disk or node fails, writes stop although the other replicas are up to date.",
+      fix="set quorum-minimum-redundancy below the number of nodes with a disk",
       source=f"{MANUAL}, quorum-minimum-redundancy", versions="DRBD 9")
 def redundancy_of_all(cloud: Cloud) -> Hits:
     for resource in resources(cloud):

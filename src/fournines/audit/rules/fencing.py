@@ -95,7 +95,7 @@ def on_board_only(cloud: Cloud) -> Hits:
                                 for device in devices)
         where = [address.text for device in devices
                  if (address := device.parameter("ip", "ipaddr", "ipport"))]
-        shared = len(where) > len(set(where))   # a device for several nodes is in none of them
+        shared = len(where) > len(set(where))   # a device that serves several nodes is not a BMC
         for device in devices if alone and not shared else ():
             yield Hit(device.at, f"{device.id} uses the node's BMC, and there is no fallback device")
 

@@ -13,7 +13,7 @@ MANUAL = "Pacemaker Explained"
 @rule("FEN101", Severity.WARNING, Effect.OUTAGE, "SCSI fencing without unfencing",
       consequence="Resources do not wait until their node has registered its key on the disk. Fencing fails "
                   "without the key, and a fenced node does not get its access back.",
-      fix="meta provides=unfencing on the device",
+      fix="add meta provides=unfencing to the device",
       source=f"{MANUAL}, unfencing; github.com/ClusterLabs/fence-agents, issue 62")
 def no_unfencing(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):

@@ -65,7 +65,7 @@ def missing_include(cloud: Cloud) -> Hits:
             yield Hit(missing.at, f"includes {missing.path}, where no file was found")
 
 
-@rule("AUD005", Severity.INFO, Effect.UNKNOWN, "Files of a program that nothing starts",
+@rule("AUD005", Severity.INFO, Effect.UNKNOWN, "Configuration of a program that is not started",
       consequence="They were skipped: a package's defaults say nothing about the cluster.",
       fix="remove the package, or start the program if it should run", source="systemctl(1), show")
 def asleep(cloud: Cloud) -> Hits:

@@ -243,7 +243,8 @@ def _contradictions(given: Mapping[str, float]) -> Iterator[tuple[str, str, Seve
             share = {1: "", 2: "half of ", 3: "a third of "}[parts]
             yield (f"evs.{shorter}", f"({_told(shorter, given, held)}) is longer than {share}evs.{longer} "
                                      f"({_told(longer, given, held)})",
-                   Severity.WARNING if shorter == "suspect_timeout" else None)   # which then has no effect
+                   # the setting then has no effect
+                   Severity.WARNING if shorter == "suspect_timeout" else None)
 
 
 def _told(name: str, given: Mapping[str, float], held: Mapping[str, float]) -> str:
@@ -269,7 +270,7 @@ def stale_reads(cloud: Cloud) -> Hits:
       consequence="After an upgrade or a change of distribution, the server does not start.",
       fix="remove it before moving to MySQL 8 or later",
       source="MySQL 8.0 release notes, removed variables", errata=("E142",),
-      versions="gone in MySQL 8.0; MariaDB has the query cache")
+      versions="removed in MySQL 8.0; MariaDB still has the query cache")
 def removed_options(cloud: Cloud) -> Hits:
     for server in servers(cloud):
         for option in server.options:

@@ -65,8 +65,8 @@ def wildcard_receiver(cloud: Cloud) -> Hits:
 
 
 @rule("GAL108", Severity.ERROR, Effect.DATA, "wsrep_new_cluster is kept in a file",
-      consequence="At each start this member bootstraps instead of joining: it refuses to start, or founds a "
-                  "second cluster beside the first.",
+      consequence="At each start this member bootstraps instead of joining: it refuses to start, or creates "
+                  "a second cluster.",
       fix="remove it; bootstrap once, with galera_new_cluster", source="mariadbd --help, wsrep-new-cluster")
 def bootstrap_kept(cloud: Cloud) -> Hits:
     for server in servers(cloud):

@@ -22,7 +22,7 @@ def _never_blocks(server: Server) -> bool:
 @rule("HAP111", Severity.WARNING, Effect.PERSON, "mysql-check without a user",
       consequence="Each check counts as an interrupted connection. On an idle server, such as a backup, "
                   "max_connect_errors is reached and HAProxy is blocked until FLUSH HOSTS.",
-      fix="option mysql-check user NAME, with an account that has no password and no privileges",
+      fix="use option mysql-check user NAME, with an account that has no password and no privileges",
       source=f"{MANUAL}, option mysql-check")
 def anonymous_mysql_check(cloud: Cloud) -> Hits:
     if servers(cloud) and all(_never_blocks(server) for server in servers(cloud)):

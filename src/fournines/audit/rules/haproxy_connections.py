@@ -15,7 +15,7 @@ DEFAULT_HEARTBEAT_S = 60
 
 
 def _idle_ms(balancer: Balancer, proxy: Proxy) -> int | None:
-    """After how long a silent TCP connection is cut; None for never."""
+    """The idle timeout of a TCP connection, or None if there is none."""
     limits = [proxy.milliseconds("server"), *(each.milliseconds("client") for each in balancer.fronts(proxy))]
     return proxy.milliseconds("tunnel") or min(filter(None, limits), default=None)
 
@@ -23,7 +23,7 @@ def _idle_ms(balancer: Balancer, proxy: Proxy) -> int | None:
 @rule("HAP105", Severity.WARNING, Effect.OUTAGE, "An idle timeout shorter than the AMQP heartbeat",
       consequence="HAProxy cuts every idle connection between two heartbeats, unless its client negotiates "
                   "a shorter heartbeat. Consumers reconnect all the time, and replies are lost.",
-      fix="timeout client and timeout server of this proxy above the broker's heartbeat, such as 3m",
+      fix="set this proxy's timeout client and timeout server above the broker's heartbeat, such as 3m",
       source="github.com/os-autoinst/openQA, pull request 1479")
 def idle_amqp(cloud: Cloud) -> Hits:
     beats = [setting.value if (setting := each.setting("heartbeat")) else str(DEFAULT_HEARTBEAT_S)
@@ -46,7 +46,7 @@ _SAFE_RETRIES = frozenset(("none", "conn-failure", "0rtt-rejected", "401", "403"
 @rule("HAP106", Severity.WARNING, Effect.DATA, "Requests that change something are retried",
       consequence="A POST that the server carried out before it failed or timed out is sent again: two "
                   "servers, volumes or orders are created.",
-      fix="http-request disable-l7-retry unless METH_GET; or retry-on conn-failure",
+      fix="add http-request disable-l7-retry unless METH_GET, or use retry-on conn-failure",
       source=f"{MANUAL}, retry-on")
 def unsafe_retries(cloud: Cloud) -> Hits:
     for balancer, proxy in balanced(cloud):

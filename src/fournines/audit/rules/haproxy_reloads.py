@@ -33,7 +33,7 @@ def duplicate_names(cloud: Cloud) -> Hits:
 @rule("HAP109", Severity.INFO, Effect.OUTAGE, "Old processes may live for hours after a reload",
       consequence="Each reload leaves a process until its last connection ends. With frequent reloads they "
                   "use up the memory, and they keep serving the old configuration.",
-      fix="hard-stop-after in the global section, such as 30m",
+      fix="set hard-stop-after in the global section, such as 30m",
       source="github.com/haproxy/haproxy, issue 155")
 def lingering(cloud: Cloud) -> Hits:
     for balancer in balancers(cloud):

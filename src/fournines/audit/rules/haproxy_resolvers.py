@@ -34,7 +34,7 @@ def _must_resolve(server: Server) -> bool:
 @rule("HAP101", Severity.WARNING, Effect.OUTAGE, "A name that must resolve for HAProxy to start",
       consequence="While DNS is down or one record is missing, HAProxy does not start, and all its proxies "
                   "are down.",
-      fix="default-server init-addr last,libc,none", source=f"{MANUAL}, init-addr")
+      fix="add default-server init-addr last,libc,none", source=f"{MANUAL}, init-addr")
 def needed_at_start(cloud: Cloud) -> Hits:
     for balancer in balancers(cloud):
         found = [each for each in _named(balancer) if "resolvers" in each.options and _must_resolve(each)]
@@ -63,7 +63,7 @@ def _hold_ms(section: haproxy.Section) -> int:
 @rule("HAP103", Severity.WARNING, Effect.OUTAGE, "Servers depend on one name server",
       consequence="When it does not answer for the hold period, HAProxy puts every server that uses it into "
                   "maintenance, although they are healthy.",
-      fix="a second nameserver; or hold timeout, hold refused and hold other of hours",
+      fix="add a second nameserver, or set hold timeout, hold refused and hold other to several hours",
       source=f"{MANUAL}, hold; github.com/haproxy/haproxy, issue 345")
 def one_name_server(cloud: Cloud) -> Hits:
     used = {(balancer.node, server.options.get("resolvers"))
@@ -82,7 +82,7 @@ def one_name_server(cloud: Cloud) -> Hits:
 @rule("HAP104", Severity.WARNING, Effect.OUTAGE, "Servers on different ports share a host name",
       consequence="HAProxy gives each address to one server of a backend only: if the name has one address, "
                   "the other servers stay down.",
-      fix="resolve-opts allow-dup-ip on these servers", source=f"{MANUAL}, resolve-opts")
+      fix="add resolve-opts allow-dup-ip to these servers", source=f"{MANUAL}, resolve-opts")
 def shared_name(cloud: Cloud) -> Hits:
     for _, proxy in balanced(cloud):
         first: dict[str, Server] = {}

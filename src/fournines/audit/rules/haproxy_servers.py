@@ -217,7 +217,7 @@ def sessions_survive(cloud: Cloud) -> Hits:
 def late_detection(cloud: Cloud) -> Hits:
     limit_s = detection_s(cloud)
     for balancer, proxy in balanced(cloud):
-        if balancer.is_unused(proxy):   # its checks are for conditions
+        if balancer.is_unused(proxy):   # its checks only feed ACL conditions
             continue
         slowest = max(((_detection_ms(proxy, server), server) for server in proxy.servers if server.checked),
                       key=lambda pair: pair[0], default=None)
@@ -283,7 +283,7 @@ def _names_of_two(cloud: Cloud) -> Iterator[Hit]:
                     other.setdefault(server.name, (server, proxy))
                     more[server.name] += 1
         for name, (server, proxy) in other.items():
-            again = f", and so in {more[name] - 1} more places" if more[name] > 1 else ""
+            again = f", and likewise in {more[name] - 1} more places" if more[name] > 1 else ""
             yield Hit(server.at, f"server {name} is {server.address} in {proxy.name} and {first[name]} before"
                                  f"{again}", Severity.INFO, "name servers after the machine they are on")
 

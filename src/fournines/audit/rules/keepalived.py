@@ -41,7 +41,7 @@ def router_ids(cloud: Cloud) -> Hits:
         if not instance.addresses:
             continue
         key = (instance.value("virtual_router_id"), instance.value("interface"),
-               ":" in instance.addresses[0])   # IPv4 and IPv6 have ids of their own
+               ":" in instance.addresses[0])   # IPv4 and IPv6 have separate router ids
         other = taken.setdefault(key, instance)
         if key[0] and other.addresses != instance.addresses and _hear_each_other(instance, other):
             yield Hit(instance.place("virtual_router_id"),
@@ -141,8 +141,8 @@ def weight_without_effect(cloud: Cloud) -> Hits:
                                   f"no peer takes over{assumed}", None if peers else Severity.WARNING,
                               "remove weight, so that a failed check puts the instance into FAULT state")
                 elif weight and takers and lead >= abs(weight):
-                    yield Hit(at, f"{name} takes {abs(weight):g} from the priority of {instance.name}, which "
-                                  f"is {lead} ahead of the next",
+                    yield Hit(at, f"{name} lowers the priority of {instance.name} by {abs(weight):g}, but "
+                                  f"it leads the next by {lead}",
                               fix="remove weight, or make it larger than the difference in priority")
 
 
@@ -174,7 +174,7 @@ def peers_disagree(cloud: Cloud) -> Hits:
                 yield Hit(instance.place("authentication"),
                           f"{instance.name} has a different auth_pass than on {group[0].node}")
             if versions[instance.node] != versions[group[0].node]:
-                yield Hit(instance.at, f"{instance.name} speaks VRRP version {versions[instance.node]}, and "
+                yield Hit(instance.at, f"{instance.name} uses VRRP version {versions[instance.node]}, and "
                                        f"{versions[group[0].node]} on {group[0].node}")
         yield from _unicast(group)
     for instance in instances(cloud):
@@ -234,7 +234,7 @@ def scripts(cloud: Cloud) -> Hits:
             yield Hit(defaults.at if defaults else blocks[0].at, "scripts run without enable_script_security")
         for block in blocks:
             if block.setting("timeout") is None:
-                limit = block.value("interval", "1")   # which is what holds without a timeout
+                limit = block.value("interval", "1")   # the default without a timeout
                 yield Hit(block.at, f"vrrp_script {block.name} has no timeout, so its interval applies",
                           fix="set timeout in the vrrp_script",
                           change=Below((f"timeout {limit}",)) if limit.isdecimal() else None)

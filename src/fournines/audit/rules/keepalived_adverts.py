@@ -45,7 +45,7 @@ def vmac_with_unicast(cloud: Cloud) -> Hits:
 
 @rule("KAD108", Severity.WARNING, Effect.SLOW, "Peers wait for different numbers of adverts",
       consequence="The backup with the shorter wait takes over first, whatever its priority.",
-      fix="the same down_timer_adverts on all peers", source=f"{MANUAL}, down_timer_adverts")
+      fix="set the same down_timer_adverts on all peers", source=f"{MANUAL}, down_timer_adverts")
 def down_timers(cloud: Cloud) -> Hits:
     defaults = {router.node: block.number("vrrp_down_timer_adverts", 3) for router in routers(cloud)
                 if (block := router.block("global_defs"))}

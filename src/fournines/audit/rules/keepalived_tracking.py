@@ -58,7 +58,7 @@ def split_priorities(cloud: Cloud) -> Hits:
 
 @rule("KAD102", Severity.ERROR, Effect.OUTAGE, "A weighted script on the address owner",
       consequence="Priority 255 is never lowered: the script fails, and the VIP stays.",
-      fix="a priority of 254 or less, or no weight on the script", source=f"{MANUAL}, priority")
+      fix="use a priority of 254 or less, or remove the script's weight", source=f"{MANUAL}, priority")
 def weight_on_owner(cloud: Cloud) -> Hits:
     for router in routers(cloud):
         for instance in router.instances:
@@ -92,7 +92,7 @@ def check_of_the_vip(cloud: Cloud) -> Hits:
 @rule("KAD104", Severity.INFO, Effect.SLOW, "One failed check moves the VIP",
       consequence="A single run that times out on a busy node causes a failover, which cuts every "
                   "connection.",
-      fix="fall 2 or more in the vrrp_script", source="github.com/acassen/keepalived, issue 2289")
+      fix="set fall 2 or more in the vrrp_script", source="github.com/acassen/keepalived, issue 2289")
 def single_failure(cloud: Cloud) -> Hits:
     for router in routers(cloud):
         for instance in router.instances:

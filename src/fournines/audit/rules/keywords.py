@@ -81,7 +81,7 @@ def _removed(cloud: Cloud, at: Place, what: str, since: str, successor: str) -> 
 
 
 def _unlisted(at: Place, word: str, known: frozenset[str]) -> Hits:
-    """A word that is like no keyword is not quoted: a stray line may be a secret."""
+    """A word that resembles no keyword is not quoted, because a stray line may be a secret."""
     if misspelling_of(word, known):
         yield from _misspelt(at, "HAProxy", word, known)
     elif word not in known:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from fournines.audit.cloud import Cloud
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.hosts import caches
-from fournines.audit.systems.services import Endpoint, Option, Service, caches_of, services
+from fournines.audit.systems.services import Daemon, Endpoint, Option, caches_of, services
 from fournines.findings import Severity
 
 LOOPBACK = frozenset(("localhost", "127.0.0.1", "::1"))
@@ -17,7 +17,7 @@ LOOPBACK = frozenset(("localhost", "127.0.0.1", "::1"))
       fix="list the same servers in the same order on every node",
       source="oslo.cache, memcache_servers")
 def lists_differ(cloud: Cloud) -> Hits:
-    first: dict[tuple[str, str], tuple[Service, Option, tuple[Endpoint, ...]]] = {}
+    first: dict[tuple[str, str], tuple[Daemon, Option, tuple[Endpoint, ...]]] = {}
     for service in services(cloud):
         for option, endpoints in caches_of(service):
             local = [endpoint.host for endpoint in endpoints if endpoint.host in LOOPBACK]

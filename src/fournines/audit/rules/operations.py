@@ -223,5 +223,6 @@ def shallow_check(cloud: Cloud) -> Hits:
                          if name in cluster.resources for monitor in cluster.resources[name].monitors)
             if levels and not judged and not any(level is not None and level.text in ("10", "20")
                                                  for level in levels):
-                yield Hit(each.monitors[0].at, f"{each.id} is checked for being mounted, not for working",
+                yield Hit(each.monitors[0].at,
+                          f"the monitor of {each.id} checks that it is mounted, but not that it works",
                           change=Swap(r"(\bmonitor\b)", r"\1 OCF_CHECK_LEVEL=20"))

@@ -20,7 +20,7 @@ from fournines.audit.knowledge.options import (
     section_key,
 )
 from fournines.audit.rule import Effect, Hit, Hits, rule
-from fournines.audit.systems.services import Option, Service, services
+from fournines.audit.systems.services import Daemon, Option, services
 from fournines.findings import Severity
 
 _OTHER_FORMATS = re.compile(r".*/(?:property-protections|glance-swift)[^/]*")
@@ -29,11 +29,11 @@ _MADE_BY_THE_SERVICE = re.compile(r".*priv.*|os_glance_.*")   # oslo.privsep's c
 _WORD = re.compile(r"[\w.:-]+")
 _USED = re.compile(r"\$\{?(\w+)")
 MOST_HINTS, LONGEST_NAME = 20, 100
-SOURCE = "what the packages of Debian 11, 12 and 13 list by their entry points oslo.config.opts"
+SOURCE = "the oslo.config.opts entry points of the packages in Debian 11, 12 and 13"
 
 
-def _known(cloud: Cloud) -> Iterator[tuple[Service, str, Options]]:
-    """The files that are a service's own, with its name and its options."""
+def _known(cloud: Cloud) -> Iterator[tuple[Daemon, str, Options]]:
+    """Each service's own files, with its name and its known options."""
     for service in services(cloud):
         if service.project not in listed_services() or _OTHER_FORMATS.fullmatch(service.file.path):
             continue
@@ -68,7 +68,7 @@ def unknown_option(cloud: Cloud) -> Hits:
                 foreign = not near and not written.names[option.section] & options.names
                 yield Hit(option.at, f"{project} has no section [{option.section}]{near}",
                           Severity.INFO if foreign else None,
-                          "make sure that the plug-in which has it is installed" if foreign else "")
+                          "make sure that the plug-in that reads it is installed" if foreign else "")
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +87,7 @@ class _Written:
     names: Mapping[str, set[str]]
 
 
-def _written(service: Service) -> _Written:
+def _written(service: Daemon) -> _Written:
     words = {word for option in service.options for word in _WORD.findall(option.value)}
     names: dict[str, set[str]] = {}
     for option in service.options:
@@ -140,7 +140,7 @@ def old_option(cloud: Cloud) -> Hits:
             if moved is not None and (section_key(moved.section), moved.name) != (section, option.name):
                 now = options.known.get(section_key(moved.section), {}).get(moved.name, 0)
                 if not now & newest():
-                    continue   # the new one is gone too: there is nothing to write instead
+                    continue   # the successor was removed too, so there is no replacement
                 yield Hit(option.at, f"{option.name} in [{option.section}] is {moved.name} in "
                                      f"[{moved.section}] now; {named(moved.releases)} read the old name too")
             elif bits:

@@ -143,7 +143,7 @@ def forgotten_failures(cloud: Cloud) -> Hits:
 @rule("PCM016", Severity.WARNING, Effect.OUTAGE, "A constraint from a manual move or ban is still in place",
       consequence="The resource cannot run on that node even if it is the last one, or moves back to it at "
                   "once.",
-      fix="crm resource clear RESOURCE",
+      fix="run crm resource clear RESOURCE",
       source="Pacemaker Administration, moving resources")
 def left_behind(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
@@ -191,7 +191,8 @@ def risky_properties(cloud: Cloud) -> Hits:
                 yield Hit(given.at, f"{name} is off: {what}", change=_without(name, given))
         lock = cluster.properties.get("shutdown-lock")
         if lock is not None and lock.on:
-            yield Hit(lock.at, "shutdown-lock is on: what ran on a node that is shut down stays down",
+            yield Hit(lock.at, "shutdown-lock is on, so the resources of a node that is shut down stay "
+                               "stopped",
                       change=_without("shutdown-lock", lock))
         delay = cluster.properties.get("transition-delay")
         if delay is not None and seconds(delay) > NAP_S:

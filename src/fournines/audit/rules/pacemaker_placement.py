@@ -63,7 +63,7 @@ def nowhere_allowed(cloud: Cloud) -> Hits:
 @rule("PCM107", Severity.WARNING, Effect.OUTAGE, "Connectivity is measured and not used",
       consequence="ocf:pacemaker:ping only sets a node attribute: resources stay on a node that has lost its "
                   "network.",
-      fix="location NAME RESOURCE rule -inf: not_defined pingd or pingd lt 1",
+      fix="add location NAME RESOURCE rule -inf: not_defined pingd or pingd lt 1",
       source=f"{MANUAL}, moving resources due to connectivity changes")
 def unused_ping(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):

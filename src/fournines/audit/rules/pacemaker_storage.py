@@ -22,7 +22,8 @@ def _exclusive(cluster: Cluster) -> list[Primitive]:
 @rule("PCM101", Severity.WARNING, Effect.OUTAGE, "DLM without no-quorum-policy=freeze",
       consequence="GFS2 and OCFS2 cannot be unmounted without quorum. The stop fails, and the nodes are "
                   "fenced.",
-      fix="property no-quorum-policy=freeze", source="ocf:pacemaker:controld, which logs the same warning")
+      fix="set property no-quorum-policy=freeze",
+      source="ocf:pacemaker:controld, which logs the same warning")
 def dlm_without_freeze(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         policy = cluster.setting("no-quorum-policy")

@@ -6,7 +6,7 @@ from fournines.audit.change import Below, new_value
 from fournines.audit.cloud import Cloud
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.pacemaker import moving, runs_once
-from fournines.audit.systems.services import Option, Service, is_on, services
+from fournines.audit.systems.services import Daemon, Option, is_on, services
 from fournines.findings import Severity
 
 _GLANCE = ("glance-api", "openstack-glance-api")
@@ -14,7 +14,7 @@ _DHCP_AGENTS = ("neutron-agent-dhcp", "neutron-dhcp-agent")
 _L3_AGENTS = ("neutron-agent-l3", "neutron-l3-agent")
 
 
-def _daemons(cloud: Cloud, name: str) -> tuple[Service, ...]:
+def _daemons(cloud: Cloud, name: str) -> tuple[Daemon, ...]:
     return tuple(service for service in services(cloud) if service.name == name)
 
 
@@ -53,7 +53,7 @@ def import_staging(cloud: Cloud) -> Hits:
     daemons = _daemons(cloud, "glance-api")
     if len({service.node for service in daemons}) < 2 or runs_once(cloud, *_GLANCE):
         return
-    taken: dict[str, Service] = {}
+    taken: dict[str, Daemon] = {}
     for service in daemons:
         option = service.option("DEFAULT", "worker_self_reference_url")
         if option is None:
@@ -69,7 +69,7 @@ def import_staging(cloud: Cloud) -> Hits:
           "instance under Pacemaker",
       source="Cinder contributor guide, high availability", errata=("E114",))
 def volume_owner(cloud: Cloud) -> Hits:
-    taken: dict[str, Service] = {}
+    taken: dict[str, Daemon] = {}
     for service in () if runs_once(cloud, "openstack-cinder-volume", "cinder-volume") else _daemons(
             cloud, "cinder"):
         host = service.option("DEFAULT", "backend_host") or service.option("DEFAULT", "host")
@@ -119,15 +119,15 @@ def routers_not_redundant(cloud: Cloud) -> Hits:
                       else Below(("l3_ha = true",)))
 
 
-def _has_routers(service: Service) -> bool:
-    """Whether this is the server of a cloud whose routers are those of the L3 agent."""
+def _has_routers(service: Daemon) -> bool:
+    """Whether this is a Neutron server whose routers run on the L3 agent."""
     option = service.option("DEFAULT", "service_plugins")
     return option is not None and bool(
         {"router", "neutron.services.l3_router.l3_router_plugin.L3RouterPlugin"}
         & {part.strip() for part in option.value.split(",")})
 
 
-def _plugins(service: Service) -> Option:
+def _plugins(service: Daemon) -> Option:
     option = service.option("DEFAULT", "service_plugins")
     assert option is not None
     return option
@@ -166,7 +166,7 @@ def agent_liveness(cloud: Cloud) -> Hits:
             yield Hit(at.at if at else service.file.at(), f"agent_down_time {down_s:g} s is less than two "
                                                           f"intervals of {interval_s:g} s",
                       change=new_value(down.name, down.value, longer) if down else None)
-    taken: dict[str, Service] = {}
+    taken: dict[str, Daemon] = {}
     for service in () if runs_once(cloud, *_DHCP_AGENTS, *_L3_AGENTS) else _daemons(cloud, "neutron"):
         host = service.option("DEFAULT", "host")
         if host is not None and (other := taken.setdefault(host.value, service)).node != service.node:

@@ -133,7 +133,7 @@ def ram_node(cloud: Cloud) -> Hits:
         if command.plain[:1] == ("join_cluster",) and command.has("--ram"):
             yield Hit(script.at(command), "joins its cluster as a RAM node")
         elif command.plain[:1] == ("cluster",):
-            yield Hit(script.at(command), "without its own name in the list a broker joins as a RAM node")
+            yield Hit(script.at(command), "a broker whose own name is not in the list joins as a RAM node")
 
 
 @rule("RMQ007", Severity.ERROR, Effect.PERSON, "A broker's node name is not reachable from other nodes",
@@ -234,7 +234,7 @@ _WELL_MEANT = {
     "rabbit.cluster_partition_handling": "cluster_partition_handling", "kernel.net_ticktime": "net_ticktime",
     "partition_handling": "cluster_partition_handling", "ha_mode": "a policy", "ha-mode": "a policy",
 }
-_JUDGED_NAMES = 200   # of a file: a real one has a few dozen
+_JUDGED_NAMES = 200   # per file; real ones have a few dozen
 
 
 @rule("RMQ011", Severity.ERROR, Effect.OUTAGE, "A misspelt RabbitMQ setting",

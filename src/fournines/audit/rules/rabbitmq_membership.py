@@ -13,7 +13,7 @@ ISSUES = "github.com/rabbitmq/rabbitmq-server"
 @rule("RMQ103", Severity.ERROR, Effect.PERSON, "Node names do not match USE_LONGNAME",
       consequence="Erlang rejects the host name as illegal: the broker does not start, or starts alone "
                   "instead of joining its cluster.",
-      fix="in rabbitmq-env.conf, USE_LONGNAME=true if the names have dots, and not otherwise",
+      fix="in rabbitmq-env.conf, set USE_LONGNAME=true if and only if the names have dots",
       source=f"{ISSUES}, issues 1628 and 1632")
 def long_names(cloud: Cloud) -> Hits:
     for broker in brokers(cloud):
@@ -38,8 +38,8 @@ def long_names(cloud: Cloud) -> Hits:
 @rule("RMQ104", Severity.WARNING, Effect.DATA, "Absent brokers are removed from the cluster automatically",
       consequence="A broker that peer discovery misses for a moment is expelled and cannot rejoin. Quorum "
                   "queues may still count it as a member.",
-      fix="cluster_formation.node_cleanup.only_log_warning = true, and rabbitmqctl forget_cluster_node for "
-          "brokers that are gone for good", source=f"{ISSUES}, issue 2882")
+      fix="set cluster_formation.node_cleanup.only_log_warning = true, and run rabbitmqctl "
+          "forget_cluster_node for brokers that are gone for good", source=f"{ISSUES}, issue 2882")
 def node_cleanup(cloud: Cloud) -> Hits:
     for broker in brokers(cloud):
         setting = broker.setting("cluster_formation.node_cleanup.only_log_warning")

@@ -13,8 +13,9 @@ from fournines.audit.systems.haproxy import balanced
 from fournines.audit.systems.scripts import Script, commands, galera_starts, scripts, statements
 from fournines.findings import Severity
 
-_NO_PACKAGES = {"rabbitmq-plugins": "it is a command of rabbitmq-server", "rabbitmqctl": "it is a command of "
-                "rabbitmq-server", "corosync-keygen": "it is a command of corosync"}
+_NO_PACKAGES = {"rabbitmq-plugins": "that is a command in the package rabbitmq-server",
+                "rabbitmqctl": "that is a command in the package rabbitmq-server",
+                "corosync-keygen": "that is a command in the package corosync"}
 _INSTALLERS = frozenset(("apt-get", "apt", "aptitude", "yum", "dnf", "zypper"))
 
 
@@ -32,11 +33,12 @@ def refused(cloud: Cloud) -> Hits:
 def _refusals(command: Command) -> Iterator[tuple[str, str]]:
     words, plain = command.words, command.plain
     if command.name == "rabbitmqctl" and plain[:1] == ("cluster",):
-        yield "rabbitmqctl has no command cluster since RabbitMQ 3.0", "rabbitmqctl join_cluster rabbit@FIRST"
+        yield ("rabbitmqctl has no command cluster since RabbitMQ 3.0",
+               "use rabbitmqctl join_cluster rabbit@FIRST")
     if command.name == "scp" and any(re.fullmatch(r"-[A-Za-z]*a[A-Za-z]*", word) for word in words[1:]):
-        yield "scp has no option -a", "scp -p, then chown and chmod on the other side"
+        yield "scp has no option -a", "use scp -p, then chown and chmod on the other side"
     if command.name == "corosync-objctl":
-        yield "corosync-objctl is gone since Corosync 2", "corosync-cmapctl, or corosync-quorumtool -s"
+        yield "corosync-objctl was removed in Corosync 2", "use corosync-cmapctl or corosync-quorumtool -s"
     if command.name == "service" and any(word.startswith("wsrep_") for word in words):
         yield ("service does not pass settings on, and the server needs them with dashes",
                "galera_new_cluster on the first node, and a normal start on the others")
@@ -45,7 +47,7 @@ def _refusals(command: Command) -> Iterator[tuple[str, str]]:
             yield f"there is no package {package}: {_NO_PACKAGES[package]}", "leave it out"
     if command.name in ("iptables", "ip6tables") and any(word.startswith("RH-Firewall") for word in words):
         yield ("the chain RH-Firewall-1-INPUT exists only on RHEL 5, and the rule is lost at the next boot",
-               "firewall-cmd --permanent, or a file of nftables")
+               "use firewall-cmd --permanent, or an nftables file")
     for variable in dict.fromkeys(re.findall(r"\$([a-z_]+-[a-z]+)", " ".join(words))):
         head, _, tail = variable.partition("-")
         yield f"${variable} expands to ${head} followed by -{tail}", f"${variable.replace('-', '_')}"
@@ -78,7 +80,7 @@ def loses_data(cloud: Cloud) -> Hits:
         if any(word.endswith("/*") for word in command.plain[:-1]):
             yield Hit(script.at(command),
                       "mv with * skips hidden files, and does not verify a copy across file systems",
-                      fix="rsync -aHAX --checksum, then compare")
+                      fix="use rsync -aHAX --checksum, then compare")
     for script, command in commands(cloud, "rabbitmqctl"):
         if command.plain[:1] in (("reset",), ("force_reset",)):
             yield Hit(script.at(command), f"rabbitmqctl {command.plain[0]} wipes users, virtual hosts, "
@@ -153,8 +155,8 @@ def moving_branch(cloud: Cloud) -> Hits:
     for script, command in commands(cloud, "wget", "curl"):
         for word in command.plain:
             if re.search(r"://[^/]*github[^/]*/.*/(?:master|main|HEAD|trunk)/", word):
-                yield Hit(script.at(command), f"{word.rpartition('/')[2]} is fetched from a branch that "
-                                              "moves, without a checksum")
+                yield Hit(script.at(command),
+                          f"{word.rpartition('/')[2]} is fetched from a moving branch, without a checksum")
 
 
 @rule("SEC005", Severity.WARNING, Effect.SECURITY, "A public endpoint without TLS",
@@ -192,7 +194,7 @@ def open_account(cloud: Cloud) -> Hits:
 def one_member_only(cloud: Cloud) -> Hits:
     for at, text in statements(cloud):
         if re.search(r"set\s+(?:session\s+)?wsrep_on\s*=\s*(?:off|0)", text, re.IGNORECASE):
-            yield Hit(at, "wsrep_on = OFF: what follows is not replicated")
+            yield Hit(at, "wsrep_on = OFF, so the following statements are not replicated")
 
 
 @rule("SCR008", Severity.ERROR, Effect.OUTAGE, "A status check that changes the cluster",

@@ -10,8 +10,8 @@ from fournines.audit.systems.haproxy import balanced
 from fournines.audit.systems.pacemaker import moving
 from fournines.audit.systems.rabbitmq import brokers
 from fournines.audit.systems.services import (
+    Daemon,
     Option,
-    Service,
     brokers_of,
     databases_of,
     is_on,
@@ -79,7 +79,7 @@ def messaging_timers(cloud: Cloud) -> Hits:
       fix="set rabbit_quorum_queue = true everywhere, and remove rabbit_ha_queues",
       source=MESSAGING, errata=("E165",))
 def queue_options(cloud: Cloud) -> Hits:
-    chosen: dict[bool, tuple[Service, Option]] = {}
+    chosen: dict[bool, tuple[Daemon, Option]] = {}
     for service in services(cloud):
         quorum, mirrored = service.option(RABBIT,
                                           "rabbit_quorum_queue"), service.option(RABBIT, "rabbit_ha_queues")

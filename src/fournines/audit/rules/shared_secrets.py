@@ -40,7 +40,7 @@ def cookie(cloud: Cloud) -> Hits:
         if secret.length < COOKIE_LENGTH:
             yield Hit(file.at(), f"it has {secret.length} characters", Severity.WARNING)
         if file.mode is not None and file.mode & 0o077:
-            yield Hit(file.at(), f"its mode is {file.mode:04o}, with which no broker starts")
+            yield Hit(file.at(), f"its mode is {file.mode:04o}, so the broker refuses to start")
     given = {broker.node: setting for broker in brokers(cloud) for setting in broker.environment
              if setting.name == "ERLANG_COOKIE" or "-setcookie" in setting.value}
     for node, setting in given.items():
@@ -50,8 +50,8 @@ def cookie(cloud: Cloud) -> Hits:
 
 @rule("RMQ009", Severity.ERROR, Effect.OUTAGE, "Queues that the broker refuses to declare",
       consequence="Reply and fanout queues cannot be created, so no RPC call is ever answered.",
-      fix="[oslo_messaging_rabbit] rabbit_transient_quorum_queue = true and rabbit_stream_fanout = true, or "
-          "deprecated_features.permit.transient_nonexcl_queues = true",
+      fix="set [oslo_messaging_rabbit] rabbit_transient_quorum_queue = true and rabbit_stream_fanout = "
+          "true, or set deprecated_features.permit.transient_nonexcl_queues = true",
       source="RabbitMQ documentation, deprecated features; oslo.messaging, options of the rabbit driver",
       versions="RabbitMQ from 3.12, where the feature is switched off")
 def refused_queues(cloud: Cloud) -> Hits:
@@ -90,7 +90,7 @@ def unlike_keys(cloud: Cloud) -> Hits:
             yield from _differences(of_kind[first], of_kind[node], first)
         for service in services(cloud):
             if service.name == "keystone" and service.node not in of_kind:
-                yield Hit(service.file.at(), f"{service.node} has no {kind} keys, and {first} has")
+                yield Hit(service.file.at(), f"{service.node} has no {kind} keys, but {first} has")
 
 
 def _differences(ones: dict[str, tuple[File, secret_file.Document]],

@@ -9,7 +9,7 @@ from fournines.audit.cloud import Cloud
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.galera import servers
 from fournines.audit.systems.haproxy import Proxy, balanced
-from fournines.audit.systems.services import Service, databases_of, services
+from fournines.audit.systems.services import Daemon, databases_of, services
 from fournines.findings import Place, Severity
 
 DEFAULT_RECYCLE_S = 3600
@@ -48,7 +48,7 @@ def recycled_too_late(cloud: Cloud) -> Hits:
                           f"them for {_recycle_s(service):g} s")
 
 
-def _recycle_s(service: Service) -> float:
+def _recycle_s(service: Daemon) -> float:
     return service.number("database", "connection_recycle_time", DEFAULT_RECYCLE_S)
 
 

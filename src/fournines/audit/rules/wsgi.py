@@ -1,4 +1,4 @@
-"""How uWSGI serves the APIs of OpenStack."""
+"""uWSGI settings of OpenStack's APIs."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _DEBIANS = "neutron-api-uwsgi.ini"
       consequence="eventlet replaces Python's locks with ones that are not safe across threads. Two "
                   "simultaneous first requests can deadlock the process until it is restarted.",
       fix="set threads = 1 and use more processes",
-      versions="as long as it is started by the script neutron-api",
+      versions="only while it is started by the neutron-api script",
       source="Neutron administrator guide, installing the API via WSGI (no threads, Apache's threads=1); "
              "eventlet issue 662; seen in a drill")
 def threads_of_neutron(cloud: Cloud) -> Hits:

@@ -1,7 +1,8 @@
-"""WHICH ONE OR TWO THINGS TAKE WHICH SERVICE DOWN, of a cluster as its file declares it. Pure functions.
+"""Single and double points of failure, from a cluster file. Pure.
 
-    plant    a cluster file's values -> what can fail, what hangs on what, and the services
-    state    some of it failed -> what each service is then, with partitions, quorum and fencing
-    cuts     the smallest sets of failures, per service and kind of damage
-    remedy   the cheapest change after which a cut is gone, found by asking again with it made
+    model     the components that can fail, and the services that depend on them
+    state     the impact of a set of failures on each service, with partitions, quorum and fencing
+    cuts      the minimal sets of failures for each service and impact
+    remedy    the cheapest change that removes a single point of failure, confirmed by a new analysis
+    analysis  all of it as one result
 """

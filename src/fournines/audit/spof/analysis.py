@@ -1,5 +1,4 @@
-"""A cluster's weak points, whole: every cut with its remedy, and pairs told as lines of which two must not
-fail."""
+"""The complete analysis: single points of failure with their remedies, and failing pairs in groups."""
 
 from __future__ import annotations
 
@@ -7,15 +6,15 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from fournines.audit.spof.cuts import Cut, cuts
-from fournines.audit.spof.plant import Component, Plant, plant_of
+from fournines.audit.spof.model import Component, Plant, plant_of
 from fournines.audit.spof.remedy import Remedy, remedy
-from fournines.audit.spof.state import Outcome
+from fournines.audit.spof.state import Impact
 from fournines.cluster.topology import Cluster
 
 
 @dataclass(frozen=True, slots=True)
 class Single:
-    """One loss that is enough, and the cheapest change after which it is not."""
+    """A single point of failure, and the cheapest change that removes it."""
 
     cut: Cut
     remedy: Remedy | None
@@ -28,10 +27,10 @@ class Single:
 
 @dataclass(frozen=True, slots=True)
 class Pairs:
-    """Two losses that are enough: one out of each of two ``lines``. What is on a line does the same harm."""
+    """Pairs of failures with one impact: any two components from different ``lines``."""
 
     lines: tuple[tuple[Component, ...], ...]
-    outcome: Outcome
+    outcome: Impact
     services: tuple[str, ...]
 
     def as_data(self) -> dict[str, object]:
@@ -42,7 +41,7 @@ class Pairs:
 
 @dataclass(frozen=True, slots=True)
 class WeakPoints:
-    """What was found of ``plant``; ``unsaid`` are domains that the cluster file gives no node."""
+    """The result for one cluster. ``unsaid`` are failure domains that no node declares."""
 
     plant: Plant
     singles: tuple[Single, ...]
@@ -58,7 +57,7 @@ class WeakPoints:
 
 
 def weak_points(cluster: Cluster) -> WeakPoints:
-    """All losses of one and of two components, tried."""
+    """Evaluate every failure of one and of two components."""
     plant = plant_of(cluster)
     found = cuts(plant)
     singles = tuple(Single(cut, remedy(cluster, cut, found)) for cut in found if len(cut.components) == 1)
@@ -69,8 +68,8 @@ def weak_points(cluster: Cluster) -> WeakPoints:
 
 
 def _pairs(found: Sequence[Cut]) -> list[Pairs]:
-    """Cuts of two with the same end, told by lines: those whose partners are the same stand on one line."""
-    ends: dict[tuple[Outcome, tuple[str, ...]], list[Cut]] = {}
+    """Group the pairs with equal impact. Components with the same partners share a line."""
+    ends: dict[tuple[Impact, tuple[str, ...]], list[Cut]] = {}
     for cut in found:
         ends.setdefault((cut.outcome, cut.services), []).append(cut)
     told = []
@@ -88,7 +87,7 @@ def _pairs(found: Sequence[Cut]) -> list[Pairs]:
             told.append(Pairs(tuple(map(tuple, lines.values())), outcome, services))
             continue
         said: set[tuple[Component, Component]] = set()
-        for partner, line in lines.items():   # not every line with every other: two by two
+        for partner, line in lines.items():   # not all lines combine, so list them in pairs
             rest = tuple(each for each in sorted(partner) if (each, line[0]) not in said)
             said |= {(each, other) for each in line for other in rest}
             if rest:

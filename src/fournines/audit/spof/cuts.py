@@ -1,4 +1,4 @@
-"""The smallest sets of components whose loss does a service harm: by size, none that holds another."""
+"""Minimal cut sets: the smallest sets of components whose failure affects a service."""
 
 from __future__ import annotations
 
@@ -6,16 +6,16 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from itertools import combinations
 
-from fournines.audit.spof.plant import Component, Plant
-from fournines.audit.spof.state import Outcome, outcomes
+from fournines.audit.spof.model import MOST_FAILURES, Component, Plant
+from fournines.audit.spof.state import Impact, outcomes
 
 
 @dataclass(frozen=True, slots=True)
 class Cut:
-    """``components`` together, and no fewer of them, do this to these services."""
+    """The failure of ``components``, and of no subset of them, has this impact on ``services``."""
 
     components: tuple[Component, ...]
-    outcome: Outcome
+    outcome: Impact
     services: tuple[str, ...]
 
     @property
@@ -23,30 +23,31 @@ class Cut:
         return frozenset(self.components)
 
 
-def cuts(plant: Plant, most: int = 2) -> tuple[Cut, ...]:
+def cuts(plant: Plant, most: int = MOST_FAILURES) -> tuple[Cut, ...]:
     """All minimal cuts of up to ``most`` components, smallest and worst first."""
-    harm: dict[tuple[str, Outcome], list[frozenset[Component]]] = {}
+    harm: dict[tuple[str, Impact], set[frozenset[Component]]] = {}
     for size in range(1, most + 1):
         for chosen in combinations(plant.components, size):
             failed = frozenset(chosen)
             for service, outcome in outcomes(plant, failed).items():
-                if outcome is not Outcome.UP and not _known(harm, service, outcome, failed):
-                    harm.setdefault((service, outcome), []).append(failed)
+                if outcome is not Impact.UP and not _known(harm, service, outcome, failed):
+                    harm.setdefault((service, outcome), set()).add(failed)
     return tuple(sorted(_joined(plant, harm), key=lambda cut: (len(cut.components), -cut.outcome.rank,
                                                                cut.components)))
 
 
-def _known(harm: Mapping[tuple[str, Outcome], list[frozenset[Component]]], service: str, outcome: Outcome,
+def _known(harm: Mapping[tuple[str, Impact], set[frozenset[Component]]], service: str, outcome: Impact,
            failed: frozenset[Component]) -> bool:
-    """Whether a part of ``failed`` does at least as much to the service."""
-    return any(smaller <= failed for (name, worse), sets in harm.items()
-               if name == service and worse.rank >= outcome.rank for smaller in sets)
+    """Whether a subset of ``failed`` has at least this impact on the service."""
+    subsets = [frozenset(part) for size in range(1, len(failed)) for part in combinations(failed, size)]
+    return any(subset in harm.get((service, worse), ()) for worse in Impact if worse.rank >= outcome.rank
+               for subset in subsets)
 
 
-def _joined(plant: Plant, harm: Mapping[tuple[str, Outcome], list[frozenset[Component]]]) -> Iterator[Cut]:
-    """One cut for all services that the same loss does the same to, in the plant's order of services."""
+def _joined(plant: Plant, harm: Mapping[tuple[str, Impact], set[frozenset[Component]]]) -> Iterator[Cut]:
+    """Merge the services on which one failure has the same impact, in the model's order."""
     order = [service.name for service in plant.services]
-    together: dict[tuple[frozenset[Component], Outcome], list[str]] = {}
+    together: dict[tuple[frozenset[Component], Impact], list[str]] = {}
     for (service, outcome), sets in harm.items():
         for failed in sets:
             together.setdefault((failed, outcome), []).append(service)

@@ -1,4 +1,4 @@
-"""The cheapest change after which a single point of failure is none, found by asking again with it made."""
+"""The cheapest change that removes a single point of failure, confirmed by analysing the changed cluster."""
 
 from __future__ import annotations
 
@@ -8,15 +8,15 @@ from ipaddress import IPv4Address
 from types import SimpleNamespace
 
 from fournines.audit.spof.cuts import Cut, cuts
-from fournines.audit.spof.plant import Component, Plant, plant_of
+from fournines.audit.spof.model import Component, Plant, plant_of
 from fournines.cluster.topology import Cluster, Node
 
-_ROUTER = IPv4Address("192.0.2.2")   # of no network, for nothing here looks at it
+_ROUTER = IPv4Address("192.0.2.2")   # a placeholder: the model ignores addresses
 
 
 @dataclass(frozen=True, slots=True)
 class Remedy:
-    """``what`` is to be changed. ``cured`` single points of failure are none then, of those there were."""
+    """The change to make, and the number of single points of failure that it removes."""
 
     what: str
     cured: int
@@ -24,14 +24,13 @@ class Remedy:
 
 @dataclass(frozen=True, slots=True)
 class _Change:
-    cost: int   # an order and no price: words in a file, a cable, a device, a machine
+    cost: int   # a rank: a setting, a cable, a device, a machine
     what: str
     plant: Plant
 
 
 def remedy(cluster: Cluster, cut: Cut, before: tuple[Cut, ...]) -> Remedy | None:
-    """The cheapest change that ends ``cut``, one of the cuts of one component ``before``; None where none
-    does."""
+    """The cheapest change that removes ``cut``, or None. ``before`` are all cuts of the cluster."""
     singles = _harm(before)
     for change in sorted(_changes(cluster, cut), key=lambda each: each.cost):
         after = _harm(cuts(change.plant, 1))
@@ -53,28 +52,28 @@ def _changes(cluster: Cluster, cut: Cut) -> Iterator[_Change]:
             if component.name in (network.switch, f"of {network.name}"):
                 both = f"{network.switch or 'one'}+a second one"
                 networks = {**cluster.networks, network.name: replace(network, switch=both)}
-                yield _Change(3, f"a second switch for the network {network.name}, with every node on both "
+                yield _Change(3, f"add a second switch to network {network.name}, with every node on both "
                                  f"(switch: {network.switch or 'one'}+OTHER)",
                               plant_of(replace(cluster, networks=networks)))
     if component.kind == "link":
         if cluster.gateway is None:
             named = replace(cluster.networks["management"], gateway=_ROUTER)
-            yield _Change(0, "the gateway of the network management, which members ask whose link is lost "
-                             "(gateway: ADDRESS)",
+            yield _Change(0, "name the management network's gateway, so that nodes can detect their own "
+                             "link failure (gateway: ADDRESS)",
                           plant_of(replace(cluster, networks={**cluster.networks, "management": named})))
-        yield _Change(1, f"a second way beside {component.name}: a bond of two cables",
+        yield _Change(1, f"make {component.name} a bond of two links",
                       _bonded(cluster, component))
     if component.kind == "connection":
         every = "+".join(sorted({node.domains["switch"] for node in cluster.nodes
                                  if node.domains.get("switch")}))
         nodes = tuple(replace(node, domains={**node.domains, "switch": every}) for node in cluster.nodes)
-        yield _Change(3, f"every node on all of these switches (switch: {every})",
+        yield _Change(3, f"connect every node to all of these switches (switch: {every})",
                       plant_of(replace(cluster, nodes=nodes)))
     for node in cluster.nodes:
         if node.domains.get(component.kind) == component.name:
             yield from _apart(cluster, node, component.kind, component.name)
     yield from _more_fencing(cluster)
-    yield _Change(5, "one more controller, with nothing in common with the others", plant_of(_grown(cluster)))
+    yield _Change(5, "add a controller in separate failure domains", plant_of(_grown(cluster)))
 
 
 def _apart(cluster: Cluster, node: Node, kind: str, name: str) -> Iterator[_Change]:
@@ -84,14 +83,14 @@ def _apart(cluster: Cluster, node: Node, kind: str, name: str) -> Iterator[_Chan
         return plant_of(replace(cluster, nodes=nodes))
 
     if kind == "power":
-        yield _Change(1, f"a second feed for {node.name} (power: {name}+OTHER)",
+        yield _Change(1, f"give {node.name} a second power feed (power: {name}+OTHER)",
                       changed(f"{name}+another feed"))
-    yield _Change(2, f"{node.name} {'on' if kind == 'switch' else 'in'} another {kind} than {name}",
+    yield _Change(2, f"move {node.name} from {name} to another {kind}",
                   changed(f"another {kind}"))
 
 
 def _bonded(cluster: Cluster, link: Component) -> Plant:
-    """With another link beside this one, of which either suffices."""
+    """The model with a redundant second link."""
     plant = plant_of(cluster)
     beside = Component("link", f"the second of {link.name}")
     reaches = {way: tuple(choice | {beside} if link in choice else choice for choice in choices)
@@ -100,15 +99,15 @@ def _bonded(cluster: Cluster, link: Component) -> Plant:
 
 
 _FENCES = (
-    (2, "fence_apc", "a second level of fencing that does not hang on the node's own power supply: a "
-                     "switched outlet (agent: fence_apc, level: 2)"),
-    (4, "fence_sbd", "a last level of fencing that does not hang on the node's rack and feed: SBD, which has "
-                     "the node end itself (agent: fence_sbd)"),
+    (2, "fence_apc", "add a fencing level that is independent of the node's power supply: a "
+                     "switched PDU (agent: fence_apc, level: 2)"),
+    (4, "fence_sbd", "add a fencing level that is independent of the node's rack and power feed: "
+                     "SBD with a watchdog (agent: fence_sbd)"),
 )
 
 
 def _more_fencing(cluster: Cluster) -> Iterator[_Change]:
-    """Further levels, of which the last does not hang on anything that the node does."""
+    """Additional fencing levels. The last shares no failure domain with the node."""
     membership = cluster.layers.get("membership")
     devices = getattr(membership, "fencing", ())
     for cost, agent, what in _FENCES if membership is not None and devices != "lab" else ():
@@ -118,7 +117,7 @@ def _more_fencing(cluster: Cluster) -> Iterator[_Change]:
 
 
 def _grown(cluster: Cluster) -> Cluster:
-    """With one more controller; its addresses are of no network, for nothing here looks at them."""
+    """The cluster with one more controller. Its addresses are placeholders."""
     like = cluster.controllers[0]
     added = Node("another", dict.fromkeys(like.addresses, IPv4Address("192.0.2.1")),
                  {kind: f"another {kind}" for kind in like.domains})

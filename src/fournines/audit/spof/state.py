@@ -1,8 +1,8 @@
-"""What each service is after some components have failed.
+"""The impact of a set of failed components on each service.
 
-A node is up while each choice that it stands on has a whole component. Nodes see each other in a network
-while both reach it and no lost connection parts them. Votes are counted of those configured, not of those
-left.
+A node is up while each of its dependencies has a working alternative. Nodes communicate in a network while
+both reach it and no failed inter-switch link separates them. Quorum counts the configured voters, not the
+surviving ones.
 """
 
 from __future__ import annotations
@@ -10,11 +10,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from enum import StrEnum
 
-from fournines.audit.spof.plant import PHYSICAL, Component, Fence, Hangs, Plant, Service, Way, connection
+from fournines.audit.spof.model import PHYSICAL, Component, Fence, Hangs, ModelService, Plant, Way, connection
+from fournines.layers.ceph.topology import MIN_SIZE, REPLICAS
 
 
-class Outcome(StrEnum):
-    """What becomes of a service; from good to worst."""
+class Impact(StrEnum):
+    """What happens to a service, from harmless to worst. The values are what JSON carries."""
 
     UP = "goes on"
     DOWN = "is down until it is repaired"
@@ -24,20 +25,31 @@ class Outcome(StrEnum):
 
     @property
     def rank(self) -> int:
-        """0 is good."""
-        return list(Outcome).index(self)
+        """0 is harmless."""
+        return _RANKS[self]
+
+    @property
+    def label(self) -> str:
+        """The words on the screen."""
+        return _LABELS[self]
 
 
-def outcomes(plant: Plant, failed: frozenset[Component]) -> Mapping[str, Outcome]:
-    """Service -> what becomes of it."""
+_RANKS = {impact: rank for rank, impact in enumerate(Impact)}
+_LABELS = {Impact.UP: "no impact", Impact.DOWN: "outage until repaired",
+           Impact.STUCK: "outage that needs manual recovery", Impact.LOST: "data loss",
+           Impact.TWICE: "split-brain"}
+
+
+def outcomes(plant: Plant, failed: frozenset[Component]) -> Mapping[str, Impact]:
+    """The impact on each service, by name."""
     state = _State(plant, failed)
-    found: dict[str, Outcome] = {}
-    for service in plant.services:   # what is needed stands before
+    found: dict[str, Impact] = {}
+    for service in plant.services:   # dependencies come first
         own = state.outcome(service)
         below = [found[name] for name in service.needs]
-        worst = max(below, key=lambda outcome: outcome.rank, default=Outcome.UP)
-        if own is Outcome.UP and worst not in (Outcome.UP, Outcome.TWICE):
-            own = Outcome.STUCK if worst in (Outcome.STUCK, Outcome.LOST) else Outcome.DOWN
+        worst = max(below, key=lambda outcome: outcome.rank, default=Impact.UP)
+        if own is Impact.UP and worst not in (Impact.UP, Impact.TWICE):
+            own = Impact.STUCK if worst in (Impact.STUCK, Impact.LOST) else Impact.DOWN
         found[service.name] = own
     return found
 
@@ -46,16 +58,16 @@ class _State:
     def __init__(self, plant: Plant, failed: frozenset[Component]) -> None:
         self._plant = plant
         self._failed = failed
-        self.up = frozenset(node for node in plant.nodes if self._whole(plant.stands_on[node]))
+        self.up = frozenset(node for node in plant.nodes if self._intact(plant.stands_on[node]))
         self._parted = bool(plant.sides) and connection(plant.sides) in failed
 
-    def _whole(self, choices: Iterable[frozenset[Component]]) -> bool:
+    def _intact(self, choices: Iterable[frozenset[Component]]) -> bool:
         return all(choice - self._failed for choice in choices)
 
     def groups(self, networks: tuple[str, ...]) -> list[frozenset[str]]:
-        """The nodes that are up, parted into those that see each other in one of the networks."""
+        """Partition the running nodes into groups that can communicate in any of the networks."""
         reached = [node for node in self._plant.nodes if node in self.up
-                   and any(self._whole(self._plant.reaches.get((node, network), (frozenset(),)))
+                   and any(self._intact(self._plant.reaches.get((node, network), (frozenset(),)))
                            for network in networks)]
         alone = [frozenset((node,)) for node in self.up if node not in reached]
         if not self._parted:
@@ -65,59 +77,75 @@ class _State:
             sides.setdefault(self._plant.sides.get(node, node), set()).add(node)
         return [*map(frozenset, sides.values()), *alone]
 
-    def outcome(self, service: Service) -> Outcome:
+    def outcome(self, service: ModelService) -> Impact:
+        if service.way is Way.REPLICAS:
+            return self._replicas(service)
         if service.copies and all(self._destroyed(node) for node in service.copies):
-            return Outcome.LOST
+            return Impact.LOST
         if service.way is Way.ANY:
-            return Outcome.UP if any(self._serves(node) for node in service.hosts) else Outcome.DOWN
+            serving = any(self._serves(node, service.access) for node in service.hosts)
+            return Impact.UP if serving else Impact.DOWN
         groups = self.groups(service.networks)
         if service.way is Way.HELD:
             holding = [group for group in groups
-                       if any(self._serves(node) for node in group & {*service.hosts})]
-            return Outcome.TWICE if len(holding) > 1 else Outcome.UP if holding else Outcome.DOWN
+                       if any(self._serves(node, service.access) for node in group & {*service.hosts})]
+            return Impact.TWICE if len(holding) > 1 else Impact.UP if holding else Impact.DOWN
         if service.way is Way.ONE and len(service.voters) == 2:   # two_node: each has quorum
             if len(groups) > 1 and not self._plant.fences:
-                return Outcome.TWICE
+                return Impact.TWICE
             return min((self._on_one(service, [group]) for group in groups), key=lambda each: each.rank,
-                       default=Outcome.DOWN)
+                       default=Impact.DOWN)
         quorate = [group for group in groups if 2 * len(group & {*service.voters}) > len(service.voters)]
         if service.way is Way.MAJORITY:
             serving = any(self._serves(node) for group in quorate for node in group & {*service.hosts})
-            return Outcome.UP if serving else Outcome.DOWN
+            return Impact.UP if serving else Impact.DOWN
         return self._on_one(service, quorate)
 
-    def _on_one(self, service: Service, quorate: list[frozenset[str]]) -> Outcome:
-        """Of what Pacemaker runs: the quorate side fences the others first, and only then starts it."""
+    def _replicas(self, service: ModelService) -> Impact:
+        """Placement groups use every combination of failure domains, so nodes in two domains share one."""
+        def domains(nodes: Iterable[str]) -> int:
+            return len({service.domains[node] for node in nodes})
+
+        if domains(filter(self._destroyed, service.hosts)) >= REPLICAS:
+            return Impact.LOST
+        serving = {node for node in service.hosts if self._serves(node, service.access)}
+        lost = min((domains({*service.hosts} - (group & serving)) for group in self.groups(service.networks)),
+                   default=REPLICAS)
+        return Impact.UP if REPLICAS - lost >= MIN_SIZE else Impact.DOWN
+
+    def _on_one(self, service: ModelService, quorate: list[frozenset[str]]) -> Impact:
+        """A Pacemaker resource: the quorate partition fences the other nodes before it starts it."""
         for group in quorate:
             lost = [node for node in service.voters if node not in group]
             if not all(self._fenced(node) for node in lost if node in service.hosts):
-                return Outcome.STUCK
+                return Impact.STUCK
             hosts = group & {*service.hosts}
             serving = [node for node in hosts if self._serves(node)]
             if serving and (len(serving) == len(hosts) or self._moves()):
-                return Outcome.UP   # who reaches nobody gives it up to one who does
+                return Impact.UP   # it leaves a node that has lost its client link
             if hosts:
-                return Outcome.DOWN   # it stays where nobody reaches it
-        return Outcome.DOWN
+                return Impact.DOWN   # it stays on a node that clients cannot reach
+        return Impact.DOWN
 
     def _moves(self) -> bool:
-        """Whether who still serves reaches somebody beside itself."""
+        """Whether a connected node can prove its link, by reaching a peer or the gateway."""
         gateway = self._plant.gateway
-        there = sum(map(self._serves, self.up)) + (gateway is not None and gateway not in self._failed)
+        there = sum(map(self._serves, self.up & self._plant.voters))
+        there += gateway is not None and gateway not in self._failed
         return self._plant.moves and there > 1
 
-    def _serves(self, node: str) -> bool:
-        """Whether clients reach a node that is up."""
-        return node in self.up and self._whole(self._plant.reaches.get((node, "management"), ()))
+    def _serves(self, node: str, networks: tuple[str, ...] = ("management",)) -> bool:
+        """Whether the node is up and reaches all these networks."""
+        return node in self.up and all(self._intact(self._plant.reaches.get((node, network), ()))
+                                       for network in networks)
 
     def _fenced(self, node: str) -> bool:
         return any(self._works(fence) for fence in self._plant.fences if fence.target == node)
 
     def _works(self, fence: Fence) -> bool:
-        """A management processor is without power when its node is; an outlet, when its rack or feed is
-        gone."""
+        """A BMC loses power with its node. A PDU fails only with its rack or power feed."""
         spared = {Hangs.ON_BOARD: ("node",), Hangs.OUTLET: ("node", "supply")}.get(fence.hangs)
-        return spared is None or self._whole(
+        return spared is None or self._intact(
             choice for choice in self._plant.stands_on[fence.target]
             if not any(component.kind in spared for component in choice))
 

@@ -1,1 +1,1 @@
-"""What the documents of a cloud mean: one module per system, pure functions from a ``Cloud`` to its parts."""
+"""Models of the audited systems. Each module has pure functions from a ``Cloud`` to one system's parts."""

@@ -1,4 +1,4 @@
-"""Which server presents which certificate: where it is configured, and what lies there.
+"""The certificates that servers present, and where each is configured.
 
 Sources: HAProxy's configuration manual, ``crt`` and ``crt-base``; rabbitmq.com/docs/ssl; the manuals of
 MariaDB (``ssl_cert``) and of oslo.service (``[ssl] cert_file``).
@@ -22,8 +22,8 @@ from fournines.findings import Place
 
 @dataclass(frozen=True, slots=True)
 class Presented:
-    """``server`` of ``node`` presents the certificate of ``path``, as it is told at ``at``; ``bind`` where it
-    is HAProxy."""
+    """``server`` on ``node`` presents the certificate in ``path``, as configured at ``at``. ``bind`` is set
+    for HAProxy."""
 
     server: str
     node: str

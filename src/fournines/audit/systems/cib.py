@@ -23,7 +23,7 @@ from fournines.audit.systems.resources import (
 
 
 def cluster(file: File, configuration: Configuration, ours: bool) -> Cluster:
-    """What a node's CIB holds."""
+    """The cluster that a node's CIB describes."""
     found = configuration.resources
     first = next((each.line for each in configuration.properties), 0)
     return Cluster(
@@ -81,7 +81,8 @@ def _containers(file: File, configuration: Configuration) -> Iterator[Container]
 
 
 def _named(file: File, configuration: Configuration) -> Iterator[tuple[str, Value]]:
-    """What constraints and levels name: the members of groups and clones stand inside of them."""
+    """The ids that constraints and fencing levels refer to. Members of groups and clones are nested instead.
+    """
     found = configuration.resources
     for location in found.locations:
         yield f"location {location.id}", Value(location.resource, file.at(location.line))

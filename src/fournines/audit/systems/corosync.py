@@ -37,7 +37,7 @@ class Membership:
         return found
 
     def entry(self, section: str, key: str) -> Entry | None:
-        """The last of that key in the sections of that name."""
+        """The last entry with that key in the sections with that name."""
         return next((entry for each in reversed(self.sections(section))
                      if (entry := each.last(key)) is not None), None)
 
@@ -50,7 +50,7 @@ class Membership:
         return int(value) if re.fullmatch(r"[0-9]{1,12}", value) else default
 
     def at(self, section: str, key: str = "") -> Place:
-        """The place of a setting, else of its section, else the file."""
+        """The place of a setting, or else of its section, or else of the file."""
         entry = self.entry(section, key)
         if entry is not None:
             return self.file.at(entry.line)
@@ -63,7 +63,7 @@ class Membership:
 
     @property
     def links(self) -> int:
-        """How many carry heartbeats."""
+        """The number of links that carry heartbeats."""
         rings = max((len({entry.key for entry in node.entries if re.fullmatch("ring[0-7]_addr", entry.key)})
                      for node in self.nodes), default=0)
         return max(rings, len(self.sections("totem", "interface")), 1)
@@ -74,14 +74,14 @@ class Membership:
 
     @property
     def transport(self) -> str:
-        """As set; of Corosync 3, knet is the default, and with interface sections alone udp is what was
-        meant."""
+        """The configured transport. The default is knet, as in Corosync 3, or udp if the file has only
+        interface sections."""
         meant = "udp" if self.sections("totem", "interface") and not self.nodes else "knet"
         return self.value("totem", "transport", meant)
 
     @property
     def token_ms(self) -> int:
-        """How long without the token before a loss is declared, with what each node beyond two adds."""
+        """The effective token timeout, including token_coefficient for each node beyond two."""
         more = max(0, len(self.nodes) - 2) * self.number("totem", "token_coefficient", DEFAULT_COEFFICIENT_MS)
         return self.number("totem", "token", DEFAULT_TOKEN_MS) + more
 
@@ -96,5 +96,5 @@ class Membership:
 
 @lru_cache(maxsize=1)
 def memberships(cloud: Cloud) -> tuple[Membership, ...]:
-    """That of each corosync.conf."""
+    """The membership of each corosync.conf."""
     return tuple(Membership(file, document) for file, document in cloud.documents(corosync.Document))

@@ -1,6 +1,6 @@
-"""DRBD: each resource with what it takes over from the common section.
+"""DRBD: each resource, with the settings that it inherits from the common section.
 
-Source: drbd.conf(5) of 8.4 and 9. A node's files are read as one, as /usr/share/drbd's drbd.conf includes
+Source: drbd.conf(5) of 8.4 and 9. A node's files are read together, as /usr/share/drbd's drbd.conf includes
 them.
 """
 
@@ -18,7 +18,7 @@ from fournines.findings import Place
 
 @dataclass(frozen=True, slots=True)
 class Setting:
-    """The words of a statement behind its keyword, as one text, and where it stands."""
+    """The words after a statement's keyword, joined, and their place."""
 
     value: str
     at: Place
@@ -30,7 +30,7 @@ class Setting:
 
 @dataclass(frozen=True, slots=True)
 class Host:
-    """``on NAME``: the addresses that it gives, as ADDRESS:PORT."""
+    """An ``on NAME`` section with its addresses, as ADDRESS:PORT."""
 
     name: str
     addresses: tuple[Setting, ...]
@@ -39,8 +39,7 @@ class Host:
 
 @dataclass(frozen=True, slots=True)
 class Resource:
-    """A resource of one node's files. ``parts``: its sections and then the common ones, each with its
-    file."""
+    """A resource on one node. ``parts`` are its sections and then the common ones, each with its file."""
 
     node: str
     name: str
@@ -49,7 +48,8 @@ class Resource:
     at: Place
 
     def setting(self, section: str, key: str) -> Setting | None:
-        """``section { key ...; }`` of the resource, else of the common section; "" is outside of sections."""
+        """``section { key ...; }`` of the resource, or else of the common section. An empty name means the
+        top level."""
         for file, part in self.parts:
             places = [part] if not section else list(part.all(section))
             for inner in reversed(places):
@@ -59,24 +59,24 @@ class Resource:
         return None
 
     def net(self, key: str) -> Setting | None:
-        """An option of ``net``, which DRBD 8 has for some outside of sections or in ``syncer``."""
+        """A ``net`` option. DRBD 8 has some of them at the top level or in ``syncer``."""
         return self.setting("net", key) or self.setting("", key) or self.setting("syncer", key)
 
     @property
     def fencing(self) -> Setting | None:
-        """The fencing policy: of ``net`` since DRBD 9, of ``disk`` before."""
+        """The fencing policy, which is in ``net`` since DRBD 9 and in ``disk`` before."""
         return self.setting("net", "fencing") or self.setting("disk", "fencing")
 
     @property
     def new(self) -> bool:
-        """Whether it can only be of DRBD 9."""
+        """Whether it uses syntax that only DRBD 9 has."""
         return any(part.all("connection") or part.all("connection-mesh") for _, part in self.parts) or any(
             inner.last("node-id") for _, part in self.parts for inner in part.all("on"))
 
 
 @lru_cache(maxsize=1)
 def resources(cloud: Cloud) -> tuple[Resource, ...]:
-    """Each resource once: all nodes have the same files."""
+    """Each resource once, because all nodes have the same files."""
     found: dict[Section, Resource] = {}
     by_node: dict[str, list[tuple[File, drbd.Document]]] = {}
     for file, document in cloud.documents(drbd.Document):

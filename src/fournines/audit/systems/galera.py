@@ -20,17 +20,17 @@ from fournines.findings import Place
 
 _SERVER_GROUPS = re.compile(r"(?:mysqld|server|mariadb|mariadbd|galera)(?:-[0-9.]+)?")
 _MAIN_FILES = (
-    ("/etc/kolla/mariadb/galera.cnf",),   # my.cnf of Kolla's container; that of the host is for clients
+    ("/etc/kolla/mariadb/galera.cnf",),   # my.cnf of Kolla's container; the host's is for clients
     ("/etc/my.cnf", "/etc/mysql/my.cnf"),
     ("/etc/mysql/mariadb.cnf",),   # Debian's my.cnf is a link to it; a copy may lack the link
 )
-"""Where the server begins to read: with the files of the first line of which one is there."""
+"""The server's top-level option files. The first group with an existing file applies."""
 _DEEPEST_INCLUDE = 10
 
 
 @dataclass(frozen=True, slots=True)
 class Option:
-    """``name = value`` and where; ``name`` with underscores, ``value`` empty for one that stands alone."""
+    """``name = value`` and its place. ``name`` has underscores, and ``value`` is empty for a bare option."""
 
     name: str
     value: str
@@ -44,7 +44,7 @@ class Option:
 
 @dataclass(frozen=True, slots=True)
 class MissingInclude:
-    """A file or directory that is included and was not among those audited."""
+    """An included file or directory that was not among the audited files."""
 
     path: str
     at: Place
@@ -52,9 +52,10 @@ class MissingInclude:
 
 @dataclass(frozen=True, slots=True)
 class Server:
-    """The database server of one node: every option that it reads, in order.
+    """The database server of one node, with every option that it reads, in order.
 
-    ``stray`` are options before any [group], which stop it; ``missing`` what it includes and is not here.
+    ``stray`` are options before any [group], which keep it from starting. ``missing`` are includes that were
+    not audited.
     """
 
     node: str
@@ -64,22 +65,22 @@ class Server:
     at: Place
 
     def option(self, *names: str) -> Option | None:
-        """The last of these names, which is the one that holds."""
+        """The effective option, which is the last one with any of these names."""
         return next((option for option in reversed(self.options) if option.name in names), None)
 
     @property
     def clustered(self) -> bool:
-        """Whether anything says that this is to be a member of a Galera cluster."""
+        """Whether any option marks it as a member of a Galera cluster."""
         return any(option.name.startswith("wsrep_") for option in (*self.options, *self.stray))
 
     @property
     def whole(self) -> bool:
-        """Whether everything the server reads is here, so that an option that is nowhere is not set."""
+        """Whether all of the server's files were read, so that an absent option is known to be unset."""
         return not self.missing
 
     @property
     def is_percona(self) -> bool:
-        """Whether it is Percona XtraDB Cluster: its defaults are others than MariaDB's."""
+        """Whether it is Percona XtraDB Cluster, whose defaults differ from MariaDB's."""
         return any(option.name.startswith("pxc_") or re.search(r"/galera[34]/|percona", option.value)
                    for option in self.options)
 
@@ -116,14 +117,14 @@ def servers(cloud: Cloud) -> tuple[Server, ...]:
 
 
 def serves(document: object) -> bool:
-    """Whether a file has options for the server in it: hosts of mere clients have a my.cnf, too."""
+    """Whether a file has server options. Hosts with only clients have a my.cnf too."""
     return (isinstance(document, ini.Document) and document.dialect is Dialect.MY_CNF
             and any(_SERVER_GROUPS.fullmatch(section.name) is not None and any(
                 not entry.key.startswith("!") for entry in section.entries) for section in document.sections))
 
 
 def duration_s(text: str) -> float | None:
-    """Galera's ISO 8601 durations, PT1M30.5S; None for anything else."""
+    """Parse one of Galera's ISO 8601 durations, such as PT1M30.5S. None if invalid."""
     match = re.fullmatch(r"P(?:([0-9]+)D)?T(?:([0-9]+)H)?(?:([0-9]+)M)?(?:([0-9.]+)S)?", text)
     if match is None:
         return None
@@ -145,7 +146,7 @@ def _server(node: str, files: dict[str, tuple[File, ini.Document]]) -> Server:
 
 
 class _Reader:
-    """Reads files as the server does: an included one at the place of its include, to a depth of ten."""
+    """Reads files as the server does: includes in place, to a depth of ten."""
 
     def __init__(self, files: Mapping[str, tuple[File, ini.Document]]) -> None:
         self.options: list[Option] = []
@@ -153,7 +154,7 @@ class _Reader:
         self.missing: list[MissingInclude] = []
         self.group: Place | None = None   # of the first group that the server reads
         self._files = files
-        self._seen: set[str] = set()   # the server would read a file again, to the same end
+        self._seen: set[str] = set()   # the server would read a file again, with the same result
 
     def read(self, path: str, depth: int) -> None:
         if path in self._seen or depth > _DEEPEST_INCLUDE:

@@ -1,20 +1,20 @@
-"""The goal that timers are held against: that of the cluster file or of the operator, else one of ours."""
+"""The recovery target that timers are compared with: the stated one, or a default."""
 
 from __future__ import annotations
 
 from fournines.audit.cloud import Cloud, Goal
 
 DEFAULT = Goal(30.0, "")
-"""How long clients may notice a single failure. A goal of ours: operators who state none rarely mean more."""
+"""The default recovery target. Operators who state none rarely accept a longer gap."""
 
 
 def goal(cloud: Cloud) -> Goal:
-    """The stated goal, or ours."""
+    """The stated recovery target, or the default."""
     return cloud.goal or DEFAULT
 
 
 def detection_s(cloud: Cloud) -> float:
-    """How long a failure may go unnoticed by one timer: half of our goal, or as long as a stated one that is
-    longer. A stated one is held against whole chains, too, in which detection may have more than half.
-    """
+    """The longest detection time that one timer may have: half of the default target, or the stated target if
+    that is longer. Whole chains are checked against a stated target too, and detection may take more than
+    half of it."""
     return max(cloud.goal.seconds if cloud.goal else 0.0, DEFAULT.seconds / 2)

@@ -1,6 +1,6 @@
-"""HAProxy: proxies with what they inherit, their binds and servers, and which service each balances.
+"""HAProxy: proxies with their inherited settings, binds and servers, and the service that each balances.
 
-Source of what is inherited and of defaults: HAProxy's configuration manual, sections 2.5, 4 and 5.
+Source for inheritance and defaults: HAProxy's configuration manual, sections 2.5, 4 and 5.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ class Setting:
 
 @dataclass(frozen=True, slots=True)
 class Bind:
-    """An address and port that a proxy listens on; ``address`` is ``*`` for all of the host's, or a name."""
+    """An address and port that a proxy listens on. ``address`` may be a name, or ``*`` for all addresses."""
 
     address: str
     port: int | None
@@ -115,7 +115,8 @@ class Proxy:
     inherited: Settings
 
     def setting(self, *words: str) -> Setting | None:
-        """The line that holds and begins with these words: the last of its own, else the last inherited."""
+        """The effective line that starts with these words: the proxy's last, or else the last inherited one.
+        """
         return self.own.last(*words) or self.inherited.last(*words)
 
     def milliseconds(self, timeout: str) -> int | None:
@@ -135,7 +136,7 @@ class Proxy:
 
     @property
     def answers_itself(self) -> bool:
-        """Whether no connection goes on from here: statistics, answers that are written in the file."""
+        """Whether HAProxy answers without a server, as for statistics or fixed responses."""
         goes_on = self.servers or any(settings.last(word) for settings in (self.own, self.inherited)
                                       for word in ("default_backend", "use_backend"))
         return not goes_on and any(self.own.last(*words) for words in _ANSWERS)
@@ -146,7 +147,7 @@ class Proxy:
 
     @cached_property
     def health_check(self) -> Setting | None:
-        """The ``option`` that says what a health check sends; None for a bare connection."""
+        """The ``option`` that defines the health check, or None for a plain TCP check."""
         return next((setting for settings in (self.own, self.inherited)
                      for setting in reversed(tuple(settings.of("option")))
                      if len(setting.words) > 1 and setting.words[1] in _HEALTH_CHECKS), None)
@@ -171,7 +172,7 @@ class Balancer:
         return fronts
 
     def fronts(self, backend: Proxy) -> Sequence[Proxy]:
-        """The proxies through which connections come to this one: itself for a ``listen``."""
+        """The frontends that lead to this proxy. For a ``listen``, the proxy itself."""
         return (backend,) if backend.kind == "listen" else self._fronts.get(backend.name, ())
 
     @cached_property
@@ -179,7 +180,7 @@ class Balancer:
         return any("%[" in name for name in self._fronts)
 
     def is_unused(self, proxy: Proxy) -> bool:
-        """Whether no request comes to it: a backend that no frontend names, where none computes a name."""
+        """Whether it is a backend that no frontend names. False if any frontend computes backend names."""
         return proxy.kind == "backend" and not self._computes_names and not self.fronts(proxy)
 
     @cached_property
@@ -256,7 +257,7 @@ def _balancer(node: str, files: list[tuple[File, haproxy.Document]]) -> Balancer
                           for words, number in zip(section.lines, section.numbers, strict=True))
             nameless = section.kind == "defaults" and section.arguments[:1] == ("from",)
             name, _, base_name = (*("",) * nameless, *section.arguments, "", "", "")[:3]
-            base = named.get(base_name) if base_name else None   # each defaults section begins anew
+            base = named.get(base_name) if base_name else None   # each defaults section starts from scratch
             if section.kind == "global":
                 globals_ += lines
             elif section.kind == "defaults":
@@ -274,14 +275,13 @@ _UNITS_MS = {"us": 0.001, "ms": 1.0, "s": 1000.0, "m": 60_000.0, "h": 3_600_000.
 
 @lru_cache(maxsize=1024)
 def milliseconds(text: str) -> int | None:
-    """A duration as HAProxy writes it, milliseconds without a unit; None for what is none."""
+    """Parse an HAProxy duration, which is in milliseconds without a unit. None if invalid."""
     match = re.fullmatch(r"([0-9]{1,12})(us|ms|s|m|h|d)?", text)
     return int(int(match[1]) * _UNITS_MS[match[2] or "ms"]) if match else None
 
 
 def _endpoint(text: str) -> tuple[str, int | None]:
-    """``10.0.0.1:80``, ``[::1]:80``, ``*:80``, ``:80``, ``ipv4@db1:3306``; the port None where there is
-    none."""
+    """Parse ``10.0.0.1:80``, ``[::1]:80``, ``*:80``, ``:80`` or ``ipv4@db1:3306``. The port may be None."""
     address = text.rpartition("@")[2]
     host, colon, port = address.rpartition(":")
     if not colon or not re.fullmatch(r"[0-9]{1,5}", port):
@@ -293,7 +293,7 @@ def _endpoint(text: str) -> tuple[str, int | None]:
 def _binds(setting: Setting) -> Iterator[Bind]:
     for part in setting.words[1].split(","):
         if part.startswith(("/", "unix@", "abns@", "fd@", "sockpair@", "quic4@", "quic6@")):
-            continue   # no port of TCP
+            continue   # not a TCP port
         address, port = _endpoint(part)
         yield Bind(address, port, setting.words[2:], setting.at)
 

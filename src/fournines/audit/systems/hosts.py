@@ -1,6 +1,6 @@
-"""What a node itself is set to: memcached's command line, and the kernel's settings.
+"""Per-node settings: memcached's command line and the kernel's sysctl values.
 
-Sources: memcached(1); sysctl.d(5), where of the files the last in order of their names holds.
+Sources: memcached(1); sysctl.d(5), by which the last file in name order wins.
 """
 
 from __future__ import annotations
@@ -18,8 +18,7 @@ from fournines.findings import Place
 
 @dataclass(frozen=True, slots=True)
 class Cache:
-    """The memcached of one node: its options with their places, and whether everything that sets them is
-    here."""
+    """The memcached of one node: its options with their places, and whether all their sources were read."""
 
     node: str
     options: tuple[tuple[memcached.Option, Place], ...]
@@ -32,7 +31,7 @@ class Cache:
 
 @lru_cache(maxsize=1)
 def caches(cloud: Cloud) -> tuple[Cache, ...]:
-    """The memcached of each node: of a unit's command where a drop-in sets one, else of memcached.conf."""
+    """The memcached of each node, from a drop-in's ExecStart if there is one, or else from memcached.conf."""
     found: dict[str, Cache] = {}
     for file, document in cloud.documents(memcached.Document):
         options = tuple((option, file.at(option.line)) for option in document.options)
@@ -57,7 +56,7 @@ def _of_unit(file: File, unit: systemd.Document) -> Iterator[tuple[memcached.Opt
                     yield from ((option, file.at(entry.line))
                                 for option in memcached.of_words(words[1:], entry.line))
             except (ValueError, Unparsable):
-                continue   # systemd's quoting is its own; what cannot be split is not judged
+                continue   # systemd has its own quoting rules; a line that cannot be split is not evaluated
 
 
 @lru_cache(maxsize=1)

@@ -13,7 +13,7 @@ from functools import lru_cache
 from fournines.artifacts import keepalived
 from fournines.artifacts.keepalived import Block, Item, Line
 from fournines.audit.cloud import Cloud, File
-from fournines.audit.systems.keepalived_in_force import in_force
+from fournines.audit.systems.keepalived_expansion import in_force
 from fournines.findings import Place
 
 DEFAULT_PRIORITY = 100
@@ -22,7 +22,7 @@ LONGEST_PASSWORD = 8
 
 @dataclass(frozen=True, slots=True)
 class Setting:
-    """A line or a block: its words and place; the inner lines of a block, each as words."""
+    """A line or a block, with its words and place. A block also has the words of its inner lines."""
 
     words: tuple[str, ...]
     at: Place
@@ -30,7 +30,7 @@ class Setting:
 
     @property
     def value(self) -> str:
-        """The word after the keyword; empty where there is none."""
+        """The word after the keyword, or an empty string."""
         return self.words[1] if len(self.words) > 1 else ""
 
 
@@ -45,7 +45,7 @@ class Instance:
     at: Place
 
     def setting(self, keyword: str) -> Setting | None:
-        """The last of that keyword."""
+        """The last setting with that keyword."""
         return next((setting for setting in reversed(self.settings) if setting.words[0] == keyword), None)
 
     def value(self, keyword: str, default: str = "") -> str:
@@ -63,7 +63,7 @@ class Instance:
 
     @property
     def moved(self) -> tuple[str, ...]:
-        """All VIPs: also those that adverts leave out, be they too many or of the other family."""
+        """All VIPs, including those in virtual_ipaddress_excluded."""
         return self.addresses + self._addresses("virtual_ipaddress_excluded")
 
     def _addresses(self, keyword: str) -> tuple[str, ...]:
@@ -82,18 +82,19 @@ class Instance:
 
     @property
     def preempts(self) -> bool:
-        """Whether it takes over from a lower priority; nopreempt is ignored where it begins as MASTER."""
+        """Whether it takes over from a lower priority. nopreempt is ignored if its initial state is MASTER.
+        """
         return self.setting("nopreempt") is None or self.value("state").upper() == "MASTER"
 
     def place(self, keyword: str) -> Place:
-        """That of a setting, else that of the instance."""
+        """The place of a setting, or else of the instance."""
         setting = self.setting(keyword)
         return setting.at if setting is not None else self.at
 
 
 @dataclass(frozen=True, slots=True)
 class Router:
-    """The Keepalived of one node. ``blocks`` are all that are no vrrp_instance."""
+    """The Keepalived of one node. ``blocks`` are all blocks other than vrrp_instance."""
 
     node: str
     instances: tuple[Instance, ...]
@@ -108,7 +109,7 @@ class Router:
 
     @property
     def version(self) -> int:
-        """Of VRRP, for instances that do not say."""
+        """The VRRP version for instances that set none."""
         defaults = self.block("global_defs")
         return int(defaults.number("vrrp_version", 2)) if defaults else 2
 
@@ -129,7 +130,7 @@ def instances(cloud: Cloud) -> Iterator[Instance]:
 
 
 def groups(cloud: Cloud) -> tuple[tuple[Instance, ...], ...]:
-    """The instances of several nodes that carry the same VIPs: the peers of one another."""
+    """Groups of peers: the instances on different nodes that carry the same VIPs."""
     by_addresses: dict[tuple[str, ...], dict[str, Instance]] = {}
     for instance in instances(cloud):
         if instance.addresses:

@@ -16,7 +16,7 @@ from fournines.audit.systems.resources import Cluster, Primitive
 
 @lru_cache(maxsize=1)
 def clusters(cloud: Cloud) -> tuple[Cluster, ...]:
-    """Each configuration once: all nodes of a cluster have the same."""
+    """Each configuration once, because all nodes of a cluster have the same."""
     ours = {file.node for file in cloud.files if file.path.startswith("/etc/fournines/")}
     seen: list[Configuration | list[crm.Document]] = []
     found: list[Cluster] = []
@@ -39,7 +39,7 @@ def clusters(cloud: Cloud) -> tuple[Cluster, ...]:
 
 @lru_cache(maxsize=1)
 def addresses(cloud: Cloud) -> Mapping[str, tuple[Cluster, Primitive]]:
-    """Every address that Pacemaker moves, with the resource that does."""
+    """Every VIP that Pacemaker manages, with its resource."""
     found: dict[str, tuple[Cluster, Primitive]] = {}
     for cluster in clusters(cloud):
         for each in cluster.of_type("IPaddr2", "IPaddr"):
@@ -57,5 +57,5 @@ def runs_once(cloud: Cloud, *types: str) -> bool:
 
 @lru_cache(maxsize=1)
 def moving(cloud: Cloud) -> frozenset[str]:
-    """Every address that moves between nodes, whether Keepalived moves it or Pacemaker."""
+    """Every VIP, whether Keepalived or Pacemaker manages it."""
     return vips(cloud) | addresses(cloud).keys()

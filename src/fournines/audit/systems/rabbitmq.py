@@ -28,7 +28,7 @@ _CLASSIC = {
 
 @dataclass(frozen=True, slots=True)
 class Setting:
-    """A name, its value as text, and where it stands."""
+    """A name, its value as text, and its place."""
 
     name: str
     value: str
@@ -37,7 +37,7 @@ class Setting:
 
 @dataclass(frozen=True, slots=True)
 class Broker:
-    """What is configured for the broker of one node; ``policies`` of its definitions, with the file's
+    """The broker configuration of one node. ``policies`` come from its definitions, each with the file's
     place."""
 
     node: str
@@ -47,16 +47,16 @@ class Broker:
     at: Place
 
     def setting(self, name: str) -> Setting | None:
-        """The last of that name."""
+        """The last setting with that name."""
         return next((setting for setting in reversed(self.settings) if setting.name == name), None)
 
     def starting(self, prefix: str) -> tuple[Setting, ...]:
-        """Those whose names begin so."""
+        """The settings whose names have this prefix."""
         return tuple(setting for setting in self.settings if setting.name.startswith(prefix))
 
     @property
     def peers(self) -> tuple[Setting, ...]:
-        """The brokers that it forms a cluster with, by its configuration: each once."""
+        """The configured cluster peers, without duplicates."""
         listed = (*self.starting("cluster_formation.classic_config.nodes."), *self.starting("cluster_nodes."))
         return tuple({setting.value: setting for setting in listed}.values())
 
@@ -115,12 +115,11 @@ def _pairs(term: erlang.Term) -> Iterator[tuple[str, erlang.Term, int]]:
 
 
 def _user_timeout_ms(options: erlang.Term) -> int | None:
-    """TCP_USER_TIMEOUT among socket options, ``{raw, 6, 18, <<milliseconds>>}``, as a little-endian machine
-    reads it."""
+    """TCP_USER_TIMEOUT from the socket option ``{raw, 6, 18, <<milliseconds>>}``, read as little-endian."""
     for option in options.items if isinstance(options, erlang.List) else ():
         if isinstance(option, erlang.Tuple) and option.items[:3] == (Atom("raw"), 6, 18):
             (value,) = option.items[3:] or (b"",)
-            if isinstance(value, bytes) and len(value) >= 4:   # of more the kernel reads the first
+            if isinstance(value, bytes) and len(value) >= 4:   # the kernel ignores any further bytes
                 return int.from_bytes(value[:4], "little")
     return None
 

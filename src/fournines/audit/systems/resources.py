@@ -22,7 +22,7 @@ UNPROMOTED = frozenset(("Unpromoted", "Slave"))
 
 @dataclass(frozen=True, slots=True)
 class Value:
-    """A word, and where it stands."""
+    """A word and its place."""
 
     text: str
     at: Place
@@ -40,8 +40,8 @@ Values = Mapping[str, Value]
 
 
 def seconds(value: Value | None, default_s: float = 0.0) -> float:
-    """A duration (``30``, ``30s``, ``2min``), the longest of those for nodes (``node1:5s;node2:2s``); the
-    default where it is none."""
+    """Parse a duration (``30``, ``30s``, ``2min``). For per-node values (``node1:5s;node2:2s``) return the
+    longest. Return the default if it is invalid."""
     if value and ":" in value.text:
         return max(seconds(replace(value, text=each.rpartition(":")[2]), default_s)
                    for each in re.split(r"[;\s]+", value.text.strip("; \t")))
@@ -96,12 +96,12 @@ class Primitive:
         return next((self.parameters[name] for name in names if name in self.parameters), None)
 
     def operation(self, name: str, roles: Iterable[str] = ("",)) -> Operation | None:
-        """The first of that name in one of the roles."""
+        """The first operation with that name in one of the roles."""
         return next((each for each in self.operations if each.name == name and each.role in roles), None)
 
     @property
     def monitors(self) -> tuple[Operation, ...]:
-        """Those that recur."""
+        """The recurring monitors."""
         return tuple(each for each in self.operations if each.name == "monitor" and each.interval_s > 0)
 
 
@@ -128,7 +128,7 @@ class Container:
 
 @dataclass(frozen=True, slots=True)
 class Location:
-    """``resource`` with ``score`` on ``node``; ``ruled`` where a rule (a date, for one) decides."""
+    """A location constraint. ``ruled`` is true if a rule, such as a date, decides."""
 
     id: str
     resource: str
@@ -140,8 +140,8 @@ class Location:
 
 @dataclass(frozen=True, slots=True)
 class Colocation:
-    """``resource`` where ``with_resource`` is, each perhaps in a role; of sets one for each two
-    neighbours."""
+    """A colocation of ``resource`` with ``with_resource``, each with an optional role. A resource set gives
+    one per adjacent pair."""
 
     id: str
     score: str
@@ -158,7 +158,8 @@ class Colocation:
 
 @dataclass(frozen=True, slots=True)
 class Order:
-    """``first`` (its action) before ``then`` (its action); of sets one for each two neighbours."""
+    """An order of ``first`` before ``then``, each with its action. A resource set gives one per adjacent
+    pair."""
 
     id: str
     kind: str
@@ -171,7 +172,7 @@ class Order:
 
 @dataclass(frozen=True, slots=True)
 class Level:
-    """Devices that fence ``target`` together, after those of the levels before."""
+    """Devices that fence ``target`` together, if the earlier levels fail."""
 
     target: str
     devices: tuple[Value, ...]
@@ -180,8 +181,7 @@ class Level:
 
 @dataclass(frozen=True, eq=False)
 class Cluster:
-    """A configuration of Pacemaker, as one node has it. ``at`` is where its properties stand, else the
-    file."""
+    """Pacemaker's configuration on one node. ``at`` is the place of its properties, or else the file."""
 
     node: str
     at: Place
@@ -197,12 +197,11 @@ class Cluster:
     nodes: tuple[str, ...] = ()
     standby: tuple[Value, ...] = ()
     named: tuple[tuple[str, Value], ...] = ()
-    """(what names it, the resource that is named): references that must lead to something."""
+    """(referrer, resource id) for each reference that must resolve."""
     ours: bool = False
-    """Whether Fournines made it: the agents of OpenStack are then its own, and not those known by these
-    names."""
+    """Whether Fournines generated it. Its ocf:openstack agents are then Fournines' own, not upstream's."""
     ids: tuple[Value, ...] = ()
-    """Every id that is given, of whatever kind, as often as it is given."""
+    """Every defined id of any kind, including duplicates."""
 
     @cached_property
     def resources(self) -> Mapping[str, Primitive]:
@@ -242,7 +241,7 @@ class Cluster:
 
     @cached_property
     def _neighbours(self) -> Mapping[str, frozenset[str]]:
-        """Resource -> those that must be where it is: of its group, and by colocations."""
+        """For each resource, those that its group or a colocation puts on the same node."""
         near: dict[str, set[str]] = {}
         groups = [each for each in self.containers if each.kind == "group"]
         for group in groups:
@@ -258,7 +257,7 @@ class Cluster:
         return {name: frozenset(found) for name, found in near.items()}
 
     def beside(self, id: str) -> frozenset[str]:
-        """Everything that must be on the node that a resource is on, with what is inside of it."""
+        """Everything that must run on the same node as a resource, including the members of containers."""
         found: set[str] = set()
         waiting = [id, *(each.id for each in self.around(id))]
         while waiting:
@@ -269,7 +268,7 @@ class Cluster:
         return frozenset(inner for name in found for inner in self.inside(name))
 
     def option(self, primitive: Primitive, name: str) -> Value | None:
-        """A meta attribute of a resource: its own, else that of what it is in, else the default of all."""
+        """A resource's meta attribute: its own, or else its container's, or else from rsc_defaults."""
         for meta in (primitive.meta, *(each.meta for each in self.around(primitive.id)),
                      self.resource_defaults):
             if name in meta:
@@ -277,7 +276,7 @@ class Cluster:
         return None
 
     def timeout_s(self, operation: Operation | None) -> float:
-        """How long an operation may take; that of one that is not set, too."""
+        """The effective timeout of an operation, even of one that is not configured."""
         default_s = seconds(self.operation_defaults.get("timeout"), DEFAULT_TIMEOUT_S)
         return seconds(operation.settings.get("timeout"), default_s) if operation else default_s
 
@@ -291,7 +290,7 @@ class Cluster:
         return self.setting("stonith-enabled", "fencing-enabled")
 
     def knowledge(self, primitive: Primitive) -> Agent | None:
-        """What is known of a resource's agent."""
+        """The meta-data of a resource's agent, if known."""
         return None if self.ours and primitive.agent.startswith("ocf:openstack:") else agent(primitive.agent)
 
     def of_type(self, *types: str) -> Iterator[Primitive]:

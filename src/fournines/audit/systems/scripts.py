@@ -1,4 +1,4 @@
-"""What administrators' scripts do: the commands of each, and where they say how clusters are formed."""
+"""Administrators' scripts: their commands, and how they form clusters."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ _ADDRESS = re.compile(r"wsrep[-_]cluster[-_]address=[\"']?gcomm://([^\s\"'?]*)")
 
 
 def galera_starts(cloud: Cloud) -> Iterator[tuple[Place, Command, tuple[str, ...]]]:
-    """Each command that starts a database with a wsrep_cluster_address, and the members that this names."""
+    """Each command that starts a database with a wsrep_cluster_address, with the members in that address."""
     for script in scripts(cloud):
         for command in script.commands:
             for word in command.words[1:] if command.name not in ("mysql", "mariadb", "echo") else ():

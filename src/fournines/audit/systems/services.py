@@ -33,7 +33,7 @@ SHARED_PORTS: Mapping[int | None, tuple[str, ...]] = {
 
 
 def is_on(option: Option | None) -> bool:
-    """Whether it is set, to a word that oslo.config takes for true."""
+    """Whether it is set to a word that oslo.config reads as true."""
     return option is not None and option.value.lower() in ("true", "1", "yes", "on")
 
 
@@ -44,7 +44,7 @@ def service_on(port: int | None) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Option:
-    """``[section] name = value`` and where; ``name`` with underscores."""
+    """``[section] name = value`` and its place. ``name`` has underscores."""
 
     section: str
     name: str
@@ -53,7 +53,7 @@ class Option:
 
 
 @dataclass(frozen=True, slots=True)
-class Service:
+class Daemon:
     """A daemon's main file with what its NAME.conf.d adds."""
 
     node: str
@@ -71,12 +71,12 @@ class Service:
         return project_of(self.file.path)
 
     def option(self, section: str, name: str) -> Option | None:
-        """The one that holds."""
+        """The effective option."""
         return next((option for option in reversed(self.options)
                      if option.section == section and option.name == name), None)
 
     def number(self, section: str, name: str, default: float) -> float:
-        """An option's number; the default where it is not set, or is none."""
+        """An option as a number, or the default if it is unset or invalid."""
         option = self.option(section, name)
         return default if option is None else _number(option.value, default)
 
@@ -90,8 +90,8 @@ def _number(text: str, default: float) -> float:
 
 
 @lru_cache(maxsize=1)
-def services(cloud: Cloud) -> tuple[Service, ...]:
-    """Every daemon whose file is there."""
+def services(cloud: Cloud) -> tuple[Daemon, ...]:
+    """Every daemon whose file was read."""
     files = [(file, document) for file, document in cloud.documents(ini.Document)
              if document.dialect is Dialect.OSLO]
     added: dict[tuple[str, str], list[Option]] = {}
@@ -100,7 +100,7 @@ def services(cloud: Cloud) -> tuple[Service, ...]:
         if directory.endswith(".conf.d"):
             added.setdefault((file.node, directory.removesuffix(".d")), []).extend(_options(file, document))
     return tuple(
-        Service(file.node, file, (*_options(file, document), *added.get((file.node, file.path), ())))
+        Daemon(file.node, file, (*_options(file, document), *added.get((file.node, file.path), ())))
         for file, document in files if not file.path.rpartition("/")[0].endswith(".conf.d"))
 
 
@@ -111,13 +111,13 @@ def _options(file: File, document: ini.Document) -> Iterator[Option]:
 
 
 def are_addresses(hosts: Iterable[str]) -> bool:
-    """Whether all are addresses: those and names may mean the same machines."""
+    """Whether all are IP addresses. An address and a name may mean the same host."""
     return all(re.fullmatch(r"[0-9.]+|[0-9A-Fa-f]*:[0-9A-Fa-f:.]*", host) for host in hosts)
 
 
 @dataclass(frozen=True, slots=True)
 class Endpoint:
-    """A host and port that clients connect to; the port None where the URL leaves it out."""
+    """A host and port that clients connect to. The port is None if the URL has none."""
 
     host: str
     port: int | None
@@ -127,8 +127,7 @@ _URL = re.compile(r"(?P<scheme>[a-z][a-z0-9+.-]*)://(?P<hosts>[^/?]*)", re.IGNOR
 
 
 def url_endpoints(url: str) -> tuple[Endpoint, ...]:
-    """The hosts of a URL, of which oslo.messaging's may have several; none where ``url`` is no URL of
-    hosts."""
+    """The hosts of a URL; an oslo.messaging URL may have several. Empty if ``url`` names no host."""
     match = _URL.match(url.strip())
     if match is None or "$" in match["hosts"]:
         return ()
@@ -142,7 +141,8 @@ def listed_endpoints(text: str) -> tuple[Endpoint, ...]:
 
 
 def endpoint(text: str) -> Endpoint:
-    """``host:port``, ``[address]:port``, or either without a port; one of IPv6 without brackets has none."""
+    """Parse ``host:port`` or ``[address]:port``. The port is optional, and an IPv6 address without brackets
+    has none."""
     match = re.fullmatch(r"(?:\[([^\]]*)\]|([^:]*))(?::([0-9]{1,5}))?", text)
     if match is None:
         return Endpoint(text, None)
@@ -158,8 +158,8 @@ def has_password(url: str) -> str | None:
 BROKER_SECTIONS = ("DEFAULT", "oslo_messaging_rabbit", "oslo_messaging_notifications")
 
 
-def brokers_of(service: Service) -> tuple[Option, tuple[Endpoint, ...]] | None:
-    """The option that says where the broker is, and the brokers; None where the service names none."""
+def brokers_of(service: Daemon) -> tuple[Option, tuple[Endpoint, ...]] | None:
+    """The option that names the brokers, with the brokers. None if the service has no such option."""
     for section, name in (("DEFAULT", "transport_url"), ("oslo_messaging_notifications", "transport_url")):
         option = service.option(section, name)
         if option is not None and (found := url_endpoints(option.value)):
@@ -174,8 +174,8 @@ DATABASE_OPTIONS = (("database", "connection"), ("api_database", "connection"), 
                     ("database", "sql_connection"), ("DATABASE", "sql_connection"), ("sql", "connection"))
 
 
-def databases_of(service: Service) -> Iterator[tuple[Option, Endpoint]]:
-    """Each option that says where a database is, with the server."""
+def databases_of(service: Daemon) -> Iterator[tuple[Option, Endpoint]]:
+    """Each option that names a database, with its server."""
     for section, name in DATABASE_OPTIONS:
         option = service.option(section, name)
         if option is not None and not option.value.startswith("sqlite"):
@@ -186,8 +186,8 @@ def databases_of(service: Service) -> Iterator[tuple[Option, Endpoint]]:
 CACHE_OPTIONS = ("memcached_servers", "memcache_servers")
 
 
-def caches_of(service: Service) -> Iterator[tuple[Option, tuple[Endpoint, ...]]]:
-    """Each option that lists memcached servers, with them."""
+def caches_of(service: Daemon) -> Iterator[tuple[Option, tuple[Endpoint, ...]]]:
+    """Each option that lists memcached servers, with those servers."""
     for option in service.named(*CACHE_OPTIONS):
         endpoints = listed_endpoints(option.value)
         if endpoints:
@@ -197,7 +197,7 @@ def caches_of(service: Service) -> Iterator[tuple[Option, tuple[Endpoint, ...]]]
 DEFAULT_PORTS = {"http": 80, "https": 443, "mysql": 3306, "rabbit": 5672, "amqp": 5672}
 
 
-def asked_by(service: Service) -> Iterator[tuple[Option, Endpoint, int]]:
+def asked_by(service: Daemon) -> Iterator[tuple[Option, Endpoint, int]]:
     """Each host and port that one of the service's options names."""
     for option in service.options:
         scheme = option.value.partition("://")[0].partition("+")[0].lower()

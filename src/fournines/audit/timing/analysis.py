@@ -1,4 +1,4 @@
-"""All timing chains of what was read, against the goal."""
+"""All timing chains of the audited files, compared with the recovery target."""
 
 from __future__ import annotations
 
@@ -20,14 +20,15 @@ _WORST = {standing: number for number, standing in enumerate(Standing)}
 
 @dataclass(frozen=True, slots=True)
 class RecoveryTimes:
-    """``chains`` worst first; the goal in seconds, and where it is stated (empty: it is our own)."""
+    """``chains`` are sorted worst first. ``stated`` says where the target is set, and is empty for the
+    default."""
 
     chains: tuple[Chain, ...]
     goal_s: float
     stated: str
 
     def of(self, standing: Standing) -> tuple[Chain, ...]:
-        """The chains that stand so to the goal."""
+        """The chains with this result."""
         return tuple(chain for chain in self.chains if chain.standing(self.goal_s) is standing)
 
     def as_data(self) -> dict[str, object]:
@@ -38,7 +39,7 @@ class RecoveryTimes:
 
 @lru_cache(maxsize=1)
 def recovery_times(cloud: Cloud) -> RecoveryTimes:
-    """Every failure on every path that the files know of."""
+    """A chain for every failure and client path that the files describe."""
     aim = goal(cloud)
     chains = (*keepalived_chains(cloud), *api_chains(cloud), *galera_chains(cloud), *rabbitmq_chains(cloud),
               *pacemaker_chains(cloud), *kernel_chains(cloud))

@@ -1,6 +1,6 @@
-"""HAProxy: how soon a server gets no more requests, and what those wait for that still meet it.
+"""HAProxy: how soon a failed server is marked down, and how long requests to it wait until then.
 
-Source: HAProxy's configuration manual, 4.2 and 5.2; src/check.c of 2.6 for the rhythm of checks.
+Sources: HAProxy's configuration manual, 4.2 and 5.2; src/check.c of 2.6 for the timing of checks.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from fournines.audit.systems.haproxy import (
     balanced,
 )
 from fournines.audit.systems.services import HTTP_APIS
-from fournines.audit.timing.chain import HANG, KILL, NODE, Chain, Found, Route, Step, unknown
+from fournines.audit.timing.chain import HANG, KILL, NODE, Chain, Found, Route, Stage, unknown
 from fournines.audit.timing.keepalived import silent_holder
 from fournines.audit.timing.kernel import data_again, syn_again, unanswered
 from fournines.cluster.timers.formulas import checked_s
@@ -32,7 +32,7 @@ DEFAULT_RETRIES = 3
 
 
 def api_chains(cloud: Cloud) -> Iterator[Chain]:
-    """Requests to APIs. Services of which all that is known takes as long are told by the first of them."""
+    """API requests. Services with equal times share one chain, which shows the first one's settings."""
     services = sorted(_by_service(cloud).keys() & HTTP_APIS)
     moves = address_moves(cloud)
     for fault, routes in ((NODE, silent_server), (KILL, refused_server), (HANG, hung_server)):
@@ -47,7 +47,7 @@ def api_chains(cloud: Cloud) -> Iterator[Chain]:
 
 
 def address_moves(cloud: Cloud, *, standing: bool = False) -> tuple[Route, ...]:
-    """The lost node held the address: a new connection comes again, a standing one is refused."""
+    """The failed node held the VIP: a new connection retransmits its SYN, and an established one is reset."""
     taken = silent_holder(cloud)
     if taken is None:
         return ()
@@ -56,44 +56,45 @@ def address_moves(cloud: Cloud, *, standing: bool = False) -> tuple[Route, ...]:
 
 
 def silent_server(cloud: Cloud, services: Collection[str]) -> tuple[Route, ...]:
-    """Its node answers nothing: until it is marked down requests meet it, and each waits for its connect."""
+    """The server's node is unreachable. Until it is marked down, requests to it wait for the connect timeout.
+    """
     routes: list[Route] = [((step, _connect(cloud, proxy)) if step.upper_s is not None else (step,))
               for proxy, step in _steps(cloud, services, "silent")]
     return (*_longest(routes), *_under_way(cloud, services))
 
 
 def refused_server(cloud: Cloud, services: Collection[str]) -> tuple[Route, ...]:
-    """Its process is gone, and its node says so."""
+    """The server's process is gone, and its node refuses connections."""
     return _longest([(step,) for _, step in _steps(cloud, services, "refused")])
 
 
 def hung_server(cloud: Cloud, services: Collection[str]) -> tuple[Route, ...]:
-    """It accepts connections and says nothing."""
+    """The server accepts connections but never responds."""
     return (*_longest([(step,) for _, step in _steps(cloud, services, "hung")]),
             *_under_way(cloud, services))
 
 
 def _longest(routes: list[Route]) -> tuple[Route, ...]:
-    """The longest of those whose length is known, and one of those where it is not."""
+    """The longest route with a known length, and one route with an unknown length."""
     known = [route for route in routes if all(step.upper_s is not None for step in route)]
     others = [route for route in routes if any(step.upper_s is None for step in route)]
     longest = sorted(known, key=lambda route: -sum(step.upper_s or 0.0 for step in route))
     return (*longest[:1], *others[:1])
 
 
-def _steps(cloud: Cloud, services: Collection[str], how: str) -> Iterator[tuple[Proxy, Step]]:
+def _steps(cloud: Cloud, services: Collection[str], how: str) -> Iterator[tuple[Proxy, Stage]]:
     seen: set[tuple[object, ...]] = set()
     for proxy in _proxies(cloud, services):
         for server in proxy.servers:
             asked, checked = _followed(cloud, proxy, server)
             alike = (_settings(asked), *checked.options.items())
-            if alike not in seen:   # those with the same options take as long, and the first is told
+            if alike not in seen:   # servers with equal options take equally long; show the first
                 seen.add(alike)
                 yield proxy, _marked_down(asked, checked, how)
 
 
 def _followed(cloud: Cloud, proxy: Proxy, server: Server) -> tuple[Proxy, Server]:
-    """Whose checks decide about it: one with ``track`` goes up and down with another (5.2 track)."""
+    """The proxy and server whose checks apply. A server with ``track`` follows another (manual, 5.2)."""
     backend, _, name = server.options.get("track", "").rpartition("/")
     found = ((other, each) for _, other in (balanced(cloud) if name else ())
              if (other.node, other.name) == (proxy.node, backend or proxy.name)
@@ -102,7 +103,7 @@ def _followed(cloud: Cloud, proxy: Proxy, server: Server) -> tuple[Proxy, Server
 
 
 def _settings(proxy: Proxy) -> tuple[object, ...]:
-    """Of two proxies with the same, servers with the same options take as long."""
+    """The proxy settings that affect its servers' times."""
     return (id(proxy.inherited), *(setting.words for setting in proxy.own.lines
                                    if setting.words[0] not in ("server", "bind")))
 
@@ -121,13 +122,12 @@ def _proxies(cloud: Cloud, services: Collection[str]) -> Iterator[Proxy]:
         yield from _by_service(cloud).get(service, ())
 
 
-def _marked_down(proxy: Proxy, server: Server, how: str) -> Step:
-    what = f"HAProxy marks a server of {proxy.name} down that is {how}"
+def _marked_down(proxy: Proxy, server: Server, how: str) -> Stage:
+    what = f"HAProxy marks a {how} server of {proxy.name} down"
     if not server.checked:
-        return unknown(what, f"{server.name} at {server.at} is never checked")
+        return unknown(what, f"{server.name} at {server.at} has no health check")
     if how == "hung" and proxy.health_check is None:
-        return unknown(what, f"{proxy.name} at {proxy.at} only tests whether a connection is accepted, and "
-                             "that it is")
+        return unknown(what, f"{proxy.name} at {proxy.at} has only a TCP check, which a hung server passes")
     inter = _duration(proxy, server, "inter", Found("inter", DEFAULT_CHECK_INTERVAL_MS / 1000, server.at,
                                                     f"{_CHECKS}, inter"))
     fast = _duration(proxy, server, "fastinter", Found("fastinter (as inter)", inter.value, inter.at,
@@ -135,13 +135,13 @@ def _marked_down(proxy: Proxy, server: Server, how: str) -> Step:
     fall = _fall(proxy, server)
     lasts_s, limits = _lasts(proxy, inter, how)
     lower_s, upper_s = checked_s(inter.value, fast.value, int(fall.value), lasts_s)
-    return Step(what, f"{inter.value:g} s + {lasts_s:g} s + {int(fall.value) - 1} x ({fast.value:g} s + "
+    return Stage(what, f"{inter.value:g} s + {lasts_s:g} s + {int(fall.value) - 1} x ({fast.value:g} s + "
                       f"{lasts_s:g} s)", (inter, fast, fall, *limits), round(lower_s, 3), round(upper_s, 3))
 
 
 def _lasts(proxy: Proxy, inter: Found, how: str) -> tuple[float, tuple[Found, ...]]:
-    """How long a check takes to fail: a connect at most min(inter, timeout connect), an answer timeout check;
-    without that, inter for both together."""
+    """How long a check takes to fail. A connect takes at most min(inter, timeout connect), and the response
+    at most timeout check. Without timeout check, inter limits both together."""
     if how == "refused":
         return 0.0, ()
     answer = timeout(proxy, "check")
@@ -152,7 +152,7 @@ def _lasts(proxy: Proxy, inter: Found, how: str) -> tuple[float, tuple[Found, ..
 
 
 def timeout(proxy: Proxy, name: str) -> Found | None:
-    """``timeout NAME`` of a proxy; None where there is none, which is no limit."""
+    """A proxy's ``timeout NAME``, or None if it is unlimited."""
     setting, duration_ms = proxy.setting("timeout", name), proxy.milliseconds(name)
     return Found(f"timeout {name}", duration_ms / 1000, setting.at) if setting and duration_ms is not None \
         else None
@@ -173,7 +173,7 @@ def _fall(proxy: Proxy, server: Server) -> Found:
 
 
 def _line(proxy: Proxy, server: Server, option: str) -> Setting:
-    """The line that gives a server its option: its own, else the last default-server with it."""
+    """The line that sets a server's option: its own, or else the last default-server line with it."""
     own, defaults = _lines(proxy)
     line = own[server.at]
     return line if option in line.words else defaults.get(option, line)
@@ -181,26 +181,26 @@ def _line(proxy: Proxy, server: Server, option: str) -> Setting:
 
 @lru_cache(maxsize=16)
 def _lines(proxy: Proxy) -> tuple[Mapping[Place, Setting], Mapping[str, Setting]]:
-    """The lines of servers by place; word -> the last default-server line with it."""
+    """The server lines by place, and for each word the last default-server line that has it."""
     defaults = (*proxy.inherited.of("default-server"), *proxy.own.of("default-server"))
     return ({line.at: line for line in proxy.own.of("server")},
             {word: line for line in defaults for word in line.words})
 
 
-def _connect(cloud: Cloud, proxy: Proxy) -> Step:
-    """A request that still meets a silent server: so many connects in vain before another one gets it."""
-    what = "a request that still meets it goes to another server"
+def _connect(cloud: Cloud, proxy: Proxy) -> Stage:
+    """The failed connects of a request to an unreachable server, before it is redispatched."""
+    what = "a request sent to it meanwhile is redispatched"
     times, values = _attempts(proxy)
     limit = timeout(proxy, "connect")
     if limit is None:
         limit_s, retries = unanswered(cloud)
-        return Step(what, f"{times} x {limit_s:g} s: there is no timeout connect", (retries, *values), 0.0,
+        return Stage(what, f"{times} x {limit_s:g} s: there is no timeout connect", (retries, *values), 0.0,
                     times * limit_s)
-    return Step(what, f"{times} x {limit.value:g} s", (limit, *values), 0.0, round(times * limit.value, 3))
+    return Stage(what, f"{times} x {limit.value:g} s", (limit, *values), 0.0, round(times * limit.value, 3))
 
 
 def _attempts(proxy: Proxy) -> tuple[int, tuple[Found, ...]]:
-    """How many connects to one server; with option redispatch the last goes elsewhere, or each Nth."""
+    """The number of connects to one server. With option redispatch, the last or every Nth goes elsewhere."""
     setting, redispatch = proxy.setting("retries"), proxy.setting("option", "redispatch")
     words = setting.words if setting else ()
     written = len(words) > 1 and re.fullmatch(r"[0-9]{1,4}", words[1])
@@ -216,7 +216,7 @@ def _attempts(proxy: Proxy) -> tuple[int, tuple[Found, ...]]:
 
 
 def _under_way(cloud: Cloud, services: Collection[str]) -> tuple[Route, ...]:
-    """Requests whose answer died with the server: cut when it is marked down, else by timeout server."""
+    """In-flight requests to the failed server. They end when it is marked down, or else at timeout server."""
     waits: list[Found] = []
     for proxy in _proxies(cloud, services):
         kept = any((server.checked or "track" in server.options)
@@ -228,5 +228,6 @@ def _under_way(cloud: Cloud, services: Collection[str]) -> tuple[Route, ...]:
     longest = max(waits, key=lambda each: each.value, default=None)
     if longest is None:
         return ()
-    return ((Step("a request under way waits for its answer, without on-marked-down shutdown-sessions",
+    return ((Stage("an in-flight request waits for its response, because on-marked-down shutdown-sessions is "
+                  "not set",
                   f"{longest.value:g} s", (longest,), 0.0, longest.value),),)

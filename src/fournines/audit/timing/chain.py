@@ -1,4 +1,4 @@
-"""Values of a timing chain: settings as found, steps that follow from them, and chains of steps."""
+"""The model of a timing chain: settings, the steps that follow from them, and chains of steps."""
 
 from __future__ import annotations
 
@@ -9,21 +9,21 @@ from fournines.cluster.timers.timer import Unit, shown
 from fournines.findings import Place
 
 NODE = "node power loss or link cut"
-"""For peers and clients both are the same silence."""
+"""Peers and clients cannot tell these two apart."""
 KILL = "process kill"
 HANG = "process hang"
 
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """A setting in force. ``at`` is where it stands, or the section that lacks it (an empty place: nowhere).
-    ``default`` says where the value is documented that holds because nothing is written; empty: it is
-    written."""
+    """The effective value of a setting."""
 
     name: str
     value: float
     at: Place
+    """Its line, or the section that lacks it. Empty if there is neither."""
     default: str = ""
+    """Where the default is documented. Empty if the value is configured."""
     unit: Unit = Unit.SECONDS
 
     @property
@@ -42,21 +42,20 @@ class Found:
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
-    """One thing that happens before clients are served again. It lasts between the bounds; ``upper_s`` is
-    None where no file says, and ``unknown`` then says what would be needed.
-
-    ``allowed``: no wait but an action, with the time after which it is given up; how long it really takes no
-    file says. ``formula`` has its numbers filled in.
-    """
+class Stage:
+    """One step between a failure and the recovery of clients."""
 
     what: str
     formula: str
+    """The calculation, with its numbers filled in."""
     values: tuple[Found, ...]
     lower_s: float
     upper_s: float | None
+    """None if the files do not determine it."""
     allowed: bool = False
+    """Whether this is an action with the timeout ``upper_s``, and not a wait."""
     unknown: str = ""
+    """Why ``upper_s`` is None."""
 
     def as_data(self) -> dict[str, object]:
         return {"what": self.what, "formula": self.formula, "lower_s": self.lower_s, "upper_s": self.upper_s,
@@ -64,27 +63,32 @@ class Step:
                 "values": [value.as_data() for value in self.values]}
 
 
-def unknown(what: str, why: str) -> Step:
-    """A step whose length no file says."""
-    return Step(what, "", (), 0.0, None, unknown=why)
+def unknown(what: str, why: str) -> Stage:
+    """A step whose duration the files do not determine."""
+    return Stage(what, "", (), 0.0, None, unknown=why)
 
 
-Route = tuple[Step, ...]
-"""Steps one after another."""
+Route = tuple[Stage, ...]
+"""Consecutive steps."""
 
 
 class Standing(StrEnum):
-    """Of a chain to the goal."""
+    """How a chain compares with the recovery target. The values are what JSON carries."""
 
     OVER = "over the goal"
     LEFT = "within the goal if its actions are fast enough"
     UNKNOWN = "not known"
     WITHIN = "within the goal"
 
+    @property
+    def label(self) -> str:
+        """The words on the screen."""
+        return "unknown" if self is Standing.UNKNOWN else self.value.replace("goal", "target")
+
 
 @dataclass(frozen=True, slots=True)
 class Chain:
-    """``fault`` as a client of ``path`` sees it. The routes run side by side: the longest decides."""
+    """``fault`` as a client of ``path`` sees it. The routes run in parallel, and the longest decides."""
 
     fault: str
     path: str
@@ -96,38 +100,38 @@ class Chain:
 
     @property
     def longest(self) -> Route:
-        """The route that decides: with the most known waits, then the most that is allowed."""
+        """The deciding route: that with the longest known waits, and then the longest action timeouts."""
         return max(self.routes, key=lambda route: (_waits_s(route), _allowed_s(route)))
 
     @property
     def waits_s(self) -> float:
-        """What is waited for at most, actions left out; at least so much where something is unknown."""
+        """The sum of the waits, without actions. It is a lower bound if a step is unknown."""
         return round(_waits_s(self.longest), 3)
 
     @property
     def allowed_s(self) -> float:
-        """What the actions of the deciding route may take before they are given up."""
+        """The sum of the action timeouts on the deciding route."""
         return round(_allowed_s(self.longest), 3)
 
     @property
-    def unknowns(self) -> tuple[Step, ...]:
-        """The steps of all routes whose length no file says."""
+    def unknowns(self) -> tuple[Stage, ...]:
+        """The steps of all routes whose duration is unknown."""
         return tuple(dict.fromkeys(step for route in self.routes for step in route if step.upper_s is None))
 
     @property
     def at_most_s(self) -> float | None:
-        """All of it; None where a step is unknown."""
+        """Waits plus action timeouts, or None if a step is unknown."""
         return None if self.unknowns else round(max(_waits_s(route) + _allowed_s(route)
                                                     for route in self.routes), 3)
 
     @property
-    def dominating(self) -> Step:
-        """The longest wait of the deciding route: what to look at first."""
+    def dominating(self) -> Stage:
+        """The longest wait of the deciding route, which is the first to shorten."""
         return max((step for step in self.longest if not step.allowed),
                    key=lambda step: step.upper_s or 0.0, default=self.longest[0])
 
     def standing(self, goal_s: float) -> Standing:
-        """How it stands to the goal: what is over it is so whatever else is unknown."""
+        """Compare with the target. Known waits that exceed it decide, even if other steps are unknown."""
         if self.waits_s > goal_s:
             return Standing.OVER
         if self.unknowns:

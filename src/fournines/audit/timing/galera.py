@@ -1,4 +1,4 @@
-"""SQL on Galera: all commits wait until the group goes on without the member. Source: Galera parameters."""
+"""SQL on Galera: all commits wait until the failed member is evicted. Source: Galera parameters."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from fournines.audit.cloud import Cloud
 from fournines.audit.systems.galera import Server, duration_s, servers
 from fournines.audit.timing.balancer import address_moves, hung_server, refused_server, silent_server
-from fournines.audit.timing.chain import HANG, KILL, NODE, Chain, Found, Route, Step
+from fournines.audit.timing.chain import HANG, KILL, NODE, Chain, Found, Route, Stage
 from fournines.cluster.timers.formulas import suspected_s
 from fournines.cluster.timers.galera import JOIN_RETRANS_S
 
@@ -18,7 +18,7 @@ _BALANCED = ("mysql",)
 
 
 def galera_chains(cloud: Cloud) -> Iterator[Chain]:
-    """Those of a cluster's members; none without one."""
+    """The chains of a Galera cluster, if there is one."""
     members = [server for server in servers(cloud) if server.clustered]
     if not members:
         return
@@ -34,9 +34,11 @@ def galera_chains(cloud: Cloud) -> Iterator[Chain]:
 def _given_up(server: Server) -> Route:
     suspect, check, alive, again = (_found(server, name) for name in _DEFAULTS_S)
     lower_s, upper_s = suspected_s(suspect.value, alive.value, check.value)
-    return (Step("Galera suspects the silent member, and commits wait", f"{suspect.value:g} s + "
-                 f"{check.value:g} s until the next look", (suspect, check), max(0.0, lower_s), upper_s),
-            Step("the surviving members agree, one lost round repeated", f"{again.value:g} s", (again,), 0.0,
+    return (Stage("Galera suspects the unresponsive member, and commits wait",
+                 f"{suspect.value:g} s + {check.value:g} s until the next check",
+                 (suspect, check), max(0.0, lower_s), upper_s),
+            Stage("the surviving members form a new view, allowing for one retransmission",
+                 f"{again.value:g} s", (again,), 0.0,
                  again.value))
 
 

@@ -1,4 +1,4 @@
-"""Addresses under Keepalived: how soon another router has one. Source: keepalived.conf(5), RFC 5798."""
+"""Keepalived: how soon a backup takes over a VIP. Sources: keepalived.conf(5), RFC 5798."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from fournines.audit.cloud import Cloud
 from fournines.audit.systems.haproxy import balancers
 from fournines.audit.systems.keepalived import DEFAULT_PRIORITY, Instance, Router, groups, routers
-from fournines.audit.timing.chain import HANG, KILL, NODE, Chain, Found, Step, unknown
+from fournines.audit.timing.chain import HANG, KILL, NODE, Chain, Found, Stage, unknown
 from fournines.audit.timing.kernel import syn_again
 from fournines.cluster.timers.formulas import script_s, vrrp_skew_s, vrrp_takeover_s
 from fournines.cluster.timers.timer import Unit
@@ -17,20 +17,20 @@ _LEAST_PRIORITY = 1
 
 
 def found(block: Instance, keyword: str, default: float, unit: Unit = Unit.SECONDS) -> Found:
-    """A number of a block."""
+    """A numeric setting of a block."""
     setting = block.setting(keyword)
     value = block.number(keyword, default)
     return Found(keyword, value, block.place(keyword), "" if setting else _MANUAL, unit)
 
 
-def silent_holder(cloud: Cloud) -> Step | None:
-    """Of all addresses the one that takes longest; None without any."""
+def silent_holder(cloud: Cloud) -> Stage | None:
+    """The slowest takeover of any VIP, or None if there is no VIP."""
     return max((_takeover(cloud, group) for group in groups(cloud)), key=lambda step: step.upper_s or 0.0,
                default=None)
 
 
 def keepalived_chains(cloud: Cloud) -> Iterator[Chain]:
-    """Those of each set of addresses that moves together."""
+    """The chains of each VRRP instance."""
     for group in groups(cloud):
         path = f"VIP {', '.join(group[0].addresses)}"
         taken = _takeover(cloud, group)
@@ -42,16 +42,16 @@ def keepalived_chains(cloud: Cloud) -> Iterator[Chain]:
                 yield Chain(f"{fault} (haproxy)", path, (tuple(_given_up(cloud, group, taken, hung)),))
 
 
-def _takeover(cloud: Cloud, group: Sequence[Instance]) -> Step:
+def _takeover(cloud: Cloud, group: Sequence[Instance]) -> Stage:
     advert = max((found(each, "advert_int", 1.0) for each in group), key=lambda each: each.value)
     skew_s, how, priorities = _skew(cloud, group, advert.value)
     lower_s, upper_s = vrrp_takeover_s(advert.value, skew_s)
-    return Step("the holder falls silent and another router takes over", f"3 x {advert.value:g} s + {how}",
+    return Stage("the master's adverts stop and a backup takes over", f"3 x {advert.value:g} s + {how}",
                 (advert, *priorities), lower_s, round(upper_s, 3))
 
 
 def _skew(cloud: Cloud, group: Sequence[Instance], advert_s: float) -> tuple[float, str, tuple[Found, ...]]:
-    """That of the second priority: whoever fails, one of the two highest is left."""
+    """The skew time of the second-highest priority. After one failure, one of the two highest is left."""
     versions = {router.node: router.version for router in routers(cloud)}
     version = min(int(each.number("version", versions.get(each.node, 2))) for each in group)
     ranked = sorted((found(each, "priority", DEFAULT_PRIORITY, Unit.COUNT) for each in group),
@@ -64,32 +64,32 @@ def _skew(cloud: Cloud, group: Sequence[Instance], advert_s: float) -> tuple[flo
     return skew_s, f"at most 255/256 x {of} (the other router's priority was not read)", ()
 
 
-def _given_up(cloud: Cloud, group: Sequence[Instance], taken: Step, hung: bool) -> Iterator[Step]:
-    """The holder's script finds its load balancer gone; then it gives the address up."""
+def _given_up(cloud: Cloud, group: Sequence[Instance], taken: Stage, hung: bool) -> Iterator[Stage]:
+    """The master's track script detects that HAProxy failed, and the master releases the VIP."""
     of_node = {router.node: router for router in routers(cloud)}
     scripts = [tracked for each in group for tracked in _tracked(of_node[each.node], each)]
     if not scripts:
-        yield unknown("the holder finds its load balancer failed",
-                      "no track_script watches it: the address stays where nothing answers")
+        yield unknown("the master detects that HAProxy failed",
+                      "no track_script checks it, so the VIP stays on the failed load balancer")
         return
     script, weight = max(scripts, key=lambda each: _run_s(each[0], hung)[1])
     lower_s, upper_s = _run_s(script, hung)
     interval, fall = found(script, "interval", 1.0), found(script, "fall", 1, Unit.COUNT)
     lasts = _limit(script)
-    formula = f"{fall.value:g} runs, each {lasts.value:g} s and every {interval.value:g} s, begun up to " \
-              f"{interval.value:g} s late" if hung else f"{fall.value:g} x {interval.value:g} s"
-    yield Step(f"the script {script.name} fails", formula, (interval, fall, *((lasts,) if hung else ())),
+    formula = (f"{fall.value:g} runs of {lasts.value:g} s, every {interval.value:g} s, starting up to "
+               f"{interval.value:g} s late") if hung else f"{fall.value:g} x {interval.value:g} s"
+    yield Stage(f"the script {script.name} fails", formula, (interval, fall, *((lasts,) if hung else ())),
                lower_s, upper_s)
     if weight and not any(each.preempts for each in group):
-        yield unknown("another takes over from its lowered priority",
-                      "with nopreempt none does: the address stays where nothing answers")
+        yield unknown("a backup preempts the lowered priority",
+                      "nopreempt prevents that, so the VIP stays on the failed load balancer")
     elif weight:
-        yield Step("the others see its lowered priority, and the best of them takes over", taken.formula,
+        yield Stage("the backups see the lowered priority, and the highest takes over", taken.formula,
                    taken.values, 0.0, taken.upper_s)
     else:
         advert = max((found(each, "advert_int", 1.0) for each in group), key=lambda each: each.value)
         skew_s, how, priorities = _skew(cloud, group, advert.value)
-        yield Step("it gives the address up, and the next takes it", how, (advert, *priorities), 0.0,
+        yield Stage("the master releases the VIP, and a backup takes it", how, (advert, *priorities), 0.0,
                    round(skew_s, 3))
 
 
@@ -99,7 +99,7 @@ def _run_s(script: Instance, hung: bool) -> tuple[float, float]:
 
 
 def _limit(script: Instance) -> Found:
-    """Without a timeout of its own a script may run for its interval."""
+    """A script's timeout defaults to its interval."""
     if script.setting("timeout") is not None:
         return found(script, "timeout", 0.0)
     interval = found(script, "interval", 1.0)

@@ -1,6 +1,7 @@
-"""What Pacemaker runs on one node: lost node left out, fenced, and everything started elsewhere in order.
+"""Pacemaker's active/passive resources: the failed node is removed and fenced, and its resources start
+elsewhere in order.
 
-A wait passes by itself (token, delay, interval); an action (fence, monitor, stop, start) has a timeout only.
+A wait (token, delay, interval) always elapses. An action (fence, monitor, stop, start) has only a timeout.
 Sources: corosync.conf(5), Pacemaker Explained 2.1.
 """
 
@@ -19,7 +20,7 @@ from fournines.audit.systems.corosync import (
 )
 from fournines.audit.systems.pacemaker import clusters
 from fournines.audit.systems.resources import PROMOTED, Cluster, Operation, Primitive, seconds
-from fournines.audit.timing.chain import HANG, KILL, NODE, Chain, Found, Step, unknown
+from fournines.audit.timing.chain import HANG, KILL, NODE, Chain, Found, Stage, unknown
 from fournines.audit.timing.fencing import fenced
 from fournines.audit.timing.sequence import Action, Sequence, after, found_timeout, units
 from fournines.cluster.timers.formulas import left_out_s
@@ -30,7 +31,7 @@ _NO_PROCESS = ("IPaddr2", "IPaddr", "IPv6addr", "Filesystem", "drbd", "LVM", "LV
 
 
 def pacemaker_chains(cloud: Cloud) -> Iterator[Chain]:
-    """Those of everything that runs on one node at a time."""
+    """The chains of everything that runs on one node at a time."""
     for cluster in clusters(cloud):
         detected, sequence = tuple(_left_out(cloud)), Sequence(cluster)
         for unit in units(cluster):
@@ -45,8 +46,8 @@ def pacemaker_chains(cloud: Cloud) -> Iterator[Chain]:
                 yield Chain(HANG, path, (_longest(cluster, daemons, hung=True),))
 
 
-def _left_out(cloud: Cloud) -> Iterator[Step]:
-    what = "Corosync goes on without the silent member"
+def _left_out(cloud: Cloud) -> Iterator[Stage]:
+    what = "Corosync forms a membership without the failed node"
     slowest = max(memberships(cloud), key=lambda each: each.token_ms + each.consensus_ms, default=None)
     if slowest is None:
         yield unknown(what, "no corosync.conf was read")
@@ -56,11 +57,12 @@ def _left_out(cloud: Cloud) -> Iterator[Step]:
                          f"{_MANUAL}, consensus: {CONSENSUS_FACTOR:g} x token")
     lower_s, upper_s = left_out_s(slowest.token_ms / 1000, consensus.value)
     added = f" + {len(slowest.nodes) - 2} x {more[0].value:g} s" if more else ""
-    yield Step(what, f"{token.value:g} s{added} + {consensus.value:g} s", (token, *more, consensus), lower_s,
+    yield Stage(what, f"{token.value:g} s{added} + {consensus.value:g} s", (token, *more, consensus), lower_s,
                upper_s)
     if slowest.has_device:
         sync = _of_device(slowest)
-        yield Step("the quorum device says which side goes on", f"{sync.value:g} s", (sync,), 0.0, sync.value,
+        yield Stage("the quorum device decides which partition continues",
+                   f"{sync.value:g} s", (sync,), 0.0, sync.value,
                    allowed=True)
 
 
@@ -87,32 +89,32 @@ def _setting(membership: Membership, key: str, default_ms: int, source: str) -> 
     return Found(key, value_ms / 1000, membership.at("totem", key), "" if written else source)
 
 
-def _step(cluster: Cluster, action: Action) -> Step:
+def _step(cluster: Cluster, action: Action) -> Stage:
     limit = found_timeout(cluster, action)
-    return Step(f"{action.primitive.id} is {action.done}", f"{limit.value:g} s", (limit,), 0.0, limit.value,
+    return Stage(f"{action.primitive.id} is {action.done}", f"{limit.value:g} s", (limit,), 0.0, limit.value,
                 allowed=True)
 
 
-def _longest(cluster: Cluster, members: list[Primitive], *, hung: bool) -> tuple[Step, ...]:
-    """One of them fails: its monitor finds it, then it and what stands on it is stopped and started."""
+def _longest(cluster: Cluster, members: list[Primitive], *, hung: bool) -> tuple[Stage, ...]:
+    """One member fails: its monitor detects that, then it and its dependents are stopped and started."""
     found = [(each, tuple(_noticed(cluster, each, hung))) for each in members]
     primitive, noticed = max(found, key=lambda each: sum(step.upper_s or 0.0 for step in each[1]))
     return (*noticed, *(_step(cluster, action) for action in after(cluster, primitive)))
 
 
-def _noticed(cluster: Cluster, primitive: Primitive, hung: bool) -> Iterator[Step]:
-    what = f"a monitor finds {primitive.id} {'hung' if hung else 'dead'}"
+def _noticed(cluster: Cluster, primitive: Primitive, hung: bool) -> Iterator[Stage]:
+    what = f"a monitor detects that {primitive.id} is {'hung' if hung else 'dead'}"
     monitor = min((each for each in primitive.monitors if each.role in ("", "Started", *PROMOTED)),
                   key=lambda each: each.interval_s, default=None)
     if monitor is None:
         yield unknown(what, f"{primitive.id} at {primitive.at} has no recurring monitor")
         return
     interval = Found("monitor interval", monitor.interval_s, monitor.at)
-    yield Step(f"the next monitor of {primitive.id} begins" if hung else what, f"{interval.value:g} s",
+    yield Stage(f"the next monitor of {primitive.id} begins" if hung else what, f"{interval.value:g} s",
                (interval,), 0.0, interval.value)
-    if hung:   # its agent may have less patience of its own
+    if hung:   # the agent may have a shorter timeout of its own
         limit = _monitor_timeout(cluster, primitive, monitor)
-        yield Step(what, f"{limit.value:g} s", (limit,), 0.0, limit.value, allowed=True)
+        yield Stage(what, f"{limit.value:g} s", (limit,), 0.0, limit.value, allowed=True)
 
 
 def _monitor_timeout(cluster: Cluster, primitive: Primitive, monitor: Operation) -> Found:

@@ -1,4 +1,5 @@
-"""In which order Pacemaker starts things: by groups and mandatory orders, as actions with their timeouts."""
+"""The order in which Pacemaker starts resources, from groups and mandatory orders, as actions with timeouts.
+"""
 
 from __future__ import annotations
 
@@ -8,14 +9,14 @@ from dataclasses import dataclass
 from fournines.audit.systems.resources import DEFAULT_TIMEOUT_S, Cluster, Container, Primitive, seconds
 from fournines.audit.timing.chain import Found
 
-_DONE = {"start": "started", "stop": "stopped", "promote": "promoted", "monitor": "asked"}
+_DONE = {"start": "started", "stop": "stopped", "promote": "promoted", "monitor": "monitored"}
 _DEEPEST = 100
 _OPTIONAL = ("optional", "serialize", "0")
 
 
 @dataclass(frozen=True, slots=True)
 class Action:
-    """An operation of a resource that is carried out once: start, stop, promote."""
+    """A non-recurring operation of a resource: start, stop or promote."""
 
     primitive: Primitive
     name: str
@@ -26,7 +27,7 @@ class Action:
 
 
 def units(cluster: Cluster) -> Iterator[str]:
-    """The ids of what runs on one node: groups, single resources, and clones of which one is promoted."""
+    """The ids of what runs on one node at a time: groups, single resources and promotable clones."""
     inner = {member.text for each in cluster.containers for member in each.members}
     yield from (each.id for each in cluster.containers
                 if each.id not in inner and (each.kind == "group" or each.promotable))
@@ -34,7 +35,7 @@ def units(cluster: Cluster) -> Iterator[str]:
 
 
 def found_timeout(cluster: Cluster, action: Action) -> Found:
-    """How long an action may take, and where that stands."""
+    """An action's timeout and its place."""
     operation, name = action.primitive.operation(action.name), f"{action.name} timeout"
     written = operation.settings.get("timeout") if operation is not None else None
     if written is not None:
@@ -46,8 +47,8 @@ def found_timeout(cluster: Cluster, action: Action) -> Found:
 
 
 def after(cluster: Cluster, primitive: Primitive) -> tuple[Action, ...]:
-    """What a failed resource costs in place: it and the members behind it in its group are stopped, last
-    first, and started (and promoted, if it was)."""
+    """The actions that recover a failed resource in place. It and the later members of its group are stopped
+    in reverse order, started, and promoted if they were."""
     group = next((each for each in cluster.around(primitive.id) if each.kind == "group"), None)
     behind = [primitive]
     if group is not None:
@@ -61,7 +62,7 @@ def after(cluster: Cluster, primitive: Primitive) -> tuple[Action, ...]:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _Way:
-    """An action with everything before it; ``ends_s``: when it has been given up, at the latest."""
+    """An action and its predecessors. ``ends_s`` is the sum of their timeouts."""
 
     action: Action
     before: _Way | None
@@ -69,9 +70,9 @@ class _Way:
 
 
 class Sequence:
-    """What is started until something runs elsewhere: of all ways through groups and orders the longest.
+    """The longest path through groups and orders until a resource runs elsewhere.
 
-    Orders are followed backwards; what stands in a circle, or deeper than any cluster has it, is left out.
+    Orders are followed backwards. Cycles and implausibly deep chains are cut off.
     """
 
     def __init__(self, cluster: Cluster) -> None:
@@ -84,8 +85,8 @@ class Sequence:
                 self._firsts.setdefault(order.then, []).append(order.first)
 
     def until(self, id: str) -> tuple[Action, ...]:
-        """Everything up to the end of a resource's start, in order."""
-        self._known = {}   # what a circle cut short is whole seen from elsewhere
+        """All actions up to the end of a resource's start, in order."""
+        self._known = {}   # a path that a cycle cut short is complete from another starting point
         found: list[Action] = []
         way = self._way(id, ())
         while way is not None:
@@ -98,7 +99,7 @@ class Sequence:
             return None
         group = next((each for each in self._cluster.around(id) if each.kind == "group"), None)
         if group is not None and group.id not in on_the_way and id not in self._known:
-            self._way(group.id, on_the_way)   # which finds that of each member
+            self._way(group.id, on_the_way)   # this also finds the path of each member
         if id not in self._known:
             container = self._containers.get(id)
             if container is not None and container.kind == "group":
@@ -108,7 +109,7 @@ class Sequence:
         return self._known[id]
 
     def _group(self, group: Container, on_the_way: tuple[str, ...]) -> _Way | None:
-        """One member after another."""
+        """The members start in sequence."""
         way = self._ordered(group.id, None, on_the_way)
         for member in group.members:
             if member.text not in self._known:
@@ -117,12 +118,13 @@ class Sequence:
         return way
 
     def _ordered(self, id: str, way: _Way | None, on_the_way: tuple[str, ...]) -> _Way | None:
-        """The longest of what orders put before a resource, and of the way that leads to it anyway."""
+        """The longest of ``way`` and the paths that orders put before the resource."""
         ways = [way, *(self._way(first, on_the_way) for first in self._firsts.get(id, ()))]
         return max(ways, key=lambda each: each.ends_s if each is not None else 0.0)
 
     def _then(self, id: str, way: _Way | None) -> _Way | None:
-        """A clone runs elsewhere already; of one that is promoted only that is to be done."""
+        """Append a resource's action. A clone already runs elsewhere, so a promotable one is only promoted.
+        """
         container, primitive, name = self._containers.get(id), self._cluster.resources.get(id), "start"
         if container is not None and container.promotable:
             primitive = next((self._cluster.resources[each] for each in sorted(self._cluster.inside(id))

@@ -1,4 +1,4 @@
-"""ocf:openstack:ceilometer-agent-central: OpenStack Telemetry's poller of what no compute node can see."""
+"""ocf:openstack:ceilometer-agent-central: Telemetry's central polling agent."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ SILENCE_S = 1200   # four times the interval of Debian's polling.yaml
 
 
 class CeilometerAgentCentral(ReportingAgent):
-    """Between two polls it does nothing, and it connects to the broker only when it has samples to send."""
+    """It is idle between polls, and connects to the broker only when it has samples to send."""
 
     name = "ceilometer-agent-central"
     short = "OpenStack Telemetry central agent (Ceilometer)"

@@ -8,7 +8,7 @@ from fournines.ocf.service import configuration, units
 
 
 class CinderApi(ApiAgent):
-    """Its errand is a list of one volume."""
+    """The authenticated check lists one volume."""
 
     name = "cinder-api"
     short = "OpenStack Block Storage API (Cinder)"

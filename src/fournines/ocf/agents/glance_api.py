@@ -8,7 +8,7 @@ from fournines.ocf.service import configuration, units
 
 
 class GlanceApi(ApiAgent):
-    """Its errand is a list of one image."""
+    """The authenticated check lists one image."""
 
     name = "glance-api"
     short = "OpenStack Image API (Glance)"

@@ -11,7 +11,7 @@ from fournines.ocf.web import NoAnswer
 
 
 class Keystone(ApiAgent):
-    """Its errand is the token itself."""
+    """The authenticated check issues a token."""
 
     name = "keystone"
     short = "OpenStack Identity (Keystone)"

@@ -1,4 +1,4 @@
-"""ocf:openstack:mariadb: MariaDB, with its data where its node is the only one that has them."""
+"""ocf:openstack:mariadb: a single MariaDB server whose data moves with it."""
 
 from __future__ import annotations
 
@@ -13,7 +13,8 @@ QUESTION = "SELECT 1 FROM mysql.innodb_table_stats LIMIT 1"
 
 
 class MariaDb(DataAgent):
-    """Its question is read from a table of InnoDB's: what only greets may still hang on its disk."""
+    """The check reads an InnoDB table, because a server that sends its greeting can still hang on its disk.
+    """
 
     name = "mariadb"
     short = "MariaDB database server"

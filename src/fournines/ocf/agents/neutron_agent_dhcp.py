@@ -1,4 +1,4 @@
-"""ocf:openstack:neutron-agent-dhcp: addresses for the machines of projects."""
+"""ocf:openstack:neutron-agent-dhcp: DHCP for instances."""
 
 from __future__ import annotations
 

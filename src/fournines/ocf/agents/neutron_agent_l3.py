@@ -1,4 +1,4 @@
-"""ocf:openstack:neutron-agent-l3: routers and floating addresses."""
+"""ocf:openstack:neutron-agent-l3: routers and floating IPs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""ocf:openstack:neutron-linuxbridge-agent: bridges and tunnels, to which the other agents are plugged."""
+"""ocf:openstack:neutron-linuxbridge-agent: the bridges and tunnels that the other agents plug into."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from fournines.ocf.network import NetworkAgent, parameters
 
 
 class NeutronLinuxbridgeAgent(NetworkAgent):
-    """What it made goes on without it: a stop leaves bridges and tunnels as they are."""
+    """A stop leaves its bridges and tunnels in place, and they keep working."""
 
     name = "neutron-linuxbridge-agent"
     short = "OpenStack Networking L2 agent for Linux bridges (Neutron)"

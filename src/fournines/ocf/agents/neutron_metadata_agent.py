@@ -1,4 +1,4 @@
-"""ocf:openstack:neutron-metadata-agent: the way of the machines of projects to Compute's metadata."""
+"""ocf:openstack:neutron-metadata-agent: proxies instances' requests to Nova's metadata service."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ from fournines.ocf.unit import Process
 from fournines.ocf.web import NoAnswer
 
 SOCKET = "metadata_proxy"   # below state_path
-# Neutron takes whoever names both for a forger, and answers without asking anybody.
+# Neutron rejects a request with both headers as forged, without calling another service.
 FORGED = {"X-Neutron-Network-ID": "monitor", "X-Neutron-Router-ID": "monitor"}
 NOT_FOUND = 404
 
 
 class NeutronMetadataAgent(NetworkAgent):
-    """Its workers wait for machines that ask, maybe for days; the first process reports. So that one has to
-    get on, and a worker has to answer."""
+    """Its workers can be idle for days, and only the first process sends heartbeats. So that process must
+    make progress, and a worker must respond."""
 
     name = "neutron-metadata-agent"
     short = "OpenStack Networking metadata agent (Neutron)"
@@ -29,7 +29,7 @@ class NeutronMetadataAgent(NetworkAgent):
 
     @property
     def socket(self) -> str:
-        """Where the proxies in the namespaces of routers and networks reach it."""
+        """The socket that the proxies in router and network namespaces connect to."""
         for path in self.configs:
             if given := option(path, "DEFAULT", "metadata_proxy_socket"):
                 return given.replace("$state_path", self._state_path)

@@ -1,4 +1,4 @@
-"""ocf:openstack:neutron-server: OpenStack Networking: its API, and the server that its agents talk to."""
+"""ocf:openstack:neutron-server: Neutron's API and RPC server."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""ocf:openstack:rabbitmq: RabbitMQ, with its messages where its node is the only one that has them."""
+"""ocf:openstack:rabbitmq: a single RabbitMQ broker whose data moves with it."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ from fournines.ocf.unit import Process
 
 
 class RabbitMq(DataAgent):
-    """Its question is the beginning of AMQP, which the broker answers in milliseconds; rabbitmqctl would
-    start a second Erlang for seconds."""
+    """The check sends the AMQP header, which the broker answers in milliseconds. rabbitmqctl would take
+    seconds to start a second Erlang VM."""
 
     name = "rabbitmq"
     short = "RabbitMQ message broker"

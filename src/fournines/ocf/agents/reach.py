@@ -1,8 +1,8 @@
-"""ocf:openstack:reach: whether this node reaches anybody on the network of clients.
+"""ocf:openstack:reach: whether this node reaches any host on the client network.
 
-It writes down as a node attribute how many of the hosts answer, up to as many as matter. ocf:pacemaker:ping
-writes all: that number changes whenever a node is lost, and Pacemaker then begins anew what it is doing, once
-all that is under way has ended. So after the loss of a node one service waited for another's recovery.
+It stores the number of responding hosts in a node attribute, capped at the number that matters.
+ocf:pacemaker:ping stores the full count, which changes whenever a node is lost. Pacemaker then aborts its
+transition and waits for all running actions, so one service's recovery waits for another's.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ HEADER = "!BBHHH"   # RFC 792: type, code, checksum, identifier, sequence number
 
 
 class Reach(Agent):
-    """Runs nothing: it was started while its note is there."""
+    """It runs no process, and counts as started while its state file exists."""
 
     name = "reach"
     short = "Whom this node reaches"
@@ -82,7 +82,7 @@ class Reach(Agent):
 
 
 def answering(hosts: list[str], enough: int, within_s: float) -> int:
-    """How many of them answer an echo request; ``enough`` at the most, and then nobody else is waited for."""
+    """The number of hosts that answer an echo request. It stops waiting once ``enough`` have answered."""
     try:
         link = socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_ICMP)
     except PermissionError:
@@ -104,7 +104,7 @@ def answering(hosts: list[str], enough: int, within_s: float) -> int:
 
 
 def _ask(link: socket.socket, host: str, number: int) -> None:
-    """The sequence number says which host it was; no way there is no answer."""
+    """The sequence number identifies the host. An unroutable host counts as not answering."""
     head = struct.pack(HEADER, ECHO_REQUEST, 0, 0, _identifier(), number)
     try:
         link.sendto(struct.pack(HEADER, ECHO_REQUEST, 0, _checksum(head), _identifier(), number), (host, 0))
@@ -113,12 +113,12 @@ def _ask(link: socket.socket, host: str, number: int) -> None:
 
 
 def _heard(link: socket.socket) -> set[int]:
-    """Whoever answered in the next packet; nobody where it is another's, or none came."""
+    """The host that the next packet came from. Empty if no packet came, or it was for another process."""
     try:
         packet = link.recv(1500)
     except OSError:
         return set()
-    start = (packet[0] & 15) * 4   # behind the IP header
+    start = (packet[0] & 15) * 4   # after the IP header
     kind, _, _, identifier, number = struct.unpack_from(HEADER, packet, start)
     return {number} if (kind, identifier) == (ECHO_REPLY, _identifier()) else set()
 

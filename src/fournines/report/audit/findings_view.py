@@ -9,7 +9,7 @@ from rich.console import Console
 
 from fournines.audit.baseline import IN_BASELINE
 from fournines.audit.coverage import Coverage
-from fournines.audit.judge import Audit, Verdict
+from fournines.audit.evaluate import Audit, Violation
 from fournines.audit.rule import RULES, Effect, Rule
 from fournines.findings import Severity
 from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line
@@ -27,7 +27,7 @@ def show_audit(console: Console, audit: Audit, *, verbose: bool = False) -> None
     heading = None
     for group in groups:
         first = group[0]
-        # A note is a doubt or a hint, so it does not get the heading of what its rule costs at worst.
+        # A note is only a hint, so it does not get the heading of its rule's worst effect.
         label = "" if first.severity is Severity.INFO else first.rule.effect.label
         if heading != (heading := (first.severity, label)):
             console.print(line((f"{first.severity}: " if label else "notes", _STYLES[first.severity]),
@@ -96,11 +96,11 @@ def show_rule(console: Console, rule: Rule) -> None:
             console.print(line((f"{name:>9}  ", QUIET), text))
 
 
-def _show_first(console: Console, groups: Sequence[Sequence[Verdict]]) -> None:
+def _show_first(console: Console, groups: Sequence[Sequence[Violation]]) -> None:
     """List the worst rules, if the findings are too many for one screen."""
     if len(groups) <= _FIRST:
         return
-    by_rule: dict[str, list[Verdict]] = {}
+    by_rule: dict[str, list[Violation]] = {}
     for group in groups:
         by_rule.setdefault(group[0].rule.id, []).extend(group)
     console.print(line(("fix first", STRONG)))
@@ -112,12 +112,12 @@ def _show_first(console: Console, groups: Sequence[Sequence[Verdict]]) -> None:
     console.print()
 
 
-def _show_group(console: Console, group: Sequence[Verdict], verbose: bool) -> None:
+def _show_group(console: Console, group: Sequence[Violation], verbose: bool) -> None:
     first = group[0]
     places = f" ({len(group)} places)" if len(group) > 1 else ""
     console.print(line((f"  {first.rule.id} ", QUIET), f"{_safe(str(first.place))}: {_safe(first.what)}",
                        (places, STRONG)))
-    # Every file that was not audited is named. Of the other repeats, those that say something new are.
+    # Name every file that was not audited, and any other repeat that says something new.
     if verbose or first.rule.effect is Effect.UNKNOWN:
         more = list(group[1:])
     else:

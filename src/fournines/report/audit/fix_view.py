@@ -1,4 +1,4 @@
-"""Corrections on the screen: diffs that ``patch -p0`` takes as they are printed, the rest as comments."""
+"""Print fixes as diffs for ``patch -p0``, and everything else as comments."""
 
 from __future__ import annotations
 
@@ -7,7 +7,8 @@ from fournines.report.console import count
 
 
 def fixes_text(found: Fixes) -> str:
-    """Each file's diff below what it ends; then what has to be done by hand, and how much of each."""
+    """Each file's diff below the findings that it fixes, then the findings to fix by hand, then the totals.
+    """
     lines: list[str] = []
     for fixed in found.files:
         lines += [f"# {verdict.rule.id} {verdict.place}: {verdict.what}" for verdict in fixed.ends]

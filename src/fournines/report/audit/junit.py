@@ -1,18 +1,17 @@
-"""An audit as JUnit XML: a test case for each rule, which fails where it found something that is bad
-enough."""
+"""An audit as JUnit XML, with one test case per rule. A case fails if a finding reaches the threshold."""
 
 from __future__ import annotations
 
 from xml.etree import ElementTree as Xml
 
-from fournines.audit.judge import Audit, Verdict
+from fournines.audit.evaluate import Audit, Violation
 from fournines.audit.rule import RULES, Rule
 from fournines.findings import Severity
 
 
 def audit_junit(audit: Audit, threshold: Severity) -> str:
-    """The whole document. What is less bad than the threshold, or accepted, is told and fails nothing."""
-    found: dict[str, list[Verdict]] = {}
+    """The XML document. Findings that are accepted or below the threshold are listed, but do not fail."""
+    found: dict[str, list[Violation]] = {}
     for verdict in audit.verdicts:
         found.setdefault(verdict.rule.id, []).append(verdict)
     failing = {name for name, verdicts in found.items() if any(_fails(each, threshold) for each in verdicts)}
@@ -26,11 +25,11 @@ def audit_junit(audit: Audit, threshold: Severity) -> str:
     return f"{text.decode()}\n"
 
 
-def _fails(verdict: Verdict, threshold: Severity) -> bool:
+def _fails(verdict: Violation, threshold: Severity) -> bool:
     return not verdict.accepted and verdict.severity.rank <= threshold.rank
 
 
-def _case(suite: Xml.Element, rule: Rule, verdicts: list[Verdict], threshold: Severity) -> None:
+def _case(suite: Xml.Element, rule: Rule, verdicts: list[Violation], threshold: Severity) -> None:
     case = Xml.SubElement(suite, "testcase", classname=f"audit.{rule.id[:3]}", name=f"{rule.id} {rule.title}")
     bad = [verdict for verdict in verdicts if _fails(verdict, threshold)]
     others = [verdict for verdict in verdicts if verdict not in bad]
@@ -41,12 +40,12 @@ def _case(suite: Xml.Element, rule: Rule, verdicts: list[Verdict], threshold: Se
         Xml.SubElement(case, "system-out").text = _told(others)
 
 
-def _told(verdicts: list[Verdict]) -> str:
+def _told(verdicts: list[Violation]) -> str:
     return _plain("\n".join(f"{verdict.severity}: {verdict.place}: {verdict.what}: "
                             f"{f'accepted because {verdict.accepted}' if verdict.accepted else verdict.fix}"
                             for verdict in verdicts))
 
 
 def _plain(text: str) -> str:
-    """Without what XML cannot carry; files may hold anything."""
+    """Remove characters that XML cannot carry. Audited files may contain anything."""
     return "".join(character if character.isprintable() or character == "\n" else "?" for character in text)

@@ -9,7 +9,7 @@ from pathlib import PurePath
 from urllib.parse import quote
 
 from fournines import __version__
-from fournines.audit.judge import Audit, Verdict
+from fournines.audit.evaluate import Audit, Violation
 from fournines.audit.rule import RULES, Rule
 from fournines.findings import Place, Severity
 
@@ -18,7 +18,8 @@ _LEVELS = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.INFO: 
 
 
 def sarif_of(audit: Audit) -> dict[str, object]:
-    """The log: one run, all rules, a result for each finding; accepted ones are suppressed."""
+    """The SARIF log: one run, all rules, and a result per finding. Accepted findings are marked as
+    suppressed."""
     numbers = {name: number for number, name in enumerate(RULES)}
     driver = {"name": "fournines", "version": __version__, "rules": [_rule(rule) for rule in RULES.values()]}
     results = [_result(verdict, numbers[verdict.rule.id]) for verdict in audit.verdicts]
@@ -33,7 +34,7 @@ def _rule(rule: Rule) -> dict[str, object]:
             "defaultConfiguration": {"level": _LEVELS[rule.severity]}, "properties": {"tags": [rule.effect]}}
 
 
-def _result(verdict: Verdict, rule_index: int) -> dict[str, object]:
+def _result(verdict: Violation, rule_index: int) -> dict[str, object]:
     result: dict[str, object] = {
         "ruleId": verdict.rule.id, "ruleIndex": rule_index, "level": _LEVELS[verdict.severity],
         "message": {"text": f"{verdict.what}: {verdict.fix}"},

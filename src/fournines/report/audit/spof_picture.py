@@ -1,21 +1,21 @@
-"""A cluster's weak points as a picture: what nodes hang on, above and below them, with the cuts marked.
-SVG."""
+"""The dependency model as an SVG diagram, with single and double points of failure marked."""
 
 from __future__ import annotations
 
 from html import escape
 
 from fournines.audit.spof.analysis import WeakPoints
-from fournines.audit.spof.plant import Component, Plant
+from fournines.audit.spof.model import Component, Plant
+from fournines.report.audit.spof_view import effect
 
 _WIDTH, _HEIGHT, _GAP, _ROW, _LEFT, _TOP = 184, 34, 24, 96, 110, 70
-_LETTERS = 26   # of 13 px that a box has room for
+_LETTERS = 26   # that fit into a box at 13 px
 _ONE, _TWO, _SAFE = "#c62828", "#ef8f00", "#607d8b"
 
 
 def picture(name: str, found: WeakPoints) -> str:
-    """One SVG document: red what is enough alone, amber what is with one other, and why, in each box's
-    title."""
+    """The SVG document. Red marks a single point of failure, amber a part of a failing pair, and each box's
+    title gives the effect."""
     rows = _rows(found.plant)
     widest = max(len(row) for _, row in rows)
     width = _LEFT + widest * (_WIDTH + _GAP) + _GAP
@@ -23,7 +23,7 @@ def picture(name: str, found: WeakPoints) -> str:
     places = {component: (_LEFT + _GAP + index * (_WIDTH + _GAP), _TOP + number * _ROW)
               for number, (_, row) in enumerate(rows) for index, component in enumerate(row)}
     harm = _harm(found)
-    shapes = [f'<text x="{_GAP}" y="34" class="title">{escape(name)}: what takes it down</text>']
+    shapes = [f'<text x="{_GAP}" y="34" class="title">{escape(name)}: points of failure</text>']
     shapes += [f'<text x="{_GAP}" y="{_TOP + number * _ROW + 22}" class="row">{escape(kind)}</text>'
                for number, (kind, _) in enumerate(rows)]
     shapes += _lines(found.plant, places)
@@ -37,7 +37,7 @@ def picture(name: str, found: WeakPoints) -> str:
 
 
 def _rows(plant: Plant) -> list[tuple[str, list[Component]]]:
-    """Domains above the nodes, networks below them; links are the lines between."""
+    """Failure domains go above the nodes and networks below. Links are drawn as lines."""
     kinds = dict.fromkeys(component.kind for component in plant.components)
     below = ("supply", "node", "switch", "connection", "gateway")
     order = [*(kind for kind in kinds if kind not in (*below, "link")), *below]
@@ -50,11 +50,10 @@ def _harm(found: WeakPoints) -> dict[Component, tuple[str, str]]:
     for pairs in found.pairs:
         for line in pairs.lines:
             for component in line:
-                harm[component] = (_TWO, f"with one of another line: {', '.join(pairs.services)}: "
-                                         f"{pairs.outcome}")
+                harm[component] = (_TWO, f"with a second failure: {effect(pairs.outcome, pairs.services)}")
     for single in found.singles:
         (component,) = single.cut.components
-        harm[component] = (_ONE, f"alone: {', '.join(single.cut.services)}: {single.cut.outcome}")
+        harm[component] = (_ONE, f"alone: {effect(single.cut.outcome, single.cut.services)}")
     return harm
 
 
@@ -78,7 +77,7 @@ def _box(component: Component, x: int, y: int, colour: str, why: str) -> str:
     name = component.name if len(component.name) <= _LETTERS else component.name[:_LETTERS - 1] + "…"
     fill = colour if colour == _ONE else "#fff"
     text = ' style="fill:#fff"' if colour == _ONE else ""
-    title = f"{component}: {why or 'harmless alone, and with any one other'}"
+    title = f"{component}: {why or 'no impact, alone or with any second failure'}"
     return (f'<g><title>{escape(title)}</title>'
             f'<rect x="{x}" y="{y}" width="{_WIDTH}" height="{_HEIGHT}" rx="5" fill="{fill}" '
             f'stroke="{colour}" '

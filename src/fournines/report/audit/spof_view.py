@@ -1,46 +1,43 @@
-"""Weak points on the screen: what one loss does, what to do about it, and which two must not fail
-together."""
+"""Print single points of failure with their remedies, and the pairs that must not fail together."""
 
 from __future__ import annotations
 
 from rich.console import Console
 
 from fournines.audit.spof.analysis import WeakPoints
+from fournines.audit.spof.model import HYPERVISORS, VIP
+from fournines.audit.spof.state import Impact
 from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line
 
 
 def show_weak_points(console: Console, name: str, found: WeakPoints) -> None:
-    """Singles with their remedies, then pairs by lines."""
-    services = len(found.plant.services)
+    """Single failures first, then pairs, then the totals."""
+    services = [service.name for service in found.plant.services]
     for single in found.singles:
         (component,) = single.cut.components
-        console.print(line((f"{component}", BAD), f" alone: {_harmed(single.cut.services, services)} "
-                           f"{_verb(single.cut.services, services, single.cut.outcome)}"))
+        console.print(line((f"{component} fails", BAD),
+                           f": {effect(single.cut.outcome, single.cut.services, len(services))}"))
         if single.remedy is None:
-            console.print(line(("  no single change was found that ends this", QUIET)))
+            console.print(line(("  no single change removes this point of failure", QUIET)))
         else:
             console.print(line("  cheapest remedy: ", (single.remedy.what, GOOD), (
-                f"; tried, and {count(single.remedy.cured, 'single point')} of failure fewer", QUIET)))
+                f"; it removes {count(single.remedy.cured, 'single point')} of failure", QUIET)))
     for pairs in found.pairs:
-        console.print(line(("two at once", DOUBTFUL), f", from two of these lines: "
-                           f"{_harmed(pairs.services, services)} "
-                           f"{_verb(pairs.services, services, pairs.outcome)}"))
+        console.print(line(("two components from different lines fail", DOUBTFUL),
+                           f": {effect(pairs.outcome, pairs.services, len(services))}"))
         for components in pairs.lines:
             console.print(line((f"  {', '.join(map(str, components))}", QUIET)))
+    if HYPERVISORS in services:
+        console.print(line(("not counted: an instance stops when its own compute node fails", QUIET)))
     for kind in found.unsaid:
-        console.print(line((f"not known: what shares a {kind}; write {kind}: NAME at each node", DOUBTFUL)))
-    console.print(line((name, STRONG), f": {count(len(found.singles), 'single point')} of failure, "
-                       f"{count(sum(1 for _ in found.pairs), 'kind')} of harmful pair; "
-                       f"{count(len(found.plant.components), 'component')} and {count(services, 'service')}, "
-                       "every loss of one and of two tried"))
+        console.print(line((f"not analysed: no node has {kind}: NAME in the cluster file", DOUBTFUL)))
+    console.print(line((name, STRONG), f": {count(len(found.singles), 'single point')} of failure and "
+                       f"{count(len(found.pairs), 'group')} of failing pairs, among "
+                       f"{count(len(found.plant.components), 'component')} and "
+                       f"{count(len(services), 'service')}"))
 
 
-def _harmed(services: tuple[str, ...], of: int) -> str:
-    return "everything" if len(services) == of else ", ".join(services)
-
-
-def _verb(services: tuple[str, ...], of: int, outcome: str) -> str:
-    if len(services) in (1, of):
-        return outcome
-    return outcome.replace("is down", "are down").replace("has lost its", "have lost their").replace(
-        "runs", "run").replace("does not", "do not").replace("it is repaired", "that is repaired")
+def effect(impact: Impact, services: tuple[str, ...], total: int = 0) -> str:
+    """An impact and the affected services, in words. ``total`` is the number of all services."""
+    names = ", ".join("the VIP" if name == VIP else name for name in services)
+    return f"{impact.label} ({'all services' if len(services) == total else names})"

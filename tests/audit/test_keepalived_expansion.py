@@ -1,4 +1,4 @@
-"""One keepalived.conf for all nodes: what it says on each."""
+"""Expanding one shared keepalived.conf for each node."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from fournines.artifacts.keepalived import Document, emit, parse
-from fournines.audit.systems.keepalived_in_force import in_force
+from fournines.audit.systems.keepalived_expansion import in_force
 
 from .planting import fired
 
@@ -40,7 +40,7 @@ NODES = ("ctl1.example.net", "ctl2")
 
 
 def said(text: str, node: str) -> str:
-    """Without the notice at its top."""
+    """The expanded text, without the header notice."""
     (document,) = in_force([parse(text)], node, NODES)
     return "\n".join(" ".join(line.split()) for line in emit(document).splitlines()[2:])
 
@@ -64,17 +64,17 @@ notify /bin/tell
     assert "priority 200\nunicast_peer {\n10.2.0.1\n}" in said(text, "ctl2")
 
 
-def test_what_nobody_has_defined_stays() -> None:
+def test_an_undefined_parameter_stays() -> None:
     (document,) = in_force([parse("a ${B} $C $D.x\n")], "ctl1", NODES)
     assert document == parse("a ${B} $C $D.x\n")
 
 
-def test_where_keepalived_has_a_name_of_its_own_no_condition_is_decided() -> None:
+def test_conditionals_are_not_evaluated_for_an_unknown_config_id() -> None:
     (document,) = in_force([parse("@main a\n@^main b\n")], "ctl1", NODES)
     assert document == parse("@main a\n@^main b\n")
 
 
-def test_a_later_file_knows_what_an_earlier_one_has_defined() -> None:
+def test_definitions_carry_over_to_later_files() -> None:
     assert in_force([parse("$A=b c\n"), parse("a $A d\n")], "ctl1", NODES) == (Document(), parse("a b c d\n"))
 
 
@@ -98,7 +98,7 @@ vrrp_instance vi_${NET} { \
 """
 
 
-def test_a_definition_of_several_lines_stands_for_them() -> None:
+def test_a_multi_line_definition_is_expanded() -> None:
     instance = """vrrp_instance vi_{0} {{
 interface eth{0}
 virtual_router_id 5{0}
@@ -117,7 +117,7 @@ virtual_ipaddress {{
 
 
 def by_keepalived(tool: str, file: Path, text: str) -> tuple[int, str]:
-    """What Keepalived says to a configuration as ctl1, and with which code it ends."""
+    """Keepalived's output and exit code for a configuration, with the config id ctl1."""
     file.write_text(text)
     done = subprocess.run([tool, "--config-test", "--config-id", "ctl1", "-f", str(file)], check=False,
                           text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=60)
@@ -146,7 +146,7 @@ def test_a_line_is_repeated(repeated: str, values: str) -> None:
 
 @pytest.mark.tool("keepalived", "keepalived")
 def test_keepalived_repeats_it_as_often(tool: str, tmp_path: Path) -> None:
-    """It tells each keyword that it does not know, several times."""
+    """Keepalived reports each unknown keyword several times."""
     text = "".join(f"~{repeated} keyword${{N}}\n" for repeated, _ in REPEATED)
     _, told = by_keepalived(tool, tmp_path / "keepalived.conf", text)
     assert list(dict.fromkeys(re.findall(r"Unknown keyword 'keyword(.*)'", told))) == [
@@ -160,12 +160,12 @@ NESTED = "".join(f"${name}= \\\n" + f"${inner} \\\n" * 99 + "x\n" for name, inne
     "~SEQ(A, 1, 10000000000) $B=${A}\n", "~SEQ(A, 99999) ~SEQ(B, 99999) ~SEQ(C, 99999) a\n",
     NESTED + "$A\n",
 ])
-def test_what_repeats_for_ever_has_an_end(text: str) -> None:
+def test_an_endless_repetition_is_cut_off(text: str) -> None:
     assert len(in_force([parse(text)], "ctl1", NODES)[0].items) <= 200_000
 
 
 @pytest.mark.parametrize("text", ["$A=$A\na $A\n", "$A=${A}${A}\na $A\n", "$A=x$B\n$B=y$A\na $A\n"])
-def test_what_stands_for_itself_has_an_end(text: str) -> None:
+def test_a_recursive_definition_is_cut_off(text: str) -> None:
     assert len(in_force([parse(text)], "ctl1", NODES)[0].items) == 1
 
 
@@ -176,7 +176,7 @@ def test_priorities_that_only_look_the_same_are_no_fault() -> None:
     assert fired("KAD002", same) == {("ctl2 keepalived", 10)}
 
 
-def test_what_is_found_in_a_definition_is_told_where_it_is_used() -> None:
+def test_a_finding_in_a_definition_is_reported_where_it_is_used() -> None:
     texts = {"ctl1 keepalived": IN_LINES, "ctl2 keepalived": IN_LINES}
     assert fired("KAD002", texts) == set()
     same = {name: text.replace("priority 102", "priority 103") for name, text in texts.items()}

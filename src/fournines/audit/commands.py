@@ -1,4 +1,4 @@
-"""The commands that an audit of live nodes runs, all of them: each tells a state and changes nothing."""
+"""Every command that a live audit runs. Each reports state and changes nothing."""
 
 from __future__ import annotations
 
@@ -12,14 +12,17 @@ _STATUS = "SHOW GLOBAL STATUS WHERE Variable_name LIKE 'wsrep\\_%' OR Variable_n
 
 
 Of: TypeAlias = Callable[[str, object], bool]
-"""Whether a file, by its path and its document (None where it could not be read), is of what a command is
-about."""
+"""Whether a file belongs to the component that a command reports on. It gets the file's path and its
+document, which is None if the file could not be read."""
 
 
 @dataclass(frozen=True, slots=True)
 class Look:
-    """``argv``, whose output is audited as the file ``name``; nothing printed is nothing to audit. It is
-    missed only on nodes with an audited file ``of`` what it is about; others need not have the program."""
+    """A command whose output is audited as the file ``name``. Empty output is not audited.
+
+    Its failure is reported only on nodes with a file that ``of`` matches, because other nodes need not have
+    the program.
+    """
 
     name: str
     argv: tuple[str, ...]
@@ -41,8 +44,9 @@ def _databases(path: str, document: object) -> bool:
 LOOKS = (
     Look("crm_mon.xml", ("crm_mon", "--one-shot", "--output-as=xml", "--inactive", "--failcounts",
                          "--fence-history=3"), _with("/corosync.conf")),
-    Look("proc/drbd", ("cat", "/proc/drbd"), _with(".res")),   # of DRBD 8.4, whose drbdsetup knows no JSON
-    # By itself drbdsetup would load the module where it is not loaded.
+    # for DRBD 8.4, whose drbdsetup has no JSON output
+    Look("proc/drbd", ("cat", "/proc/drbd"), _with(".res")),
+    # Otherwise drbdsetup would load the kernel module.
     Look("drbdsetup-status.json",
          ("find", "/proc/drbd", "-maxdepth", "0", "-exec", "grep", "-q", "^version: 9", "{}", ";",
           "-exec", "drbdsetup", "status", "--json", ";"), _nobodys),

@@ -1,8 +1,9 @@
-"""Files of programs that nothing starts: a package's defaults, which say nothing about the cluster.
+"""Set aside the files of programs that are not started. They are package defaults and say nothing about the
+cluster.
 
-Told apart only where systemd of every node with such files has said what it runs. A program counts as asleep
-if on no node a unit of it is wanted and no resource of Pacemaker's has it; where programs may run in
-containers, or below something else that systemd starts, none does.
+This needs systemd's unit states from every node that has such files. A program is inactive if no node runs or
+enables a unit of it and no Pacemaker resource manages it. If programs may run in containers or under another
+supervisor, none counts as inactive.
 """
 
 from __future__ import annotations
@@ -23,15 +24,18 @@ _WEB_SERVERS = r"apache2|httpd|nginx|uwsgi"
 
 @dataclass(frozen=True, slots=True)
 class Program:
-    """``units`` that run it: a pattern of whole names, without ``@...`` and ``.service``. ``words`` of
-    Pacemaker's configuration that name it (Corosync: whatever is in it)."""
+    """How to recognise that a program is in use.
+
+    ``units`` matches whole unit names, without ``@...`` and ``.service``. ``words`` name it in Pacemaker's
+    configuration; for Corosync, any configuration counts.
+    """
 
     name: str
     units: re.Pattern[str]
     words: re.Pattern[str]
 
     def runs(self, wanted: Iterable[Collection[str]], managed: Iterable[str]) -> bool:
-        """Whether anything has it among the units that each node wants, or in what Pacemaker manages."""
+        """Whether any node runs or enables it, or Pacemaker manages it."""
         return (any(self.units.fullmatch(unit) for units in wanted for unit in units)
                 or any(self.words.search(text) for text in managed))
 
@@ -54,10 +58,11 @@ _SERVICES = {name: _program(name, rf"(?:openstack-)?{name}(?:-.*)?|{_WEB_SERVERS
 
 
 def awake(cloud: Cloud) -> Cloud:
-    """The cloud with those files in ``asleep`` and no longer in ``files``."""
+    """The cloud with the files of inactive programs moved from ``files`` to ``asleep``."""
     told = {file.node: {_bare(unit.name) for unit in state.units if unit.wanted}
             for file, state in cloud.documents(systemd_state.Document)}
-    for file, _ in cloud.documents(Enabled):   # what is to start at the next boot need not be loaded yet
+    # a unit that is enabled for the next boot may not be loaded yet
+    for file, _ in cloud.documents(Enabled):
         told.get(file.node, set()).add(_bare(file.path.rpartition("/")[2]))
     if not told or any(_ELSEWHERE.fullmatch(unit) for units in told.values() for unit in units):
         return cloud

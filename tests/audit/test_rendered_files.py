@@ -1,4 +1,4 @@
-"""Our own conscience: what we render has no finding above info."""
+"""Files that Fournines renders have no finding above info."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ import pytest
 from fournines.api.context import Opened, open_cluster
 from fournines.audit.cloud import Cloud, Goal
 from fournines.audit.collect import collect
+from fournines.audit.evaluate import Audit, judge
 from fournines.audit.formats import read
-from fournines.audit.judge import Audit, judge
 from fournines.errors import ClusterFileError
 from fournines.findings import Severity
 
@@ -26,14 +26,14 @@ def said(audit: Audit) -> list[str]:
 
 
 @pytest.mark.parametrize("folder", RENDERED, ids=lambda path: path.name)
-def test_the_kept_files_of_an_example_are_good(folder: Path) -> None:
+def test_golden_files_pass_the_audit(folder: Path) -> None:
     audit = judge(collect([folder]))
     assert audit.files > 2 * audit.nodes > 3
     assert said(audit) == []
 
 
 def compiled(file: Path, promise: str) -> Opened | None:
-    """None where it could not keep that promise, and says so."""
+    """The opened cluster, or None if its recovery target is refused as unreachable."""
     try:
         return open_cluster(file)
     except ClusterFileError as refused:
@@ -45,8 +45,8 @@ def compiled(file: Path, promise: str) -> Opened | None:
 
 @pytest.mark.parametrize("promise", ["5s", "10s", "15s", "30s", "1m", "5m"])
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda path: path.name)
-def test_an_example_compiled_is_good_with_any_promise(example: Path, promise: str, tmp_path: Path) -> None:
-    """Or refused, because it could not keep that; with its permissions, which the kept files have not."""
+def test_examples_pass_the_audit_with_any_target(example: Path, promise: str, tmp_path: Path) -> None:
+    """Unlike the golden files, these have their permissions. An unreachable target is refused instead."""
     file = tmp_path / example.name
     file.write_text(re.sub(r"(recover_within:) \S+", rf"\1 {promise}", example.read_text()))
     opened = compiled(file, promise)

@@ -19,13 +19,8 @@ _RANKS = {severity: severity.rank for severity in Severity}
 
 
 @dataclass(frozen=True, slots=True)
-class Verdict:
-    """One rule's finding at one place.
-
-    accepted: the reason why it is accepted; empty if it is open.
-    elsewhere: whether the cluster file or the baseline accepts it, rather than a comment in the file.
-    origin: the node and the path on it, which stay the same wherever the files are copied.
-    """
+class Violation:
+    """One rule's finding at one place."""
 
     rule: Rule
     severity: Severity
@@ -33,9 +28,12 @@ class Verdict:
     what: str
     fix: str
     accepted: str = ""
+    """The reason why it is accepted. Empty if it is open."""
     elsewhere: bool = False
+    """Whether the cluster file or the baseline accepts it, rather than a comment in the file."""
     change: Change | None = None
     origin: str = ""
+    """The node and the path on it, which stay the same wherever the files are copied."""
 
     @property
     def cause(self) -> tuple[str, Severity, str]:
@@ -50,7 +48,7 @@ class Verdict:
 
     @property
     def finding(self) -> Finding:
-        """The same in the currency of all parts."""
+        """The same as a general ``Finding``."""
         return Finding(self.severity, self.what, self.fix, self.rule.consequence, self.place)
 
     def as_data(self) -> dict[str, object]:
@@ -62,9 +60,10 @@ class Verdict:
 
 @dataclass(frozen=True, slots=True)
 class Audit:
-    """``verdicts`` worst first; ``files`` and ``nodes`` are how many were read."""
+    """The result of an audit. ``verdicts`` are sorted worst first; ``files`` and ``nodes`` count what was
+    read."""
 
-    verdicts: tuple[Verdict, ...]
+    verdicts: tuple[Violation, ...]
     files: int
     nodes: int
     coverage: Coverage | None = None
@@ -82,16 +81,16 @@ class Audit:
                 for verdict in self.verdicts for key in ((verdict.cause, bool(verdict.accepted)),)]
 
     @property
-    def groups(self) -> tuple[tuple[Verdict, ...], ...]:
+    def groups(self) -> tuple[tuple[Violation, ...], ...]:
         """The open findings by cause, worst first."""
-        found: dict[tuple[str, Severity, str], list[Verdict]] = {}
+        found: dict[tuple[str, Severity, str], list[Violation]] = {}
         for verdict in self.open:
             found.setdefault(verdict.cause, []).append(verdict)
         return tuple(map(tuple, found.values()))
 
     @property
-    def open(self) -> tuple[Verdict, ...]:
-        """Those that nobody has accepted."""
+    def open(self) -> tuple[Violation, ...]:
+        """The findings that are not accepted."""
         return tuple(verdict for verdict in self.verdicts if not verdict.accepted)
 
     def fails(self, threshold: Severity) -> bool:
@@ -100,16 +99,16 @@ class Audit:
 
 
 def judge(cloud: Cloud, rules: Iterable[Rule] | None = None) -> Audit:
-    """What the rules (all of them, if none are given) say about the cloud."""
+    """Evaluate the given rules, or all of them."""
     accepted, everywhere = _accepted(cloud), {each.rule: each.reason for each in cloud.accepted}
-    verdicts: dict[tuple[str, Severity, Place, str], Verdict] = {}   # without duplicates
+    verdicts: dict[tuple[str, Severity, Place, str], Violation] = {}   # without duplicates
     origins = {file.shown: f"{file.node}:{file.path}" for file in cloud.files}
     for rule in RULES.values() if rules is None else rules:
         for hit in rule.detect(cloud):
             here = accepted.get((hit.where.file, hit.where.line, rule.id), "")
             reason = here or everywhere.get(rule.id, "")
             severity = hit.severity or rule.severity
-            verdicts.setdefault((rule.id, severity, hit.where, hit.what), Verdict(
+            verdicts.setdefault((rule.id, severity, hit.where, hit.what), Violation(
                 rule, severity, hit.where, hit.what, hit.fix or rule.fix, reason, bool(reason and not here),
                 hit.change, origins.get(hit.where.file, "")))
     return Audit(tuple(sorted(verdicts.values(), key=_worst_first)), len(cloud.files), len(cloud.nodes),
@@ -117,14 +116,14 @@ def judge(cloud: Cloud, rules: Iterable[Rule] | None = None) -> Audit:
 
 
 def _accepted(cloud: Cloud) -> dict[tuple[str, int, str], str]:
-    """(file, line, rule) -> reason; line 0, for findings about the whole file, is meant wherever the comment
-    is."""
+    """Map (file, line, rule) to the reason. A comment anywhere in a file also covers line 0, which stands for
+    the whole file."""
     return {(file.shown, line, rule): ignore.reason
             for file in cloud.files for ignore in file.ignores if ignore.reason
             for rule in ignore.rules for line in (0, ignore.line, ignore.about)}
 
 
-def _worst_first(verdict: Verdict) -> tuple[int, int, str, int, str, str]:
+def _worst_first(verdict: Violation) -> tuple[int, int, str, int, str, str]:
     return (_RANKS[verdict.severity], _EFFECTS[verdict.rule.effect], verdict.place.file,
             verdict.place.line,
             verdict.rule.id, verdict.what)

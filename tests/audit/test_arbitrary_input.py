@@ -1,4 +1,4 @@
-"""No text in any file makes the audit fail, hang, or point outside of the file."""
+"""No input makes the audit crash, hang, or report a place outside the file."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from fournines.audit.judge import judge
+from fournines.audit.evaluate import judge
 
 from .faults import FAULTS
 from .planting import PATHS, cloud, shown, unmarked
@@ -25,7 +25,7 @@ names = st.builds(lambda node, kind: f"{node}{kind}", st.sampled_from(("", "ctl2
 
 @settings(max_examples=500)
 @given(st.dictionaries(names, texts, max_size=5))
-def test_any_files_are_judged(files: Mapping[str, str]) -> None:
+def test_arbitrary_files_are_evaluated(files: Mapping[str, str]) -> None:
     lengths = {shown(name): text.count("\n") + 1 for name, text in files.items()}
     for verdict in judge(cloud(files)).verdicts:
         assert verdict.place.line <= lengths[verdict.place.file]
@@ -33,8 +33,8 @@ def test_any_files_are_judged(files: Mapping[str, str]) -> None:
 
 @settings(max_examples=300)
 @given(st.data())
-def test_a_changed_fault_is_judged(data: st.DataObject) -> None:
-    """Real files with a piece taken out, doubled or exchanged: nearer to what people write."""
+def test_a_mutated_fault_is_evaluated(data: st.DataObject) -> None:
+    """Real files with a part removed, doubled or swapped are closer to what people write."""
     planted = unmarked(data.draw(st.sampled_from(FAULTS)).broken)
     name = data.draw(st.sampled_from(sorted(planted)))
     words = planted[name].split(" ")
@@ -57,7 +57,7 @@ def test_a_changed_fault_is_judged(data: st.DataObject) -> None:
     ("my.cnf", "[mysqld]\n" + "!includedir /etc/mysql\n" * 20_000),
     ("memcached", "-l '" + "a" * 100_000),
 ])
-def test_a_long_file_takes_no_time_that_grows_with_its_square(kind: str, text: str) -> None:
+def test_a_long_file_does_not_take_quadratic_time(kind: str, text: str) -> None:
     begun = time.process_time()
     judge(cloud({kind: text}))
     assert time.process_time() - begun < 5

@@ -1,4 +1,4 @@
-"""What tools tell, as they tell it, and small formats of a line each: clocks, secrets, states."""
+"""Parsers for command output and small line formats: clocks, secrets, states."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from fournines.artifacts.crm_mon import Failures, Fenced
 from fournines.artifacts.document import Complain, Entry
 from fournines.artifacts.drbd_status import Peer, Resource
 from fournines.artifacts.systemd_state import Unit
-from fournines.audit.looks import LOOKS
+from fournines.audit.commands import LOOKS
 from fournines.errors import Unparsable
 
 CIB = """<cib crm_feature_set="3.16.2" validate-with="pacemaker-3.9" epoch="5" num_updates="20"
@@ -63,7 +63,7 @@ def test_what_crm_mon_itself_prints_is_understood(tool: str, tmp_path: Path) -> 
     assert state.failures == (Failures("vip", "n1", "2"),)
 
 
-def test_events_of_fencing_are_kept_in_the_order_that_they_are_told_in() -> None:
+def test_fencing_events_keep_their_order() -> None:
     state = crm_mon.parse(
         '<r><summary/><fence_history status="0">\n<fence_event status="success" target="n2" action="off"/>\n'
         '<fence_event status="failed" target="n1" action="on"/></fence_history></r>')
@@ -114,7 +114,7 @@ def test_units_that_systemd_wants() -> None:
 
 @pytest.mark.tool("systemctl", "systemd")
 def test_what_systemctl_itself_prints_is_understood(tool: str) -> None:
-    """Not every computer that runs this was started by systemd."""
+    """The test host may not run systemd."""
     done = subprocess.run([tool, "show", "--property=Id,ActiveState,UnitFileState", "*.service"],
                           capture_output=True, text=True, check=False, timeout=60)
     assert bool(systemd_state.parse(done.stdout).units) == (done.returncode == 0)
@@ -147,5 +147,7 @@ def test_something_else_is_refused(parse: Callable[[str], object], text: str) ->
     crm_mon.parse, drbd_status.parse, drbd_proc.parse, wsrep_status.parse, clock.parse,
     secret_file.parse, systemd_state.parse])
 @given(text=st.one_of(st.text(), st.from_regex(r"\A[\[{\"a:1,}\]<>/= \t]{0,40}\Z")))
-def test_no_text_is_too_much(parse: Callable[[str, Complain], object], text: str) -> None:
+def test_arbitrary_text_does_not_crash_the_parser(
+    parse: Callable[[str, Complain], object], text: str,
+) -> None:
     parse(text, lambda problem: None)

@@ -1,8 +1,7 @@
-"""What the keepalived.conf of a node says there: its conditions decided, its parameters replaced, and what it
-repeats written out.
+"""Expand a keepalived.conf for one node: evaluate conditionals, substitute parameters and unroll repetitions.
 
-So one file may serve all nodes: ``@ctl1 priority 103``, ``priority $PRIORITY``, ``~SEQ(NET, 7) $INSTANCE``.
-Keepalived does this line by line, before it looks at words and braces, and so is it done here. Source:
+These let one file serve all nodes: ``@ctl1 priority 103``, ``priority $PRIORITY``, ``~SEQ(NET, 7)
+$INSTANCE``. Like Keepalived, this works line by line before parsing words and braces. Source:
 keepalived.conf(5), advanced configuration.
 """
 
@@ -22,15 +21,16 @@ _USED_LAST = re.compile(rf"(.*)\$(?:\{{({_NAME})\}}|({_NAME}))")
 _REPEATED = re.compile(r"~(SEQx?|LST)\(([^()]*)\)[ \t]*(.*)")
 _GROUP = re.compile(r"\{([^{}]*)\}|([^,{}]+)")
 _BEFORE_COMMENT = re.compile(r"""(?:"[^"]*(?:"|$)|\\.|[^\#!"\\])*""")
-_DEEPEST, _LONGEST = 10, 1024   # parameters in parameters; a line of keepalived's
-_MOST = 100_000                 # lines written out; of more, the rest is not looked at
+_DEEPEST, _LONGEST = 10, 1024   # nested parameters; Keepalived's line length
+_MOST = 100_000                 # expanded lines; any further ones are ignored
 
 
 def in_force(documents: Sequence[Document], node: str, nodes: Iterable[str]) -> tuple[Document, ...]:
-    """The files of a node, in their order, each line with the number of the one that brought it in.
+    """The expanded files of a node, in order. Each line keeps the number of its source line.
 
-    Keepalived is called as its host unless it is started with another name (``--config-id``): where no
-    condition names the host of one of the ``nodes`` that have a Keepalived, none is decided."""
+    Keepalived's config id is the host name, unless ``--config-id`` sets another. So if no conditional names
+    one of the ``nodes`` that run Keepalived, conditionals are not evaluated.
+    """
     hosts = "|".join(re.escape(_host(each)) for each in nodes)
     named = re.compile(rf"^[ \t]*@\^?(?:{hosts})[ \t]", re.MULTILINE)
     reader = _Reader(_host(node) if any(named.search(document.text) for document in documents) else "")
@@ -42,12 +42,12 @@ def _host(node: str) -> str:
 
 
 class _Reader:
-    """What is defined so far, as lines. ``name`` is Keepalived's own, empty where it is not known."""
+    """The parameters defined so far, as lines. ``name`` is the config id, or empty if it is unknown."""
 
     def __init__(self, name: str) -> None:
         self._name = name
         self._defined: dict[str, tuple[str, ...]] = {}
-        self._unfinished = ""   # the parameter whose definition goes on in the next line
+        self._unfinished = ""   # the parameter whose definition continues on the next line
         self._left = _MOST
 
     def lines(self, text: str) -> Iterator[tuple[int, str]]:
@@ -62,7 +62,7 @@ class _Reader:
                 self._unfinished = ""
 
     def _written_out(self, line: str, depth: int) -> Iterator[str]:
-        """The lines that stand for one: none where it is for another node, or defines a parameter."""
+        """The expansion of one line. It is empty if the line is for another node or defines a parameter."""
         if depth:
             self._left -= 1
         condition = _CONDITION.fullmatch(line) if self._name else None
@@ -88,7 +88,7 @@ class _Reader:
             yield from self._written_out(line, depth + 1)
 
     def _replaced(self, line: str) -> str:
-        """With what its parameters of one line stand for; what nobody has defined stays."""
+        """Substitute single-line parameters. Undefined ones stay."""
         def value(use: re.Match[str]) -> str:
             lines = self._defined.get(use[1] or use[2], (use[0],))
             return "".join(lines) if len(lines) < 2 else use[0]
@@ -100,7 +100,7 @@ class _Reader:
         return line
 
     def _lines_of(self, line: str, depth: int) -> Iterator[str]:
-        """With the lines of the parameter that it ends with, if it has several."""
+        """Expand a multi-line parameter at the end of the line."""
         used = _USED_LAST.fullmatch(line)
         lines = self._defined.get(used[2] or used[3], ()) if used else ()
         if used is None or len(lines) < 2 or depth >= _DEEPEST or self._left <= 0:
@@ -111,7 +111,7 @@ class _Reader:
 
 
 def _values(kind: str, arguments: str) -> Iterator[Mapping[str, str]]:
-    """What the parameters of a repeated line are, one time after the other."""
+    """The parameter values of each iteration of a repeated line."""
     groups = [[word.strip() for word in (together or alone).split(",")]
               for together, alone in _GROUP.findall(arguments) if (together or alone).strip()]
     if len(groups) < 2:

@@ -1,4 +1,4 @@
-"""With a ``complain`` that returns, a reader tells every problem with its line and reads the rest."""
+"""With a ``complain`` that returns, a parser reports every problem with its line and continues."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def problems_of(name: str, text: str) -> list[Unparsable]:
 
 @every_reader
 @given(text=files)
-def test_no_text_stops_it(name: str, text: str) -> None:
+def test_arbitrary_text_does_not_stop_the_parser(name: str, text: str) -> None:
     problems = problems_of(name, text)
     assert all(1 <= problem.line <= text.count("\n") + 1 for problem in problems)
 
@@ -73,7 +73,7 @@ def test_the_first_problem_is_the_one_that_a_strict_reader_refuses_for(name: str
     ("systemd", "a=1\n[\n[S]\nb\nc=1\n", [1, 2, 4]),
     ("memcached", "a\n-l 1\n'\n", [1, 3]),
 ])
-def test_each_problem_is_told_at_its_line(name: str, text: str, lines: list[int]) -> None:
+def test_each_problem_is_reported_at_its_line(name: str, text: str, lines: list[int]) -> None:
     assert [problem.line for problem in problems_of(name, text)] == lines
 
 
