@@ -15,7 +15,7 @@ from fournines import cli
 from fournines.api.context import open_cluster
 from fournines.audit.spof.analysis import WeakPoints, weak_points
 from fournines.audit.spof.cuts import cuts
-from fournines.audit.spof.model import VIP, Component, plant_of
+from fournines.audit.spof.model import HYPERVISORS, VIP, Component, plant_of
 from fournines.audit.spof.state import Impact, outcomes
 from fournines.cluster.topology import Cluster
 from fournines.report.audit.spof_picture import picture
@@ -185,3 +185,45 @@ def test_undeclared_domains_are_reported(cluster: Cluster) -> None:
     bare = replace(cluster, nodes=tuple(replace(node, domains={}) for node in cluster.nodes))
     assert weak_points(bare).unsaid == ("rack", "power")
     assert Component("rack", "r1") not in plant_of(bare).components
+
+
+@pytest.fixture
+def cloud() -> Cluster:
+    return open_cluster(EXAMPLE.with_name("cloud.yaml")).cluster
+
+
+def affected(cluster: Cluster, *nodes: str) -> set[str]:
+    failed = frozenset(Component("node", name) for name in nodes)
+    return {name for name, impact in outcomes(plant_of(cluster), failed).items() if impact is not Impact.UP}
+
+
+def test_a_cloud_survives_any_node_and_computes_have_no_vote(cloud: Cluster) -> None:
+    assert all(name.startswith("switch of ") for name in singles(weak_points(cloud)))
+    assert affected(cloud, "cmp1", "cmp2") == {HYPERVISORS}
+    assert affected(cloud, "ctl1", "cmp1") == set()
+    without_quorum = affected(cloud, "ctl1", "ctl2")
+    assert without_quorum >= {"etcd", "the OVN databases", "the Ceph monitors", "ceph", "cinder", HYPERVISORS}
+    assert "floating IPs" not in without_quorum
+
+
+def test_ceph_survives_storage_nodes_of_one_rack_but_not_of_two(cloud: Cluster) -> None:
+    like = cloud.node("cmp1")
+    added = [replace(like, name=f"osd{rack}{number}", roles=("storage",), domains={"rack": f"r{rack}"})
+             for rack in (1, 2) for number in (1, 2)]
+    larger = replace(cloud, nodes=(*cloud.nodes, *added))
+    assert affected(larger, "osd11", "osd12") == set()
+    assert affected(larger, "osd11", "osd21") == {"ceph", "glance", "nova", "cinder", HYPERVISORS}
+
+
+@pytest.mark.parametrize(("racks", "expected"), [(1, {("row a",), ("rack c0",)}),
+                                                 (2, {("row a",), ("rack c0", "rack c1")}),
+                                                 (50, {("row a",)})])
+def test_a_thousand_computes_are_represented_by_a_few(cloud: Cluster, racks: int,
+                                                      expected: set[tuple[str, ...]]) -> None:
+    like = cloud.node("cmp1")
+    computes = [replace(like, name=f"cmp{number}", domains={"rack": f"c{number % racks}", "row": "a"})
+                for number in range(1000)]
+    plant = plant_of(replace(cloud, nodes=(*cloud.controllers, *computes)))
+    assert len(plant.nodes) < 20
+    assert {tuple(map(str, cut.components)) for cut in cuts(plant)
+            if cut.services == (HYPERVISORS,)} == expected

@@ -131,7 +131,7 @@ def test_actions_follow_groups_and_orders_and_only_the_longest_way_counts() -> N
     assert (found.waits_s, found.allowed_s, found.standing(30)) == (4.2, 60.0, Standing.LEFT)
     killed = chain(texts, KILL, "g ")
     assert [(step.what, step.upper_s) for step in killed.longest] == [
-        ("a monitor finds db dead", 9.0), ("db is stopped", 5.0), ("db is started", 40.0)]
+        ("a monitor detects that db is dead", 9.0), ("db is stopped", 5.0), ("db is started", 40.0)]
 
 
 def test_all_levels_of_fencing_may_be_needed() -> None:

@@ -95,6 +95,8 @@ FAULTS = (
           {"nova": "[keystone_authtoken]\nauth_type = password\nusernme = nova  <--\n"},
           {"nova": "[keystone_authtoken]\nauth_type = password\nusername = nova\n"
                    "[DEFAULT]\nhere = /srv\nstate_path = $here/nova\n"}),
+    Fault("OSL011", {"cinder": "[service_user]\nauth_typ = password  <--\n"},
+          {"cinder": "[service_user]\nauth_type = password\n"}),
     Fault("OSL012", {"nova": "[database]\nsql_max_retries = -1  <--\n"},
           {"nova": "[database]\nmax_retries = -1\n"}),
     Fault("OSL013",

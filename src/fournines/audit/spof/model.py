@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, replace
 from enum import StrEnum
 
 from fournines.cluster.topology import COMPUTE, GATEWAY, Cluster
+from fournines.layers import backends
 from fournines.layers.ceph import topology as ceph
 from fournines.layers.ceph.spec import CephSpec
 
@@ -219,7 +220,7 @@ _BACKENDS_OF = {"glance": ("images", "ceph"), "cinder": ("ceph", "etcd"), "neutr
 
 def _backends(cluster: Cluster, replication: tuple[str, ...]) -> Iterator[ModelService]:
     """etcd, OVN's databases and a built-in Ceph. An external Ceph is assumed not to fail."""
-    raft = tuple(node.name for node in cluster.controllers[:5])
+    raft = tuple(node.name for node in backends.raft_members(cluster))
     if "etcd" in cluster.layers:
         yield ModelService("etcd", Way.MAJORITY, raft, raft, replication, (VIP,))
     if "ovn" in cluster.layers:

@@ -53,7 +53,7 @@ def _changes(cluster: Cluster, cut: Cut) -> Iterator[_Change]:
                 both = f"{network.switch or 'one'}+a second one"
                 networks = {**cluster.networks, network.name: replace(network, switch=both)}
                 yield _Change(3, f"add a second switch to network {network.name}, with every node on both "
-                                 f"(switch: {network.switch or 'one'}+OTHER)",
+                                 f"(switch: {network.switch or 'ONE'}+OTHER)",
                               plant_of(replace(cluster, networks=networks)))
     if component.kind == "link":
         if cluster.gateway is None:
