@@ -1,8 +1,8 @@
 """Decides which tests ``make test`` runs, and to which area of ``make test-long`` the others belong.
 
-A lab test is long unless it is marked ``quick``. A test without a lab is quick unless it is marked ``long``.
-Tests that share a lab run on every release, or on those that ``only_on`` names, and are quick on the default
-release only.
+A lab test is long unless it is marked ``quick``. A test without a lab is quick unless it is marked ``long``
+or is in ``REAL_TIME``. Tests that share a lab run on every release, or on those that ``only_on`` names, and
+are quick on the default release only.
 """
 
 from __future__ import annotations
@@ -21,6 +21,15 @@ AREAS = {
     **dict.fromkeys(("existing-data", "guide-two-node", "san", "shared-disk"), "storage"),
     "watchdog": "uml",
 }
+# These run whole drills or real daemons against the clock. Each takes seconds, and a noisy host can fail it.
+REAL_TIME = {
+    "drills/clients/test_probe_loop.py",
+    *(f"drills/run/test_{name}.py"
+      for name in ("runner", "runner_faults", "runner_second_faults", "runner_several", "series_runner")),
+    *(f"layers/loadbalancer/test_{name}.py"
+      for name in ("failing", "much_to_do", "one_member", "one_owner", "sent_again")),
+}
+assert all((LAB.parent / name).exists() for name in REAL_TIME), "REAL_TIME names a file that does not exist"
 
 
 def is_lab(item: pytest.Item) -> bool:
@@ -49,6 +58,8 @@ def mark(item: pytest.Item) -> None:
         item.add_marker(pytest.mark.lab)
         if not (item.get_closest_marker("quick") and release_of(item) == RELEASES[0]):
             item.add_marker(pytest.mark.long)
+    elif item.nodeid.partition("::")[0].removeprefix("tests/") in REAL_TIME:
+        item.add_marker(pytest.mark.long)
 
 
 def select(items: list[pytest.Item], areas: str) -> list[pytest.Item]:

@@ -50,7 +50,6 @@ def _image(cloud: Any, prefix: str, path: str) -> str:
         if image.status == "active":
             return str(image.id)
         cloud.image.delete_image(image)   # an interrupted upload
-    print(f"uploading image {name}", file=sys.stderr)
     image = cloud.image.create_image(name, filename=path, disk_format=disk_format, container_format="bare",
                                      visibility="public", allow_duplicates=True)
     return str(image.id)
@@ -59,5 +58,8 @@ def _image(cloud: Any, prefix: str, path: str) -> str:
 if __name__ == "__main__":
     import openstack
 
-    connection = openstack.connect(api_timeout=TIMEOUT_S, connect_retries=3)
-    print(json.dumps(describe(connection, sys.argv[1], int(sys.argv[2]))))
+    try:
+        connection = openstack.connect(api_timeout=TIMEOUT_S, connect_retries=3)
+        print(json.dumps(describe(connection, sys.argv[1], int(sys.argv[2]))))
+    except Exception as problem:   # the SDK and keystoneauth have no common base class
+        sys.exit(f"{type(problem).__name__}: {problem}")

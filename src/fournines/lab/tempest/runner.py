@@ -14,7 +14,7 @@ from pathlib import Path
 from fournines.cluster.topology import Cluster
 from fournines.distros import DISTROS
 from fournines.durable import make_private_directory
-from fournines.errors import LabError
+from fournines.errors import CommandFailed, LabError
 from fournines.lab import guest
 from fournines.lab.client import client_argv
 from fournines.lab.events import Event, Progress, silently
@@ -67,7 +67,7 @@ def run_tempest(cluster: Cluster, credentials: Mapping[str, str], directory: Pat
     """Run Tempest against the cluster's lab. Tempest's own output goes to standard error.
 
     ``credentials`` are the admin's ``OS_*`` variables. ``directory`` is created for the run's files.
-    Raises ``LabError`` if the lab is not up or no test ran, and ``CommandFailed`` if the preparation fails.
+    Raises ``LabError`` if the lab is not up, the preparation fails or no test ran.
     """
     tests = selection(options.regex, smoke=options.smoke)
     try:
@@ -88,8 +88,12 @@ def run_tempest(cluster: Cluster, credentials: Mapping[str, str], directory: Pat
              "PYTHONUNBUFFERED": "1", "PYTHONWARNINGS": "ignore"}
 
     progress(Event("tempest", "creating flavors and images, unless they exist"))
-    facts = run([*inside, "python3", "-I", "prepare.py", GUEST_IMAGE, str(options.guest_ram_mb)],
-                env={**plain, **credentials}, inherit=False, timeout_s=PREPARE_TIMEOUT_S).output
+    try:
+        facts = run([*inside, "python3", "-IWignore", "prepare.py", GUEST_IMAGE, str(options.guest_ram_mb)],
+                    env={**plain, **credentials}, inherit=False, timeout_s=PREPARE_TIMEOUT_S).output
+    except CommandFailed as failed:
+        raise LabError(f"cannot prepare the cloud for Tempest: {failed.tail}",
+                       hint="check the cloud with fournines verify") from None
     (directory / "tempest.conf").write_text(
         tempest_conf(Cloud(**json.loads(facts)), credentials, options.guest_user, WORK))
 
