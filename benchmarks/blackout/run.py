@@ -48,7 +48,7 @@ def main() -> int:
         lost += gone
         if seconds is not None:
             whole.append(seconds)
-        shown = "not whole" if seconds is None else f"whole again after {seconds:.1f} s"
+        shown = "not healthy" if seconds is None else f"healthy again after {seconds:.1f} s"
         print(f"blackout {number}: {shown}; {acknowledged} writes acknowledged, {gone} lost", flush=True)
     if whole:
         median, worst = statistics.median(whole), max(whole)

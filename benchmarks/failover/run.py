@@ -129,7 +129,7 @@ def _set(example: Path, profile: Profile) -> None:
 
 
 def _apply(example: Path, profile: Profile) -> None:
-    """Where a member is not whole yet after the last drill, some is refused: it goes on when that is."""
+    """Where a member is not healthy yet after the last drill, some is refused: it goes on when that is."""
     _set(example, profile)
     for _ in range(TRIES):
         done = subprocess.run([FOURNINES, "apply", _file(), "--json"], capture_output=True, text=True,

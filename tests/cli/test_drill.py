@@ -1,4 +1,4 @@
-"""``fournines drill`` as it is typed, where real machines are meant: what is not allowed, who is asked."""
+"""``fournines drill`` on real hosts: what is refused, and when it asks for confirmation."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ EXAMPLE = Path(__file__).parents[2] / "examples" / "three-controllers.yaml"
 
 @pytest.fixture
 def file(tmp_path: Path) -> Path:
-    """A cluster that has no lab on this computer."""
+    """A cluster without a lab on this host."""
     found = tmp_path / "cluster.yaml"
     found.write_text(EXAMPLE.read_text().replace("cluster: demo", "cluster: nolabofthisname"))
     return found
@@ -38,16 +38,16 @@ def drill(*argv: str | Path) -> int:
 
 
 @pytest.mark.parametrize("argv", [("run", "kill-keystone"), ("run", "kill-keystone", "--yes")])
-def test_real_machines_allow_nothing_by_themselves(file: Path, argv: tuple[str, ...], tmp_path: Path,
-                                                   capsys: pytest.CaptureFixture[str]) -> None:
+def test_real_hosts_allow_no_fault_by_default(file: Path, argv: tuple[str, ...], tmp_path: Path,
+                                              capsys: pytest.CaptureFixture[str]) -> None:
     assert drill(*argv, file, "--runs", tmp_path / "runs") == 1
     err = capsys.readouterr().err
     assert "processes" in err
     assert "allow" in err
 
 
-def test_what_is_not_allowed_is_refused_before_anybody_is_asked(file: Path,
-                                                                capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_forbidden_fault_is_refused_before_confirmation(file: Path,
+                                                          capsys: pytest.CaptureFixture[str]) -> None:
     allow(file, "packets")
     assert drill("run", "kill-keystone", file) == 1
     err = capsys.readouterr().err
@@ -55,7 +55,7 @@ def test_what_is_not_allowed_is_refused_before_anybody_is_asked(file: Path,
     assert "drills: {allow: [processes]}" in err
 
 
-def test_nobody_who_could_be_asked_is_no(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_confirmation_needs_a_terminal(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     allow(file, "processes", "packets")
     assert drill("run", "kill-keystone", file) == 1
     err = capsys.readouterr().err
@@ -63,8 +63,8 @@ def test_nobody_who_could_be_asked_is_no(file: Path, capsys: pytest.CaptureFixtu
     assert "cannot ask for confirmation: stdin is not a terminal" in err
 
 
-def test_a_no_is_a_no(file: Path, capsys: pytest.CaptureFixture[str],
-                      monkeypatch: pytest.MonkeyPatch) -> None:
+def test_declining_injects_nothing(file: Path, capsys: pytest.CaptureFixture[str],
+                                   monkeypatch: pytest.MonkeyPatch) -> None:
     allow(file, "processes")
     monkeypatch.setattr("sys.stdin.isatty", lambda: True, raising=False)
     monkeypatch.setattr("typer.confirm", lambda *args, **options: False)
@@ -72,7 +72,7 @@ def test_a_no_is_a_no(file: Path, capsys: pytest.CaptureFixture[str],
     assert "not confirmed, so no fault was injected" in capsys.readouterr().err
 
 
-def test_nothing_that_can_be_drawn(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_random_fails_without_an_allowed_drill(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert drill("random", "3", file) == 1
     assert "no drill can be done here" in capsys.readouterr().err
 
@@ -83,7 +83,8 @@ def test_the_section_is_read(file: Path) -> None:
     assert load(file, SPECS).drills.allow == ("processes", "clock")
 
 
-def test_a_kind_that_is_none_is_an_error_at_its_line(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_an_unknown_capability_is_an_error_at_its_line(file: Path,
+                                                       capsys: pytest.CaptureFixture[str]) -> None:
     allow(file, "procesess")
     assert drill("run", "kill-keystone", file) == 1
     err = capsys.readouterr().err
@@ -94,15 +95,15 @@ def test_a_kind_that_is_none_is_an_error_at_its_line(file: Path, capsys: pytest.
 @pytest.mark.parametrize("argv", [("run", "kill-keystone"), ("suite", "processes"), ("random", "3")])
 @pytest.mark.parametrize(("time", "said"), [("5", '--watch is "5", which is not a duration'),
                                             ("2h", "write a time from 1s to 1h")])
-def test_a_time_to_watch_is_a_time(file: Path, argv: tuple[str, str], time: str, said: str,
-                                   capsys: pytest.CaptureFixture[str]) -> None:
+def test_watch_must_be_a_valid_duration(file: Path, argv: tuple[str, str], time: str, said: str,
+                                        capsys: pytest.CaptureFixture[str]) -> None:
     allow(file, "processes")
     assert drill(*argv, file, "--watch", time) == 1
     assert said in capsys.readouterr().err
 
 
-def test_terminated_it_ends_as_by_ctrl_c(file: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
-                                         capsys: pytest.CaptureFixture[str]) -> None:
+def test_sigterm_ends_it_like_ctrl_c(file: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
+                                     capsys: pytest.CaptureFixture[str]) -> None:
     async def under_way(*_: object) -> None:
         with terminated_is_cancelled():
             os.kill(os.getpid(), signal.SIGTERM)
@@ -128,11 +129,11 @@ def test_a_shell_completes_roles_and_controllers(file: Path, monkeypatch: pytest
     assert [word for word, _ in drilling.who("")] == list(ROLES)
 
 
-def test_what_makes_no_sense_is_refused_with_the_way_out(file: Path, tmp_path: Path,
-                                                         capsys: pytest.CaptureFixture[str]) -> None:
+def test_an_invalid_target_is_refused_with_a_remedy(file: Path, tmp_path: Path,
+                                                    capsys: pytest.CaptureFixture[str]) -> None:
     allow(file, "processes")
     argv = ("run", "rolling-restart-of-keystone", file, "--yes", "--runs", tmp_path / "runs", "--on", "all")
     assert drill(*argv) == 1
     err = capsys.readouterr().err
-    assert "rolling-restart-of-keystone makes more than one fault by itself, so it cannot hit all" in err
+    assert "rolling-restart-of-keystone already has more than one fault, so it cannot hit all" in err
     assert "write the name of a controller (ctl1, ctl2, ctl3), or --on one" in err

@@ -1,4 +1,4 @@
-"""``fournines drill judge`` as it is typed."""
+"""The command ``fournines drill judge``."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from report.recorded_runs import recorded_today
 
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
-    """A run whose verdict says that the promise was kept, and of whose writes one is lost."""
+    """A run whose stored verdict is kept, although one write is lost."""
     made, observed = recorded_today(tmp_path)
     rows = {node: [value for value in values or () if value != "0-7"]
             for node, values in observed.rows.items()}
@@ -31,8 +31,8 @@ def judge(*argv: str | Path) -> int:
     return cli.run(["drill", "judge", *map(str, argv)])
 
 
-def test_it_says_what_is_another_answer_now_and_changes_nothing(
-        folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_it_prints_the_differences_and_changes_nothing(folder: Path,
+                                                       capsys: pytest.CaptureFixture[str]) -> None:
     before = {path: path.read_bytes() for path in folder.iterdir()}
     assert judge(folder) == 1
     out = capsys.readouterr().out.splitlines()
@@ -45,7 +45,7 @@ def test_it_says_what_is_another_answer_now_and_changes_nothing(
 def test_write_replaces_the_verdict_and_the_page(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert judge(folder, "--write") == 1
     assert read_result(folder).verdict.truth is False
-    assert "The promise was broken." in (folder / "report.html").read_text(encoding="utf-8")
+    assert "target was missed" in (folder / "report.html").read_text(encoding="utf-8")
     capsys.readouterr()
     assert judge(folder) == 1
     assert capsys.readouterr().out == f"{folder.name}: was broken, is broken\n"
@@ -61,16 +61,15 @@ def test_json_has_both_verdicts_and_every_change(folder: Path, capsys: pytest.Ca
             "because": "1 lost"} in run["changes"]
 
 
-def test_a_run_that_had_come_to_no_verdict_comes_to_one(folder: Path,
-                                                        capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_run_without_a_verdict_gets_one(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (folder / "verdict.json").unlink()
     assert judge(folder, "--write") == 1
     assert capsys.readouterr().out == f"{folder.name}: was no verdict, is broken\n"
     assert read_result(folder).verdict.truth is False
 
 
-def test_a_series_is_judged_run_by_run_and_says_so(folder: Path, tmp_path: Path,
-                                                   capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_series_is_evaluated_run_by_run(folder: Path, tmp_path: Path,
+                                          capsys: pytest.CaptureFixture[str]) -> None:
     above = tmp_path / "20261126T232200Z-suite-smoke"
     shutil.copytree(folder, above / folder.name)
     planned = Planned(DRILLS["power-off-vip-holder"])
@@ -81,17 +80,17 @@ def test_a_series_is_judged_run_by_run_and_says_so(folder: Path, tmp_path: Path,
     kept, refused = read_series(above).attempts
     assert (kept.truth, refused.because) == (False, "refused")
     assert "1 lost" in kept.because
-    assert "The promise was broken." in (above / "report.html").read_text(encoding="utf-8")
+    assert "target was missed" in (above / "report.html").read_text(encoding="utf-8")
     assert f"{above}/report.html" in capsys.readouterr().err
 
 
-def test_what_came_to_no_end_is_passed_over_among_others(folder: Path, tmp_path: Path,
-                                                         capsys: pytest.CaptureFixture[str]) -> None:
+def test_incomplete_runs_are_skipped(folder: Path, tmp_path: Path,
+                                     capsys: pytest.CaptureFixture[str]) -> None:
     refused = tmp_path / "refused"
     refused.mkdir()
     assert judge(folder, refused) == 1
-    assert capsys.readouterr().err == "passed over, for they came to no end: refused\n"
+    assert capsys.readouterr().err == "skipped, because they did not complete: refused\n"
     assert judge(refused) == 1
-    assert "verdict.json is missing: the run came to no verdict" in capsys.readouterr().err
+    assert "verdict.json is missing: the run has no verdict" in capsys.readouterr().err
     assert judge(tmp_path / "nowhere") == 1
     assert "is not a run folder" in capsys.readouterr().err

@@ -26,7 +26,7 @@ def test_the_page_goes_into_the_folder_of_the_run(folder: Path, capsys: pytest.C
     assert run(folder) == 0
     page = folder / "report.html"
     assert capsys.readouterr().out == f"{page}\n"
-    assert "The promise was kept." in page.read_text(encoding="utf-8")
+    assert "The recovery target was met." in page.read_text(encoding="utf-8")
     assert page.stat().st_mode & 0o777 == 0o644
 
 
@@ -55,7 +55,7 @@ def test_several_are_compared(tmp_path: Path, capsys: pytest.CaptureFixture[str]
     page = tmp_path / "comparison.html"
     assert run(KEPT, BROKEN, "--out", page, "--junit", tmp_path / "junit.xml") == 0
     out = capsys.readouterr().out
-    assert out.startswith("power-off-vip-holder  2 runs; the promise: kept 1, broken 1, unknown 0\n")
+    assert out.startswith("power-off-vip-holder  2 runs: kept 1, broken 1, unknown 0\n")
     assert out.endswith(f"\n{page}\n")
     assert "Drills compared" in page.read_text(encoding="utf-8")
     assert 'tests="24"' in (tmp_path / "junit.xml").read_text()
@@ -69,7 +69,7 @@ def test_a_run_without_a_verdict_is_an_error_that_says_what_to_do(
     (folder / "verdict.json").unlink()
     assert run(folder) == 1
     err = capsys.readouterr().err
-    assert f"error: {folder}/verdict.json is missing: the run came to no verdict" in err
+    assert f"error: {folder}/verdict.json is missing: the run has no verdict" in err
     assert "hint: name another run, or run the drill again" in err
     assert not (folder / "report.html").exists()
 

@@ -1,4 +1,4 @@
-"""Servers that several tests share, and a place for the runner."""
+"""Shared servers, and a simulated environment for the runner."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def broker(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 @pytest.fixture
 def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Who waits for a fault that does not come, or for a cluster that stays ill, gives up soon."""
+    """Short timeouts for a fault without an effect and for a cluster that stays unhealthy."""
     monkeypatch.setattr("fournines.drills.run.actions.EFFECT_TIMEOUT_S", 0.5)
     monkeypatch.setattr("fournines.drills.run.convergence.LOOK_AGAIN_S", 0.3)
     monkeypatch.setattr("fournines.drills.run.runner.TURN_TIMEOUT_S", 1.0)

@@ -1,6 +1,6 @@
-"""A place made up for the runner: nodes that are network namespaces, and a machine that can be broken.
+"""A simulated environment for the runner: network namespaces as nodes, and a machine that can fail.
 
-What the layers do in a real cluster (the address moves) the made-up machine does itself, after a while.
+The simulated machine moves the VIP itself, as Keepalived would.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ def ip(*words: str) -> None:
 
 @dataclass
 class Namespace:
-    """A node: a namespace whose loopback may hold the VIP. Nobody can enter while it is off."""
+    """A node: a namespace whose loopback may hold the VIP. It cannot be entered while it is off."""
 
     name: str
     home: Path
@@ -82,8 +82,8 @@ class MadeUpMachine:
     service: Service
     done: list[str] = field(default_factory=list)
     pulled: set[str] = field(default_factory=set)
-    works: bool = True      # false: the power switch, and the cables' plugs, do nothing
-    splits: bool = False    # true: the heir takes the address although it is held
+    works: bool = True      # false: power-off and link cuts have no effect
+    splits: bool = False    # true: the successor takes the address while it is held
 
     @property
     def name(self) -> str:
@@ -183,18 +183,18 @@ class Service:
             await stop_listening(server)
 
     async def end(self) -> None:
-        """Of whom has not left, too."""
+        """Also abort the remaining connections."""
         self._over.set()
         await asyncio.gather(*map(asyncio.wrap_future, self._refusing))
         await self.close()
-        await asyncio.sleep(MOMENT_S)   # who came last has been taken note of
+        await asyncio.sleep(MOMENT_S)   # the last connection has been accepted
         for writer in self._writers:
             writer.transport.abort()
         await asyncio.sleep(0)
 
 
 async def interrupted(place: Place, runs: Path, at: str, drill: Drill) -> None:
-    """Cancel the drill when it tells of ``at``."""
+    """Cancel the drill when a progress message contains ``at``."""
     told = asyncio.Event()
 
     def tell(message: str) -> None:
@@ -212,12 +212,12 @@ UNIT = "haproxy.service"
 
 
 def brief(name: str) -> Drill:
-    """For what is done and undone: nobody watches for long enough to judge what clients notice."""
+    """Long enough to test injection and undo, but too short to evaluate gaps."""
     return replace(DRILLS[name], layer="", baseline_s=0.1, observe_s=0.3, converge_s=30.0)
 
 
 def watched(drill: Drill) -> Drill:
-    """For long enough."""
+    """Long enough to evaluate gaps."""
     return replace(drill, baseline_s=3.0, observe_s=2.0)
 
 
@@ -238,8 +238,8 @@ class Unit:
 
     service: Service
     state: str = "S"
-    deaf: bool = False              # true: signals reach nobody
-    late: int = 0                   # looks until a signal has come true
+    deaf: bool = False              # true: signals have no effect
+    late: int = 0                   # polls until a signal takes effect
     said: list[str] = field(default_factory=list)
     timers: set[str] = field(default_factory=set)
 

@@ -34,7 +34,7 @@ def listens(port: int) -> bool:
 
 
 async def stop_listening(server: asyncio.Server) -> None:
-    """Not while a connection is being accepted: asyncio would leave it open, with nobody to close it."""
+    """Not while a connection is being accepted, which asyncio would leave open."""
     for listening in server.sockets:
         asyncio.get_running_loop().remove_reader(listening.fileno())
     await asyncio.sleep(0)   # what was accepted belongs to the server now
@@ -75,7 +75,7 @@ class Server:
 
 
 class Relay:
-    """A way to a server that can be cut and mended."""
+    """A TCP proxy that can be cut and restored."""
 
     def __init__(self, target: int) -> None:
         self._target = target
@@ -88,7 +88,7 @@ class Relay:
         self._server = await asyncio.start_server(self._serve, "127.0.0.1", self.port)
 
     def hang(self) -> None:
-        """Pass nothing on any more, and let nobody notice."""
+        """Stop forwarding, without closing any connection."""
         self._hangs = True
 
     async def cut(self) -> None:
@@ -113,8 +113,7 @@ class Relay:
 
 @contextmanager
 def mariadb(home: Path) -> Iterator[Server]:
-    """With a database ``drill``, open to everybody on the loopback: accounts are none of these tests'
-    business."""
+    """With a database ``drill`` and no authentication, on loopback."""
     data, port = home / "data", free_port()
     data.mkdir()
     (home / "init.sql").write_text("CREATE DATABASE IF NOT EXISTS drill;\n")

@@ -189,7 +189,7 @@ def test_nothing_is_taken_over_while_the_password_for_fencing_is_wrong(plane: Co
     assert said.out, said.err
     truths = {item["question"]: item["truth"] for item in said.data["verdicts"]}  # type: ignore[attr-defined]
     assert next(iter(truths.values())) == "true", said.out   # that the fault took effect
-    held_back = [truth for question, truth in truths.items() if "before the fault is taken away" in question]
+    held_back = [truth for question, truth in truths.items() if "before the undo" in question]
     assert held_back == ["true"], said.out
     plane.become_whole()
 

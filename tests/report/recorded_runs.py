@@ -31,7 +31,7 @@ def with_timers_of_today(run: Recorded) -> Recorded:
 
 
 def kept_run() -> Recorded:
-    """The run that kept the promise, with a derivation whatever the formulas are by now."""
+    """The run that met its target, with today's timers so that they can be derived."""
     return with_timers_of_today(read_run(KEPT))
 
 
@@ -60,7 +60,7 @@ NODES = ("ctl1", "ctl2", "ctl3")
 
 
 def deliveries_put_back(folder: Path) -> Path:
-    """A copy below ``folder`` of the run that kept the promise, with the deliveries that were thinned out."""
+    """A copy of that run below ``folder``, with the deliveries that were thinned out."""
     copy = Path(shutil.copytree(KEPT, folder / KEPT.name))
     with (copy / "history.jsonl").open("a") as history:
         for item in read_run(KEPT).history.of(AMQP):
@@ -83,7 +83,7 @@ def recorded_today(folder: Path) -> tuple[Path, Observed]:
     rows = [item.value for path in (SQL_STANDING, SQL_NEW) for item in run.history.of(path)
             if item.outcome is Outcome.OK]
     there = dict.fromkeys(NODES, Traces({"/etc/hosts": "a" * 64, "/etc/gone": None}))
-    observed = Observed(("ctl1",), Sight(True, "its driver says that it is off"), True, "whole again", True,
+    observed = Observed(("ctl1",), Sight(True, "the lab reports that it is off"), True, "whole again", True,
                         Redundancy(20.0, 23.0, 3.0, "a member"), dict.fromkeys(NODES, rows), {}, there, there)
     RunFolder(copy).write(OBSERVED, observed.as_data(), indent=None)
     return copy, observed

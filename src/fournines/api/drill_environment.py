@@ -1,4 +1,4 @@
-"""The place of a drill, from an opened cluster file: a lab where one is up, else real hosts."""
+"""Builds a drill's environment from a cluster file: its lab if that is up, else the real hosts."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 def may_here(opened: Opened, via: Via) -> frozenset[Capability]:
-    """What drills can do here and may. The clock of a lab's machine is its computer's."""
+    """The capabilities that are available and allowed. A lab's machines share the host's clock."""
     from fournines.drills.model.drill import Capability
 
     if is_lab(opened, via):
@@ -31,7 +31,7 @@ def may_here(opened: Opened, via: Via) -> frozenset[Capability]:
 
 
 def refuse_if_nothing_is_allowed(planned: Sequence[Planned], opened: Opened) -> None:
-    """Before anybody is asked: what real machines do not allow needs no answer."""
+    """Raises ``Refused`` if the cluster file allows none of the drills, before any confirmation."""
     allowed = set(opened.cluster.drills.allow)
     if all(item.drill.needs - allowed for item in planned):
         first = planned[0].drill
@@ -44,8 +44,10 @@ def refuse_if_nothing_is_allowed(planned: Sequence[Planned], opened: Opened) -> 
 @asynccontextmanager
 async def place_of(opened: Opened, via: Via, ssh_config: Path | None, tenant: TenantOptions | None = None,
                    on_notice: Notify = ignore) -> AsyncIterator[Place]:
-    """Nodes are connected when they are first asked, and left at the end. In a lab everything may be done
-    that its machines can; on real hosts what the cluster file allows."""
+    """Nodes are connected on first use and disconnected at the end.
+
+    A lab allows every fault that it supports, and real hosts those in the cluster file.
+    """
     from fournines.blueprint.constraints import precedences
     from fournines.cluster.timers.waits import give_up_s
     from fournines.drills.clients.endpoints import clients_of, is_cloud

@@ -5,6 +5,7 @@ from __future__ import annotations
 import secrets
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
+from difflib import get_close_matches
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeAlias
 
@@ -82,12 +83,14 @@ def select_drill(name: str, *, times: int = 1, on: str = "", seed: int | None = 
                  watch_s: float | None = None, expect: Sequence[str] = (), during: str = "") -> Selection:
     """One drill, ``times`` times with consecutive seeds."""
     from fournines.drills.analysis.expectation import parse
-    from fournines.drills.catalog import DRILLS
+    from fournines.drills.catalog import NAMED
     from fournines.drills.run.series import times as repeated
 
-    if name not in DRILLS:
-        raise FourninesError(f"there is no drill {name}", hint=f"there are: {', '.join(DRILLS)}")
-    planned = repeated(replace(DRILLS[name], during=during), times, _seed(seed), on,
+    if name not in NAMED:
+        close = " or ".join(get_close_matches(name, NAMED))
+        raise FourninesError(f"there is no drill {name}",
+                             hint=f"{f'did you mean {close}? ' if close else ''}see 'fournines drill list'")
+    planned = repeated(replace(NAMED[name], during=during), times, _seed(seed), on,
                        [parse(sentence) for sentence in expect])
     return Selection(f"{planned[0].name}, {times} times", f"{planned[0].name}-x{times}",
                      _watched(planned, watch_s))
@@ -96,10 +99,10 @@ def select_drill(name: str, *, times: int = 1, on: str = "", seed: int | None = 
 def select_suite(opened: Opened, name: str, *, seed: int | None = None, watch_s: float | None = None,
                  on_notice: Notify = ignore) -> Selection:
     """The drills of a built-in suite or of a suite file."""
-    from fournines.drills.run.suites import SUITES, suite_of
+    from fournines.drills.run.suites import SUITE_ALIASES, SUITES, suite_of
 
     suite = suite_of(name)
-    if name in SUITES:   # a user's own suite keeps every drill, and reports those that cannot run
+    if name in (*SUITES, *SUITE_ALIASES):   # a user's suite keeps the drills that cannot run, as unknown
         suite, others = suite.where(opened.cluster)
         if others:
             on_notice(f"left out, because the cluster does not have their targets: {', '.join(others)}")

@@ -80,10 +80,11 @@ def listing(as_json: Json = False) -> int:
 
     Example: `fournines drill list`
     """
-    from fournines.drills.catalog import DRILLS
+    from fournines.drills.catalog import DRILLS, plain_name
 
     if as_json:
-        print(json.dumps({drill.name: drill.as_data() for drill in DRILLS.values()}, indent=1))
+        print(json.dumps({name: {**drill.as_data(), "plain_name": plain_name(name)}
+                          for name, drill in DRILLS.items()}, indent=1))
         return 0
     from fournines.drills.run.retarget import ROLES
     from fournines.drills.run.suites import SUITES

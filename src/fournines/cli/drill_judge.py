@@ -1,4 +1,4 @@
-"""``fournines drill judge``: recorded runs held against the checkers of this version."""
+"""``fournines drill judge``: re-evaluate recorded runs with this version's checkers."""
 
 from __future__ import annotations
 
@@ -23,19 +23,18 @@ def add_to(app: typer.Typer) -> None:
 
 def judge(
     runs: Annotated[list[Path], typer.Argument(
-        metavar="RUN...", help="Folders that drills have left in `runs`, of single runs or of series.")],
+        metavar="RUN...", help="Run folders, of single runs or of series.")],
     write: Annotated[bool, typer.Option(
-        "--write", help="Replace the verdicts and the pages in the folders by those of now.")] = False,
+        "--write", help="Replace the stored verdicts and reports.")] = False,
     as_json: Json = False,
 ) -> int:
-    """Judge runs that are over again, by the checkers of this version, and say what is another answer now.
+    """Re-evaluate recorded runs with this version's checkers, and print what changed.
 
-    Nothing is broken and no machine is asked: all that a verdict rests on is in the run's folder. A run of a
-    version that did not keep all of it is judged by what it has, and the rest is unknown. Exit codes as of
-    `drill run`; of several runs the worst counts.
+    It needs no cluster, because the run folder has all the evidence. A check whose data an older version did
+    not record is unknown. The exit codes are those of `drill run`, and the worst run counts.
 
-    Examples: `fournines drill judge runs/20261126T232230Z-power-off-vip-holder` ·
-    `fournines drill judge runs/* --write`
+    Examples: `fournines drill judge runs/20261126T232230Z-power-off-vip-holder` · `fournines drill judge
+    runs/* --write`
     """
     from fournines.drills.model.verdict import merge
     from fournines.drills.store.reader import read_result
@@ -43,7 +42,7 @@ def judge(
     from fournines.report.drill.reevaluation import JudgedAgain, show_judged_again
 
     found = [JudgedAgain(read_result(path) if _has_verdict(path) else None, judged(path))
-             for path in _worth_it(list(_each(runs)))]
+             for path in _completed(list(_each(runs)))]
     if write:
         _replace([each.now for each in found])
     verdict = merge("judged again", [each.now.verdict for each in found])
@@ -59,7 +58,7 @@ def judge(
 
 
 def _each(paths: Sequence[Path]) -> Iterator[Path]:
-    """The folders of runs, and of a series those of its runs."""
+    """The run folders, with each series expanded."""
     from fournines.drills.run.series import is_series, read_series
 
     for path in paths:
@@ -69,14 +68,14 @@ def _each(paths: Sequence[Path]) -> Iterator[Path]:
             yield path
 
 
-def _worth_it(paths: Sequence[Path]) -> Sequence[Path]:
-    """Those that came to their end. Where none did, all: each says why it cannot be judged."""
+def _completed(paths: Sequence[Path]) -> Sequence[Path]:
+    """The runs that completed. If none did, all of them, so that evaluation reports the reason."""
     from fournines.drills.store.writer import OBSERVED
 
     over = [path for path in paths if _has_verdict(path) or (path / OBSERVED).exists()]
     if over and len(over) < len(paths):
         others = ", ".join(path.name for path in paths if path not in over)
-        tell(f"passed over, for they came to no end: {others}")
+        tell(f"skipped, because they did not complete: {others}")
     return over or paths
 
 
@@ -87,7 +86,7 @@ def _has_verdict(path: Path) -> bool:
 
 
 def _replace(results: Sequence[Result]) -> None:
-    """Verdict and page in each folder, and what the series says that a run is of."""
+    """Write each run's verdict and report, and update its series."""
     from fournines.api.reporting import leave_series_report
     from fournines.drills.run.series import is_series, read_series
     from fournines.drills.store.writer import VERDICT, RunFolder

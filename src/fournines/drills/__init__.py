@@ -1,1 +1,1 @@
-"""What we break on purpose, with real clients watching."""
+"""Drills: faults that are injected on purpose while real clients measure the cluster."""

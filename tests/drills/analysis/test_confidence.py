@@ -13,17 +13,17 @@ def test_the_exact_bound(good: int, of: int, share: float) -> None:
     assert at_least(good, of) == pytest.approx(share, abs=5e-5)
 
 
-def test_the_bound_is_where_so_much_luck_is_had_once_in_twenty_times() -> None:
+def test_the_bound_follows_the_rule_of_three() -> None:
     """The rule of three: of 300 good runs, at most one in a hundred fails."""
     assert 1 - at_least(300, 300) == pytest.approx(3 / 300, rel=0.01)
     assert at_least(2000, 2000) == pytest.approx(0.05 ** (1 / 2000))
 
 
-def test_more_than_all_runs_cannot_be_good() -> None:
+def test_more_passes_than_runs_are_refused() -> None:
     with pytest.raises(ValueError, match="3 good runs of 2"):
         at_least(3, 2)
 
 
-def test_what_four_nines_would_take() -> None:
+def test_runs_needed_for_four_nines() -> None:
     assert runs_to_show(0.9999) == 29956
     assert at_least(29956, 29956) >= 0.9999 > at_least(29955, 29955)

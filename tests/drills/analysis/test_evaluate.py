@@ -1,4 +1,4 @@
-"""What is judged of a whole run: each gap in its record that must not pass for a yes."""
+"""The evaluation of a run. Missing evidence must never count as a pass."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def inserts(until_s: float) -> list[Operation]:
 
 
 def exchanges(until_s: float) -> list[Operation]:
-    """Each sees the value of the one before."""
+    """Each returns the previous value."""
     made = probes(path=SQL_REGISTER, until_s=until_s)
     return [replace(item, result=f"{SQL_REGISTER}-{item.number - 1}" if item.number else "") for item in made]
 
@@ -46,7 +46,7 @@ EVIDENCE = Evidence(
     targets=("ctl1",), address="192.0.2.100", samples={"ctl1": held(10.0), "ctl2": []},
     views={name: said(30.0) for name in NODES}, views_apart_s=3.0, rows={}, bank={}, traces_before={},
     traces_after={}, faults=(DRILLS["power-off-vip-holder"].fault,), role="held 192.0.2.100", served=None,
-    effect=Sight(True, "its driver says that it is off"), silences=True, whole_again=True,
+    effect=Sight(True, "the lab reports that it is off"), silences=True, whole_again=True,
     convergence="whole", finished=True)
 
 
@@ -56,16 +56,16 @@ def verdicts(evidence: Evidence) -> dict[str, bool | None]:
 
 
 @pytest.mark.parametrize("whole", [True, False, None])
-def test_whether_it_became_whole_is_what_was_seen(whole: bool | None) -> None:
+def test_the_recovery_verdict_follows_the_observation(whole: bool | None) -> None:
     assert verdicts(replace(EVIDENCE, whole_again=whole))[WHOLE_AGAIN] is whole
 
 
 @pytest.mark.parametrize(("speaks_until_s", "silent_until_s", "truth", "told"), [
-    (10.0, None, True, "fell silent"), (15.0, None, None, "went on speaking"),
-    (15.0, 12.0, True, "its driver says")])
-def test_a_machine_that_is_off_says_nothing(speaks_until_s: float, silent_until_s: float | None,
-                                            truth: bool | None, told: str) -> None:
-    """One that Pacemaker may have turned on again before that shows is not said to have been silent."""
+    (10.0, None, True, "fell silent"), (15.0, None, None, "kept sending samples"),
+    (15.0, 12.0, True, "the lab reports")])
+def test_a_machine_that_is_off_must_send_no_samples(speaks_until_s: float, silent_until_s: float | None,
+                                                    truth: bool | None, told: str) -> None:
+    """Silence is not claimed for a machine that Pacemaker may have rebooted before it could show."""
     verdict = took_effect(replace(EVIDENCE, samples={"ctl1": held(speaks_until_s), "ctl2": []},
                                   silent_until_s=silent_until_s))
     assert verdict.truth is truth
@@ -73,7 +73,7 @@ def test_a_machine_that_is_off_says_nothing(speaks_until_s: float, silent_until_
     assert ("fell silent" in verdict.because) is (told == "fell silent")
 
 
-def test_what_was_only_seen_before_the_fault_says_nothing_of_it() -> None:
+def test_evidence_from_before_the_fault_is_not_enough() -> None:
     questions = ("one database takes the writes at a time", f"{SQL_REGISTER} loses no update",
                  "the database is never in two primary components")
     found = verdicts(EVIDENCE)
@@ -86,9 +86,10 @@ def test_what_was_only_seen_before_the_fault_says_nothing_of_it() -> None:
 @pytest.mark.parametrize(("foreseen", "truth", "noticed"), [
     (Foreseen(0.0, 5.0, "x", "", "y"), True, []), (Foreseen(0.0, 1.0, "x", "", "y"), True, [SQL_NEW]),
     (Foreseen(4.0, 5.0, "x", "w", "y"), None, [])])
-def test_a_path_that_was_away_for_less_than_possible_is_in_doubt_and_one_for_longer_a_finding(
-        foreseen: Foreseen, truth: bool | None, noticed: list[str]) -> None:
-    """It was away for 2 s, of the 5 that are promised."""
+def test_a_gap_below_the_prediction_is_unknown_and_one_above_it_a_warning(foreseen: Foreseen,
+                                                                          truth: bool | None,
+                                                                          noticed: list[str]) -> None:
+    """The gap is 2 s, and the target 5 s."""
     away = History(tuple(probes(range(100, 121), path=SQL_NEW)))
     found, (row,), findings = judge(replace(EVIDENCE, history=away), recover_within_s=5.0, slow_s=1.0,
                                     foreseen={SQL_NEW: foreseen})
@@ -99,23 +100,23 @@ def test_a_path_that_was_away_for_less_than_possible_is_in_doubt_and_one_for_lon
 
 
 @pytest.mark.parametrize(("again", "truth"), [(range(0), True), (range(240, 295), False)])
-def test_what_may_not_serve_before_the_undo_has_to_stay_when_it_is_back(again: range, truth: bool) -> None:
-    """Back after 3 s, of the 5 that are promised; then perhaps away again for less than the fault lasted."""
+def test_a_blocked_path_must_stay_up_after_the_undo(again: range, truth: bool) -> None:
+    """It is back after 3 s with a target of 5 s, and may then have a gap shorter than the fault."""
     away = History(tuple(probes([*range(101, 230), *again], path=SQL_NEW)))
     found = verdicts(replace(EVIDENCE, history=away, blocks=True))
     assert found[f"{SQL_NEW} recovers within 5 s of the undo"] is truth
 
 
-def test_of_a_fault_that_was_not_seen_no_prediction_comes_true_or_false() -> None:
+def test_an_unconfirmed_fault_is_not_compared_with_predictions() -> None:
     unseen = replace(EVIDENCE, effect=Sight(False, "nobody looked"))
     found, _, findings = judge(unseen, recover_within_s=5.0, slow_s=1.0,
                                foreseen={SQL_NEW: Foreseen(4.0, 5.0, "x", "w", "y")})
     assert findings == []
-    assert "not shown: nobody looked" in {item.because for item in found}
+    assert "the fault is not confirmed: nobody looked" in {item.because for item in found}
 
 
 @pytest.mark.parametrize("group", [BROKERS, COROSYNC])
-def test_every_group_that_was_to_be_watched_has_a_verdict(group: str) -> None:
+def test_every_sampled_quorum_group_has_a_verdict(group: str) -> None:
     def judged(**views: tuple[View, ...]) -> bool | None:
         return verdicts(replace(EVIDENCE, majorities={group: views}))[QUESTIONS[group]]
 
@@ -129,7 +130,7 @@ def test_every_group_that_was_to_be_watched_has_a_verdict(group: str) -> None:
     assert judged(ctl1=said(9.0), ctl2=said(9.0)) is None
 
 
-def test_what_pacemaker_did_is_judged() -> None:
+def test_pacemaker_actions_are_checked() -> None:
     """In maintenance clients may be served by whatever still runs."""
     early = {"ctl1": (), "ctl2": (Action(12.0, "start", "p_fs"), Action(12.1, "start", "p_mysql"))}
     found = verdicts(replace(EVIDENCE, faults=DRILLS["kill-database-in-maintenance"].faults, blocks=True,

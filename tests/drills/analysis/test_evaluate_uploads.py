@@ -1,4 +1,4 @@
-"""From what was recorded to verdicts: how long uploads were away is judged, as on every other path."""
+"""Gaps of image uploads are evaluated like those of other paths."""
 
 from __future__ import annotations
 
@@ -31,13 +31,13 @@ def row_of_uploads(bad: Collection[int], latency_s: float = 0.3) -> Row:
     return found
 
 
-def test_uploads_that_fail_for_sixteen_seconds_break_a_promise_of_five() -> None:
+def test_sixteen_seconds_of_failed_uploads_miss_a_target_of_five() -> None:
     found = row_of_uploads(range(8, 21))
     assert (found.path, found.truth, found.failed) == (IMAGES, False, 13)
     assert found.gap_lower_s == pytest.approx(12 * PERIOD)
 
 
-def test_one_upload_that_fails_breaks_nothing_although_they_are_rare() -> None:
+def test_one_failed_upload_does_not_miss_the_target() -> None:
     assert row_of_uploads([9]).truth is True
     assert row_of_uploads([9, 10, 11]).truth is True
 
@@ -47,6 +47,6 @@ def test_an_upload_may_take_as_long_as_its_three_requests() -> None:
     assert row_of_uploads([], latency_s=3.1).slow > 0
 
 
-def test_enough_uploads_fit_in_every_baseline_to_call_them_steady() -> None:
+def test_every_baseline_has_room_for_enough_uploads() -> None:
     for drill in DRILLS.values():
         assert int((drill.baseline_s - in_time_s(IMAGES, drill.slow_s)) / PERIOD) >= LEAST_BASELINE

@@ -1,4 +1,4 @@
-"""Each form: a run that is so, one that is not, and one that does not tell."""
+"""Each form of expectation, with a true, a false and an unknown case."""
 
 from __future__ import annotations
 
@@ -49,11 +49,11 @@ def truth(text: str, seen: Seen = SEEN) -> bool | None:
     ("within 300ms exactly one node holds the address", False),
     ("within 2m exactly one node holds the address", None),
 ])
-def test_a_sentence_is_held_against_the_run(text: str, expected: bool | None) -> None:
+def test_a_sentence_is_checked_against_the_run(text: str, expected: bool | None) -> None:
     assert truth(text) is expected
 
 
-def test_a_vip_is_asked_for_by_its_name() -> None:
+def test_a_vip_is_selected_by_name() -> None:
     seen = replace(SEEN, vips={"internal": SEEN.samples, "api": {"ctl1": held(0, 40), "ctl2": held(30, 61)}})
     assert truth("within 10s exactly one node answers vip:internal", seen) is True
     assert truth("within 10s exactly one node answers vip:api", seen) is False
@@ -82,18 +82,18 @@ def test_writes_of_stores_without_a_row_count_too(said: bool | None, expected: b
 @pytest.mark.parametrize(("changes", "expected"), [
     ({"return_upper_s": math.inf, "truth": False}, False), ({"requests": 0, "truth": None}, None),
     ({"truth": None}, None), ({"truth": None, "gap_upper_s": 5.0}, True)])
-def test_a_path_of_which_nothing_is_known_or_that_broke_later(changes: dict[str, float | bool | None],
-                                                              expected: bool | None) -> None:
+def test_a_path_that_is_unknown_or_fails_later(changes: dict[str, float | bool | None],
+                                               expected: bool | None) -> None:
     late = replace(row("SQL", None), **changes)  # type: ignore[arg-type]
     assert truth("within 3s SQL is served again", replace(SEEN, rows=(late,))) is expected
 
 
-def test_nobody_failed_where_nobody_asked() -> None:
+def test_a_failure_count_without_requests_is_unknown() -> None:
     unasked = replace(row("SQL", None), requests=0)
     assert truth("at most 9 requests of SQL fail", replace(SEEN, rows=(unasked,))) is None
 
 
-def test_two_holders_and_nodes_that_do_not_speak() -> None:
+def test_two_holders_and_silent_nodes() -> None:
     both = {"ctl1": held(0, 50), "ctl2": held(10.6, 61)}
     sentence = "within 1s exactly one node holds the address"
     assert truth(sentence, replace(SEEN, samples=both)) is False
@@ -105,12 +105,12 @@ def test_two_holders_and_nodes_that_do_not_speak() -> None:
 
 @pytest.mark.parametrize("text", ["", "all is well", "within soon the cluster is whole", "within 3s it works",
                                   "at most few requests of SQL fail"])
-def test_what_is_not_understood_is_told_with_what_would_be(text: str) -> None:
+def test_a_parse_error_lists_the_valid_forms(text: str) -> None:
     with pytest.raises(DrillError) as problem:
         parse(text)
     assert problem.value.hint
 
 
-def test_every_form_that_is_told_is_understood() -> None:
+def test_every_listed_form_parses() -> None:
     for form in FORMS:
         assert parse(form.replace("TIME", "3s").replace("PATH", "SQL").replace("N ", "4 "))

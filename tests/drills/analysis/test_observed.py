@@ -1,4 +1,4 @@
-"""What a verdict rests on beside the histories, written down and read back."""
+"""``observed.json``, written and read back."""
 
 from __future__ import annotations
 
@@ -34,19 +34,19 @@ def test_all_of_it_is_read_back() -> None:
     assert observed_from_data(json.loads(written)) == OBSERVED
 
 
-def test_a_run_of_before_several_could_be_hit_names_one() -> None:
+def test_an_old_run_has_one_target() -> None:
     data = json.loads(json.dumps(OBSERVED.as_data()))
     del data["targets"]
     assert observed_from_data({**data, "target": "ctl2"}).targets == ("ctl2",)
 
 
-def test_a_run_of_before_processors_were_read_has_no_readings() -> None:
+def test_an_old_run_has_no_cpu_readings() -> None:
     data = json.loads(json.dumps(OBSERVED.as_data()))
     del data["processors"]
     assert observed_from_data(data).processors == ()
 
 
-def test_of_a_file_that_may_hold_a_password_only_shows_whether_it_changed() -> None:
+def test_file_digests_are_not_stored() -> None:
     def seen(password: str) -> Traces:
         return Traces({"/etc/secret": hashlib.sha256(password.encode()).hexdigest(), "/etc/hosts": "f" * 64})
 
@@ -62,13 +62,13 @@ def test_of_a_file_that_may_hold_a_password_only_shows_whether_it_changed() -> N
     assert read.before["ctl1"] == read.after["ctl1"]
 
 
-def test_who_could_not_be_asked_afterwards_is_not_as_before() -> None:
+def test_an_unreachable_node_is_not_recorded_as_unchanged() -> None:
     silent = Observed(("ctl1",), Sight(True, ""), True, "", True, Redundancy(0.0, 1.0, 1.0),
                       before=dict.fromkeys(NODES, CLEAN), after={**dict.fromkeys(NODES, CLEAN), "ctl2": None})
     assert observed_from_data(json.loads(json.dumps(silent.as_data()))).after["ctl2"] is None
 
 
-def test_what_is_no_balance_is_refused() -> None:
+def test_an_invalid_balance_is_refused() -> None:
     data = json.loads(json.dumps(OBSERVED.as_data()))
     data["bank"] = [{"nodes": ["ctl1"], "has": {"balances": ["much"], "ledger": []}}]
     with pytest.raises(TypeError, match="'much' is not a balance"):

@@ -43,7 +43,7 @@ def test_every_path_and_every_failure_that_a_drill_names_has_its_chain() -> None
         assert all(each.upper_s <= spec.cluster.recovery.recover_within_s for each in bounds.values())
 
 
-def test_what_a_run_wrote_down_counts_and_not_what_would_be_derived_now() -> None:
+def test_the_recorded_prediction_is_used() -> None:
     spec = kept_run().spec
     assert predicted_for(spec) == predicted(derivation_of(spec).chains, spec.chain, lower_holds=True)
     assert predicted_for(replace(spec, timers={})) == {}
@@ -51,7 +51,7 @@ def test_what_a_run_wrote_down_counts_and_not_what_would_be_derived_now() -> Non
     assert predicted_for(replace(spec, timers={}, predicted=written)) == written
 
 
-def test_timers_that_are_not_derived_predict_nothing_and_are_named() -> None:
+def test_differing_timers_give_no_prediction_and_are_named() -> None:
     spec = kept_run().spec
     other = {**spec.timers, "vrrp.advert_int": "3 s", "no_such.timer": "1 s"}
     found = derivation_of(replace(spec, timers=other))
@@ -61,14 +61,14 @@ def test_timers_that_are_not_derived_predict_nothing_and_are_named() -> None:
     assert found.because.endswith("which differ in no_such.timer, vrrp.advert_int")
 
 
-def test_of_many_other_timers_a_few_are_named() -> None:
+def test_only_a_few_differing_timers_are_named() -> None:
     spec = kept_run().spec
     found = derivation_of(replace(spec, timers={}))
     assert found.because.count(",") == 5   # four between the five, one in the sentence
     assert re.search(r" and \d+ more$", found.because)
 
 
-def test_a_cluster_that_cannot_be_derived_any_more_is_told() -> None:
+def test_a_cluster_without_derivable_timers_is_reported() -> None:
     spec = kept_run().spec
     found = derivation_of(replace(spec, cluster=replace(spec.cluster, overrides={"vrrp.no_such": "1s"})))
     assert found.timers is None

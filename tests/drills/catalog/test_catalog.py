@@ -1,4 +1,4 @@
-"""Every drill of the catalogue is complete: an undo, a proof, and a chain that exists."""
+"""Every drill in the catalog has an undo, an observable effect and a valid chain."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def runs_in(drill: Drill, cluster: Cluster) -> bool:
 
 
 def deeds(drill: Drill) -> list[tuple[Intervention, Intervention]]:
-    """Of each of its faults: what is done, and its undo."""
+    """The injection and the undo of each of its faults."""
     cluster = next(each for each in EVERY if runs_in(drill, each))
     node = cluster.controllers[0].name
     made = [(fault, injection(fault, cluster, node)) for fault in drill.faults]
@@ -64,14 +64,14 @@ def deeds(drill: Drill) -> list[tuple[Intervention, Intervention]]:
 
 
 @every
-def test_every_fault_has_its_undo_and_needs_something(drill: Drill) -> None:
+def test_every_fault_has_an_undo_and_a_capability(drill: Drill) -> None:
     assert drill.fault.undo is UNDO[drill.fault.inject]
     assert drill.fault.needs
     assert all(fault.undo is UNDO[fault.inject] for fault in drill.faults)
 
 
 @every
-def test_what_takes_it_away_survives_being_written_down(drill: Drill) -> None:
+def test_an_undo_survives_serialization(drill: Drill) -> None:
     for _, undo in deeds(drill):
         assert from_data(json.loads(json.dumps(undo.as_data()))) == undo
 
@@ -97,21 +97,21 @@ def test_its_chain_exists(drill: Drill) -> None:
 
 
 @every
-def test_its_layer_and_networks_are_those_of_a_cluster(drill: Drill) -> None:
+def test_it_applies_to_an_example_cluster(drill: Drill) -> None:
     assert any(runs_in(drill, each) for each in EVERY)
     assert drill.fault.target is not Target.DATABASE_WRITER or drill.layer == "database"
     assert (drill.fault.effect in SILENCING) is (drill.fault.inject in (Act.POWER_OFF, Act.FREEZE))
 
 
-def test_all_kinds_of_faults_targets_and_proofs_are_used() -> None:
+def test_every_fault_target_and_effect_is_used() -> None:
     faults = [fault for drill in DRILLS.values() for fault in drill.faults]
     assert {fault.inject for fault in faults} == set(UNDO)
     assert {fault.target for fault in faults} | set(ROLES) == set(Target)
     assert {fault.effect for fault in faults} == set(Effect)
 
 
-def test_of_a_pair_the_chains_are_those_of_one_at_a_time() -> None:
-    """Detection and fencing are certain in them, and nobody elects or votes."""
+def test_two_nodes_have_active_passive_chains() -> None:
+    """They include detection and fencing, and no election."""
     timers = derive(GUIDE)
     lost = predicted(timers.chains, DRILLS["power-off-vip-holder"].chain, lower_holds=True)
     assert set(lost) == {SQL_STANDING, SQL_NEW, AMQP}
@@ -126,8 +126,11 @@ def test_of_a_pair_the_chains_are_those_of_one_at_a_time() -> None:
     assert components == {"corosync", "pacemaker"}
 
 
-def test_of_a_group_of_apis_the_chains_are_pacemakers() -> None:
-    """The lost node need not be theirs, so nothing is certain; and what comes after the first has none."""
+def test_an_api_group_has_pacemaker_chains() -> None:
+    """The APIs may run on another node, so there is no lower bound.
+
+    Only the group's first service has a chain.
+    """
     timers = derive(GROUPS)
     lost = predicted(timers.chains, DRILLS["power-off-vip-holder"].chain, lower_holds=True)
     assert set(lost) == {SQL_STANDING, SQL_NEW, AMQP, KEYSTONE, TCP}
@@ -138,13 +141,13 @@ def test_of_a_group_of_apis_the_chains_are_pacemakers() -> None:
     assert set(everywhere) == {KEYSTONE, *(f"{each.title} list" for each in SERVICES if each.listing)}
 
 
-def test_what_a_cluster_has_not_is_not_broken_in_it() -> None:
+def test_drills_need_their_layers_and_services() -> None:
     def broken(cluster: Cluster) -> set[str]:
         return {name for name, drill in DRILLS.items() if runs_in(drill, cluster)}
 
     assert {"kill-cinder", "hang-neutron-l3", "stop-corosync-on-vip-holder"} <= broken(GROUPS)
     assert "swallow-keystone" in broken(CLUSTER)
-    assert why_not_of(DRILLS["swallow-keystone"], GROUPS) == "breaks what only an active-active api has"
+    assert why_not_of(DRILLS["swallow-keystone"], GROUPS) == "needs an active-active api layer"
     assert not {"kill-cinder", "kill-ceilometer-central", "kill-neutron-l3"} & broken(CLUSTER)
     assert "kill-glance" in broken(CLUSTER)
     assert not {"kill-glance", "power-off-then-kill-haproxy", "kill-qdevice"} & broken(GUIDE)
@@ -152,7 +155,7 @@ def test_what_a_cluster_has_not_is_not_broken_in_it() -> None:
     assert broken(WATCHED) - broken(ARBITRATED) == {"kill-sbd-on-vip-holder", "hang-sbd-on-vip-holder"}
 
 
-def test_of_one_network_only_what_hangs_on_it_is_waited_for() -> None:
+def test_a_link_fault_involves_only_the_timers_of_that_network() -> None:
     def components(drill: str) -> set[str]:
         return {term.component for chain in TIMERS.chains if chain.fault == DRILLS[drill].chain
                 for branch in chain.branches for term in branch.terms}
@@ -161,9 +164,9 @@ def test_of_one_network_only_what_hangs_on_it_is_waited_for() -> None:
     assert (management - replication, replication - management) == ({"vrrp"}, {"galera", "rabbitmq", "amqp"})
 
 
-def test_the_way_to_fencing_is_that_to_its_devices() -> None:
+def test_fencing_is_blocked_at_the_devices_addresses() -> None:
     deed = injection(DRILLS["power-off-with-fencing-unreachable"].beside, GUIDE, "node2")  # type: ignore[arg-type]
-    assert str(deed) == "unreach 192.168.42.254"
+    assert str(deed) == "block route to 192.168.42.254"
     (asked,) = node_requests.requests(deed)
     assert isinstance(asked, Run)
     assert asked.argv[-1] == "192.168.42.254"
@@ -171,12 +174,12 @@ def test_the_way_to_fencing_is_that_to_its_devices() -> None:
         injection(unreach_fencing(Target.OTHER), CLUSTER, "ctl1")
 
 
-def test_no_password_can_be_wrong_where_nothing_fences() -> None:
+def test_a_wrong_password_needs_a_fence_device() -> None:
     with pytest.raises(Refused, match="no fencing device with a password"):
         injection(wrong_fencing_password(Target.OTHER), CLUSTER, "ctl1")
 
 
-def test_a_cut_without_names_is_of_every_network() -> None:
+def test_a_cut_without_names_affects_every_network() -> None:
     deed = injection(DRILLS["cut-all-links-of-vip-holder"].fault, CLUSTER, "ctl2")
     assert deed.networks == ("management", "replication")
     assert str(deed) == "cut management and replication"
@@ -200,29 +203,29 @@ def test_every_process_fails_in_every_way() -> None:
     ways: dict[str, set[str]] = {}
     for way, _, process in names:
         ways.setdefault(process, set()).add(way)
-    # Neither is stopped or started by itself: one by its glusterd, the other with Corosync.
+    # Neither is stopped or started alone: glusterd runs one, and the other starts with Corosync.
     assert ways.pop("brick") == ways.pop("sbd-on-vip-holder") == {"kill", "hang"}
     assert all(found == {"kill", "hang", "stop", "restart"} for found in ways.values())
     assert {each.name for each in SERVICES} <= ways.keys()
     assert len(ways) >= 30
 
 
-def test_who_reads_what_will_be_done_sees_how_much() -> None:
+def test_injections_are_described_with_their_amounts() -> None:
     told = {name: str(deeds(DRILLS[name])[0][0]) for name in (
         "lose-packets-of-vip-holder", "delay-packets-of-vip-holder", "starve-database-writer",
         "full-disk-of-broker", "clock-jumps-ahead", "full-disk-of-images", "kill-brick")}
     assert told == {
-        "lose-packets-of-vip-holder": "lose (20 % of what passes between it and 192.168.42.12, "
+        "lose-packets-of-vip-holder": "lose (20 % of the packets to and from 192.168.42.12, "
                                       "192.168.42.13, 10.0.42.12, 10.0.42.13)",
-        "delay-packets-of-vip-holder": "delay (by 200 ms what leaves from 192.168.42.11)",
+        "delay-packets-of-vip-holder": "delay (by 200 ms, packets from 192.168.42.11)",
         "starve-database-writer": "limit mariadb.service (CPUQuota=2%)",
         "full-disk-of-broker": "fill /var/lib/rabbitmq/mnesia", "clock-jumps-ahead": "set clock (by 120 s)",
         "full-disk-of-images": "fill /srv/fournines/images",
         "kill-brick": "kill glusterfsd of glusterd.service"}
 
 
-def test_of_a_volume_that_moves_what_is_mounted_is_filled_or_suspended() -> None:
-    """And no directory above it, which is on the root's file system: that is neither."""
+def test_disk_faults_target_the_drbd_mount() -> None:
+    """Not a parent directory, which is on the root file system."""
     storage = GUIDE.spec(StorageSpec)
     assert storage is not None
     mounts = {volume.mount for volume in storage.resources}
@@ -231,17 +234,17 @@ def test_of_a_volume_that_moves_what_is_mounted_is_filled_or_suspended() -> None
         assert injection(DRILLS[name].fault, GUIDE, "node1").setting in mounts
 
 
-def test_a_network_that_is_not_there_is_refused() -> None:
+def test_a_missing_network_is_refused() -> None:
     single = replace(CLUSTER, networks={"management": CLUSTER.networks["management"]})
     with pytest.raises(Refused, match="no network replication"):
         injection(DRILLS["cut-replication-of-writer"].fault, single, "ctl1")
-    cut = DRILLS["cut-management-of-vip-holder"]   # which is all that it has
+    cut = DRILLS["cut-management-of-vip-holder"]   # its only network
     assert not predicted(derive(single).chains, cut.chain, lower_holds=True)
 
 
 @pytest.mark.parametrize("data", [{"act": "explode", "target": "ctl1"}, {"target": "ctl1"},
                                   {"act": "heal", "target": "ctl1", "networks": 5}])
-def test_what_is_no_intervention_is_refused(data: dict[str, object]) -> None:
+def test_an_invalid_undo_is_refused(data: dict[str, object]) -> None:
     with pytest.raises((ValueError, KeyError, TypeError)):
         from_data(data)
 

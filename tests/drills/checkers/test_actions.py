@@ -1,4 +1,4 @@
-"""Each way to start or stop out of order is found, and so is anything that is done in maintenance."""
+"""Every violation of an ordering constraint is found, and so is any action in maintenance mode."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ def done(story: str) -> list[Action]:
     "stop fs, stop fs., demote drbd, demote drbd., stop drbd",
     "stop fs, stop fs., demote drbd, demote drbd., promote drbd, promote drbd., start fs",
     "promote drbd, promote drbd., start fs, stop fs, stop fs., start fs"])   # a start that failed
-def test_what_keeps_the_order(story: str) -> None:
+def test_valid_orders(story: str) -> None:
     verdict = in_order({"node1": [], "node2": done(story)}, RULES)
     assert verdict is not None
-    assert (verdict.truth, verdict.because) == (True, "1 of 1 orders came into play, on node2")
+    assert (verdict.truth, verdict.because) == (True, "1 of 1 constraints were exercised, on node2")
 
 
 @pytest.mark.parametrize(("story", "told"), [
@@ -36,13 +36,13 @@ def test_what_keeps_the_order(story: str) -> None:
     ("demote drbd, demote drbd., stop fs", "the stop of fs began after the demote of drbd"),
     ("stop fs, stop fs., demote drbd, demote drbd., start fs",
      "the start of fs began after the demote of drbd")])
-def test_what_breaks_it(story: str, told: str) -> None:
+def test_violated_orders(story: str, told: str) -> None:
     verdict = in_order({"node2": done(story)}, RULES)
     assert verdict is not None
     assert (verdict.truth, verdict.because) == (False, f"node2: {told}")
 
 
-def test_nothing_is_said_of_an_order_that_did_not_come_into_play() -> None:
+def test_an_unexercised_constraint_has_no_verdict() -> None:
     actions = {"node1": done("stop fs, stop fs."), "node2": done("start drbd, start fs")}
     assert in_order(actions, RULES) is None
 

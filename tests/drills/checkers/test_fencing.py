@@ -23,7 +23,7 @@ TAKEN = {MOUNT: {"node1": said((0, 10), silent=(10, 40)), "node2": said((17, 60)
     ({"node1": 15.0}, True, f"node2 took {MOUNT} 2.01 s after node1 was fenced"),
     ({"node1": 18.0}, False, f"node2 took {MOUNT} 0.99 s before node1 was fenced"),
     ({"node3": 15.0}, None,
-     f"node2 took {MOUNT} from node1, of whose fencing no journal that could be read tells"),
+     f"node2 took {MOUNT} from node1, and no readable journal shows that it was fenced"),
 ])
 def test_a_volume_of_a_silent_node(off_s: dict[str, float], truth: bool | None, because: str) -> None:
     verdict = fenced_first(TAKEN, off_s)
@@ -34,5 +34,5 @@ def test_a_volume_of_a_silent_node(off_s: dict[str, float], truth: bool | None, 
 @pytest.mark.parametrize("first", [said((0, 16)), said((0, 16.5), silent=(16.5, 17.5)),
                                    said((0, 10), silent=(10, 15))],
                          ids=["handed over", "and told of late", "lost, and back before"])
-def test_what_was_given_up_needs_no_fencing(first: list[Sample]) -> None:
+def test_a_released_volume_needs_no_fencing(first: list[Sample]) -> None:
     assert fenced_first({MOUNT: {"node1": first, "node2": said((17, 60))}}, {}) is None

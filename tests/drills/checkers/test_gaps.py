@@ -36,7 +36,7 @@ def test_a_gap_has_two_bounds() -> None:
     assert gap.probes == 21
 
 
-def test_a_gap_is_over_with_the_first_answer_whichever_request_got_it() -> None:
+def test_a_gap_ends_with_the_earliest_good_response() -> None:
     """The request of 13.1 s took 0.9 s, the one after it 0.01 s: at 13.21 s the service was back."""
     answers = [replace(item, done_s=14.0) if item.number == 131 else item for item in probes(range(110, 131))]
     (gap,) = gaps(answers, SLOW_S)
@@ -52,16 +52,15 @@ def test_the_limit_between_the_bounds_is_unknown(count: int, expected: bool | No
 @pytest.mark.parametrize(("lost", "expected"), [
     (range(0), True), (range(110, 111), True), (range(110, 180), True), (range(110, 300), False),
     (range(80, 300), None)])
-def test_what_is_beyond_the_promise_has_only_to_end(lost: range, expected: bool | None) -> None:
+def test_after_several_failures_a_gap_only_has_to_end(lost: range, expected: bool | None) -> None:
     assert recovered_by_itself(measure(probes(lost), TIMELINE, SLOW_S)).truth is expected
 
 
 @pytest.mark.parametrize(("lost", "expected"), [
     ([*range(101, 230)], True), ([*range(101, 260)], False), ([*range(180, 260)], False),
     ([*range(101, 230), *range(240, 260)], True), ([*range(101, 230), *range(240, 295)], False)])
-def test_of_what_a_fault_blocks_only_what_follows_the_undo_counts(lost: list[int],
-                                                                  expected: bool | None) -> None:
-    """And all of a gap that begins after it. The undo is at 20 s, the promise 5 s."""
+def test_a_blocking_fault_counts_from_the_undo(lost: list[int], expected: bool | None) -> None:
+    """A gap that begins after the undo counts in full. The undo is at 20 s, and the target is 5 s."""
     measured = measure(probes(lost), TIMELINE, SLOW_S)
     verdict = recovered_within(measured, 5.0, TIMELINE.healed_s)
     assert (verdict.question, verdict.truth) == ("SQL recovers within 5 s of the undo", expected)
@@ -91,7 +90,7 @@ def test_a_probe_that_never_ended_is_not_good() -> None:
 
 
 @pytest.mark.parametrize("every", [2, 3, 4, 7])
-def test_who_fails_for_every_few_clients_is_not_served(every: int) -> None:
+def test_intermittent_failures_are_one_gap(every: int) -> None:
     flapping = probes([number for number in range(110, 200) if number % every == 0])
     measured = measure(flapping, TIMELINE, SLOW_S)
     assert truth(flapping) is False
@@ -116,12 +115,12 @@ def test_a_certain_gap_is_not_hidden_by_one_without_an_end() -> None:
 
 
 @pytest.mark.parametrize("last", [150, 250, 290])
-def test_who_no_longer_asks_sees_no_gap(last: int) -> None:
+def test_a_client_that_stopped_early_is_unknown(last: int) -> None:
     assert truth(probes()[:last]) is None
     assert recovered_by_itself(measure(probes()[:last], TIMELINE, SLOW_S)).truth is None
 
 
-def test_what_was_under_way_when_the_fault_came_is_part_of_its_gap() -> None:
+def test_requests_in_flight_belong_to_the_gap() -> None:
     """Due 0.1 s before, given up long after."""
     cut = [replace(item, done_s=item.intended_s + 3.0) if item.number == 99 else item
            for item in probes(range(99, 130))]
@@ -133,12 +132,12 @@ def test_what_was_under_way_when_the_fault_came_is_part_of_its_gap() -> None:
     assert truth(cut, limit_s=2.0) is False
 
 
-def test_what_failed_before_the_fault_is_noise() -> None:
+def test_failures_before_the_fault_are_noise() -> None:
     measured = measure(probes([95]), TIMELINE, SLOW_S)
     assert (measured.gap, measured.failed, measured.steady_before) == (None, 0, True)
 
 
-def test_gaps_of_the_fault_and_of_the_return_are_told_apart() -> None:
+def test_gaps_of_the_fault_and_of_the_recovery_are_separate() -> None:
     measured = measure(probes([*range(110, 121), *range(210, 216)]), TIMELINE, SLOW_S)
     assert measured.gap is not None
     assert measured.return_gap is not None
@@ -155,7 +154,7 @@ def test_gaps_of_the_fault_and_of_the_return_are_told_apart() -> None:
     pytest.param([item for item in probes() if item.intended_s >= 9.9], id="no baseline"),
     pytest.param([item for item in probes() if item.intended_s < 10], id="nobody asked afterwards"),
 ])
-def test_what_cannot_be_known_is_unknown(operations: list[Operation]) -> None:
+def test_inconclusive_measurements_are_unknown(operations: list[Operation]) -> None:
     assert truth(operations) is None
 
 

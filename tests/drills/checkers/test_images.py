@@ -20,45 +20,45 @@ def judged(uploads: Sequence[Operation], stored: Mapping[str, StoredImage]) -> V
     return images_kept("I", uploads, stored, HEALED_S)
 
 
-def test_all_are_there() -> None:
+def test_all_images_are_intact() -> None:
     assert judged(UPLOADS, STORED).truth is True
 
 
 @pytest.mark.parametrize("left", [StoredImage(0, ImageState.MISSING), StoredImage(1, ImageState.CORRUPT),
                                   StoredImage(2, ImageState.GOOD)])
-def test_one_that_is_not_there_once_and_whole(left: StoredImage) -> None:
+def test_a_missing_corrupt_or_duplicate_image(left: StoredImage) -> None:
     assert judged(UPLOADS, {**STORED, "v1": left}).truth is False
 
 
-def test_other_bytes_at_once_are_wrong_whatever_is_there_later() -> None:
+def test_a_corrupt_first_download_is_a_failure() -> None:
     wrong = [replace(UPLOADS[0], result="other bytes"), *UPLOADS[1:]]
     assert judged(wrong, STORED).truth is False
 
 
-def test_what_was_not_acknowledged_may_be_missing() -> None:
+def test_an_unacknowledged_upload_may_be_missing() -> None:
     doubtful = [replace(UPLOADS[0], outcome=Outcome.UNKNOWN, result=""), *UPLOADS[1:]]
     assert judged(doubtful, {**STORED, "v0": StoredImage(0, ImageState.MISSING)}).truth is True
 
 
-def test_what_was_not_read_is_unknown() -> None:
+def test_an_unread_image_is_unknown() -> None:
     assert judged(UPLOADS, {**STORED, "v1": StoredImage(0, ImageState.UNREAD)}).truth is None
     assert judged(UPLOADS, {}).truth is None
     assert judged([replace(item, outcome=Outcome.FAIL) for item in UPLOADS], {}).truth is None
 
 
 @pytest.mark.parametrize("outcome", [Outcome.FAIL, Outcome.UNKNOWN])
-def test_uploads_that_never_work_again_are_not_kept(outcome: Outcome) -> None:
+def test_uploads_must_work_again(outcome: Outcome) -> None:
     found = judged([*UPLOADS[:2], replace(UPLOADS[2], outcome=outcome)], STORED)
     assert (found.truth, found.because) == (
-        False, "no upload after the fault was taken away was acknowledged")
+        False, "no upload after the undo was acknowledged")
 
 
-def test_nothing_follows_where_nothing_was_uploaded_after_the_fault() -> None:
+def test_no_upload_after_the_fault_is_unknown() -> None:
     found = judged(UPLOADS[:2], STORED)
-    assert (found.truth, found.because) == (None, "nothing was uploaded after the fault was taken away")
+    assert (found.truth, found.because) == (None, "nothing was uploaded after the undo")
 
 
-def test_what_was_not_readable_at_once_has_to_be_there_at_the_end() -> None:
+def test_an_image_that_was_not_readable_at_once_must_exist_at_the_end() -> None:
     late = [UPLOADS[0], replace(UPLOADS[1], error="status 404", result=NOT_AT_ONCE), UPLOADS[2]]
     there = judged(late, STORED)
     assert (there.truth, there.evidence) == (True, ("v1 was not readable at once, and is there at the end",))

@@ -38,7 +38,7 @@ def test_an_overlap_is_found(taken_s: float, expected: bool) -> None:
 
 
 @pytest.mark.parametrize(("doubt_s", "expected"), [(0.2, False), (0.6, True)])
-def test_an_overlap_within_the_doubt_of_the_clocks_proves_nothing(doubt_s: float, expected: bool) -> None:
+def test_an_overlap_within_the_clock_uncertainty_proves_nothing(doubt_s: float, expected: bool) -> None:
     """One second together, the clocks unsure by ``doubt_s`` each way on both sides."""
     assert truth({"ctl1": seen(Window(0, 10.95), doubt_s=doubt_s),
                   "ctl2": seen(Window(9.95, 30), doubt_s=doubt_s)}) is expected
@@ -62,7 +62,7 @@ def test_silence_is_not_holding() -> None:
             (1, 1.5), (9, 9)]
 
 
-def test_a_node_that_speaks_rarely_and_was_told_of_no_change_is_seen_all_along() -> None:
+def test_rare_samples_without_a_change_cover_the_interval() -> None:
     rare = [Sample(moment, moment, True, quiet=moment > 0) for moment in (0.0, 4.0, 9.0)]
     assert [(item.start_s, item.end_s) for item in holdings("ctl1", rare)] == [(0, 9)]
     others = {"ctl2": seen(Window(10.5, 30))}
@@ -72,7 +72,7 @@ def test_a_node_that_speaks_rarely_and_was_told_of_no_change_is_seen_all_along()
     assert truth({"ctl1": rare, "ctl2": seen(Window(5, 30))}) is False
 
 
-def test_a_node_that_stood_still_held_nothing_meanwhile() -> None:
+def test_a_frozen_node_held_nothing_meanwhile() -> None:
     thawed = [*seen(Window(0, 3), until_s=3), Sample(20.0, 20.0, True, quiet=True)]
     others = {"ctl2": seen(Window(6, 19.9))}
     assert [(item.start_s, item.end_s) for item in holdings("ctl1", thawed)] == [(0, 2.9), (20, 20)]
@@ -81,7 +81,7 @@ def test_a_node_that_stood_still_held_nothing_meanwhile() -> None:
                  {"ctl1": Window(3, 20)}) is True
 
 
-def test_what_cannot_be_known_is_unknown() -> None:
+def test_missing_samples_are_unknown() -> None:
     held, off = seen(Window(0, 30)), Window(10.0, 20.0)
     assert truth({}) is None
     assert truth({"ctl1": seen(NOBODY)}) is None
@@ -95,17 +95,17 @@ def test_what_cannot_be_known_is_unknown() -> None:
 @pytest.mark.parametrize(("taken_s", "off_s", "expected"), [
     (13.0, 11.8, True),     # off, and only then another has it
     (11.5, 11.8, None),     # another has it while it may still run
-    (13.0, None, None),     # nobody knows that it was off
+    (13.0, None, None),     # its fencing is not recorded
     (13.0, 25.0, None),     # it was fenced at another time
 ])
-def test_who_was_fenced_holds_nothing_until_it_speaks_again(taken_s: float, off_s: float | None,
-                                                            expected: bool | None) -> None:
+def test_a_fenced_node_holds_nothing_until_its_next_sample(taken_s: float, off_s: float | None,
+                                                           expected: bool | None) -> None:
     samples = {"ctl1": seen(Window(0, 10), without=Window(10, 20)), "ctl2": seen(Window(taken_s, 30))}
     fenced = {} if off_s is None else {"ctl1": off_s}
     assert one_owner("192.0.2.1", samples, WINDOW, {}, fenced).truth is expected
 
 
-def test_who_was_fenced_took_no_address_of_another_in_its_last_moments() -> None:
+def test_a_node_being_fenced_acquires_no_address() -> None:
     silent, held = seen(NOBODY, without=Window(10, 20)), seen(Window(0, 30))
     samples = {"ctl1": silent, "ctl2": held}
     assert one_owner("192.0.2.1", samples, WINDOW, {}, {"ctl1": 13.0}).truth is True
@@ -113,7 +113,7 @@ def test_who_was_fenced_took_no_address_of_another_in_its_last_moments() -> None
     assert one_owner("192.0.2.1", samples, WINDOW, {}, {"ctl2": 13.0}).truth is None
 
 
-def test_who_is_silent_while_nobody_else_holds_it_is_no_second_owner() -> None:
+def test_a_silent_node_without_a_rival_is_no_second_owner() -> None:
     silent = seen(Window(0, 10), without=Window(5, 8))
     assert truth({"ctl1": silent, "ctl2": seen(Window(11, 30))}) is True
     assert truth({"ctl1": silent, "ctl2": seen(Window(11, 30), without=Window(7, 9))}) is None
@@ -121,7 +121,7 @@ def test_who_is_silent_while_nobody_else_holds_it_is_no_second_owner() -> None:
 
 
 @given(st.floats(0, 20), st.floats(0, 20))
-def test_who_is_who_does_not_matter(one: float, other: float) -> None:
+def test_node_names_do_not_matter(one: float, other: float) -> None:
     samples = {"a": seen(Window(0, one)), "b": seen(Window(other, 30))}
     swapped = {"a": samples["b"], "b": samples["a"]}
     assert truth(samples) is truth(swapped)

@@ -32,11 +32,11 @@ def test_a_good_register() -> None:
 @pytest.mark.parametrize(("mutant", "why"), [
     (but(5, result="v3"), "v5 saw v3, which had been replaced before"),
     (but(5, result="v9"), "v5 saw v9, which was sent later"),
-    (but(5, result="other"), "v5 saw other, which nobody wrote"),
+    (but(5, result="other"), "v5 saw other, which was never written"),
     (but(4, outcome=Outcome.FAIL), "v5 saw v4, which was refused"),
     (but(5, result=""), "2 exchanges replaced the first value"),
 ])
-def test_what_cannot_be_is_found(mutant: list[Operation], why: str) -> None:
+def test_impossible_reads_are_found(mutant: list[Operation], why: str) -> None:
     verdict = register("R", mutant)
     assert verdict.truth is False
     assert why in verdict.evidence
@@ -51,20 +51,20 @@ def test_a_lost_update_is_found_although_they_overlapped() -> None:
     assert "2 exchanges replaced v4" in verdict.evidence
 
 
-def test_what_is_in_doubt_may_or_may_not_have_happened() -> None:
+def test_an_unknown_outcome_may_or_may_not_have_happened() -> None:
     assert register("R", but(4, outcome=Outcome.UNKNOWN)).truth is True
     skipped = but(4, outcome=Outcome.UNKNOWN)
     skipped[5] = replace(skipped[5], result="v3")
     assert register("R", skipped).truth is True
 
 
-def test_nothing_to_judge_is_unknown() -> None:
+def test_too_few_exchanges_are_unknown() -> None:
     assert register("R", []).truth is None
     assert register("R", exchanges(1)).truth is None
     assert register("R", [replace(item, outcome=Outcome.FAIL) for item in exchanges()]).truth is None
 
 
-def test_a_cache_may_forget_and_not_remember_wrong() -> None:
+def test_a_cache_may_miss_but_not_be_stale() -> None:
     assert register("C", but(5, result=""), may_forget=True).truth is True
     twice = exchanges()
     twice[6] = replace(twice[6], sent_s=5.0, result="v4")   # get and set are two steps

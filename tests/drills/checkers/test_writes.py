@@ -28,11 +28,11 @@ def truth(there: Found, operations: list[Operation] = OPERATIONS, **options: boo
     return kept("SQL", compare(operations, there), **options).truth
 
 
-def test_all_there() -> None:
+def test_all_writes_are_stored() -> None:
     assert truth(found()) is True
 
 
-def test_what_was_not_answered_may_be_there() -> None:
+def test_an_unacknowledged_write_may_be_stored() -> None:
     assert truth(found(UNANSWERED)) is True
     assert compare(OPERATIONS, found(UNANSWERED)).recovered == 1
 
@@ -65,11 +65,11 @@ def test_a_flipped_outcome_is_found() -> None:
     ({"ctl1": []}, []),
     ({"ctl1": []}, probes(range(10), until_s=1.0)),
 ])
-def test_what_cannot_be_known_is_unknown(there: Found, operations: list[Operation]) -> None:
+def test_an_unread_store_is_unknown(there: Found, operations: list[Operation]) -> None:
     assert truth(there, operations) is None
 
 
-def test_duplicates_and_what_came_without_an_answer_are_counted() -> None:
+def test_duplicates_and_unacknowledged_values_are_counted() -> None:
     writes = compare(OPERATIONS, {"the consumer": [*ACKNOWLEDGED, "SQL-5", UNANSWERED]})
     assert kept("AMQP", writes, repeats_allowed=True).because.endswith(
         "all of them are there; so are 1 that got no answer; 1 came more than once")

@@ -1,4 +1,4 @@
-"""Where clients go: to the service address, or to that of the one database and the one broker."""
+"""Clients use the service VIP, or the VIP of an active-passive layer."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def clients(example: str) -> ClientSettings:
     return clients_of(cluster, derive(cluster), Secrets())("run_1")
 
 
-def test_each_service_of_the_guide_is_asked_at_its_own_address() -> None:
+def test_each_active_passive_service_has_its_own_vip() -> None:
     found = clients("guide-two-node")
     assert found.sql is not None
     assert found.amqp is not None
@@ -36,8 +36,8 @@ def test_each_service_of_the_guide_is_asked_at_its_own_address() -> None:
     assert [item.path for item in workloads(found, lambda event: None)].count(AMQP) == 1
 
 
-def test_apis_that_are_one_group_are_asked_at_its_address() -> None:
-    """Of the balancer's own address the cache's port is left, to tell who moves it."""
+def test_an_api_group_is_reached_at_its_vip() -> None:
+    """The service VIP is then probed at the cache's port."""
     found = clients("three-node-active-passive")
     assert found.keystone is not None
     assert (found.keystone.url, found.glance_url) == ("http://192.168.42.103:5000", "http://192.168.42.103:9292")
@@ -53,7 +53,7 @@ def vars_of(settings: ClientSettings) -> dict[str, object]:
     return {name: getattr(settings.amqp, name) for name in settings.amqp.__dataclass_fields__}
 
 
-def test_of_many_all_are_behind_one_address() -> None:
+def test_active_active_services_share_one_vip() -> None:
     found = clients("three-controllers")
     assert found.sql is not None
     assert found.amqp is not None

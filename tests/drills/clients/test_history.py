@@ -1,4 +1,4 @@
-"""The history survives whatever happens to its writer, and says no more than it knows."""
+"""The history stays readable whatever happens to its writer."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def operations(draw: st.DrawFn) -> list[Operation]:
 
 
 @given(operations())
-def test_what_is_written_is_read(done: list[Operation]) -> None:
+def test_events_are_read_back(done: list[Operation]) -> None:
     events = [event for item in done for event in (invoked(item), completed(item))]
     assert sorted(from_events(events).operations, key=lambda item: item.number) == done
 
@@ -47,7 +47,7 @@ def test_consumers_and_drains() -> None:
     assert found == History((), {"AMQP": ("a", "b", "a")}, {"AMQP": True})
 
 
-def test_a_torn_end_is_left_out_and_a_torn_middle_is_not(tmp_path: Path) -> None:
+def test_only_the_last_line_may_be_incomplete(tmp_path: Path) -> None:
     good = b'{"event":"received","path":"A","value":"1"}\n'
     (tmp_path / "h").write_bytes(good + good[:-7])
     assert history.read(tmp_path / "h").received == {"A": ("1",)}

@@ -1,5 +1,4 @@
-"""The clients' process against real servers: what they write is there, and what fails is called what it is.
-"""
+"""The client process against real servers: its writes are stored, and its errors are classified."""
 
 from __future__ import annotations
 
@@ -133,7 +132,7 @@ async def test_sql_is_written_and_recorded(sql_server: Server, history_file: Pat
     assert pool.works >= 1
 
 
-async def test_a_pool_tells_broken_connections_from_deaf_ones(sql_server: Server) -> None:
+async def test_a_pool_tells_closed_connections_from_hung_ones(sql_server: Server) -> None:
     """One works, one was ended by the server, and one leads to a relay that passes nothing on any more."""
     settings = sql(sql_server, "pooled").sql
     assert settings is not None
@@ -151,8 +150,8 @@ async def test_a_pool_tells_broken_connections_from_deaf_ones(sql_server: Server
     await relay.cut()
 
 
-def test_a_connection_reads_no_authorities(sql_server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Which takes 40 ms of a processor, many times a second, while the cluster needs it to recover."""
+def test_a_connection_loads_no_ca_certificates(sql_server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
+    """That takes 40 ms of CPU, many times a second, while the cluster needs it to recover."""
     def read(*_: object, **__: object) -> NoReturn:
         raise AssertionError("a context for TLS is made")
 
@@ -230,8 +229,7 @@ async def test_messages_are_confirmed_consumed_and_drained(broker: Server, histo
     assert "not connected" in {item.error for item in found.operations}
 
 
-async def test_what_a_dead_consumer_holds_is_waited_for_and_not_lost(broker: Server,
-                                                                     history_file: Path) -> None:
+async def test_messages_held_by_a_dead_consumer_are_awaited(broker: Server, history_file: Path) -> None:
     """Its connection is half open: the broker believes that it still works on what it was given."""
     settings = ClientSettings(
         HOST, amqp=AmqpSettings(HOST, broker.port, "drills", PASSWORD, "drills", "held"), periods_s=FAST)
@@ -262,7 +260,7 @@ def until_one_succeeded(output: int) -> None:
 
 
 async def test_clients_end_with_the_drill_that_is_killed(broker: Server) -> None:
-    """Nobody reads what they say, so there is nothing to be asked for, drained or finished."""
+    """The runner is gone, so nothing is drained or finished."""
     settings = ClientSettings(
         HOST, amqp=AmqpSettings(HOST, broker.port, "drills", PASSWORD, "drills", "alone"), periods_s=FAST)
     output, their_output = os.pipe()
@@ -357,14 +355,14 @@ async def test_a_path_that_is_not_served_is_named(history_file: Path) -> None:
             await crowd_.ready(timeout_s=3.0)
 
 
-def test_the_process_ends_whatever_a_library_goes_on_with() -> None:
-    """A task that takes no cancelling, and nobody to read what is said."""
+def test_the_process_exits_despite_library_tasks() -> None:
+    """A task ignores cancellation, and the output has no reader."""
     told = subprocess.run([sys.executable, "-c", STUBBORN], capture_output=True, timeout=60, check=False)
     assert told.returncode == 1
     assert told.stderr == b""
 
 
-def test_settings_travel_whole_and_show_no_password() -> None:
+def test_settings_round_trip_and_hide_passwords() -> None:
     settings = ClientSettings(
         HOST, 1, SqlSettings(HOST, 2, "u", "hidden", "d", "t"),
         AmqpSettings(HOST, 3, "u", "hidden", "v", "q"),
@@ -387,7 +385,7 @@ def niceness(pid: int) -> int:
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root may take precedence")
 @pytest.mark.parametrize("ahead", [True, False])
-async def test_clients_that_measure_go_ahead_and_a_load_does_not(ahead: bool, tmp_path: Path) -> None:
+async def test_only_measuring_clients_raise_their_priority(ahead: bool, tmp_path: Path) -> None:
     with socket.create_server((HOST, 0)) as server:
         settings = ClientSettings(HOST, server.getsockname()[1], ahead=ahead)
         async with clients(settings, tmp_path / "history.jsonl") as found:

@@ -1,4 +1,4 @@
-"""A certificate that has expired, against NSS: what the unit finds, and what is left of it."""
+"""The expired certificate, checked with NSS, and its removal."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def test_only_the_copy_has_expired(tool: str, role: str, tmp_path: Path) -> None
     assert name in nss(tool, copy, "-K", "-f", str(copy / "pwdfile.txt"))
 
 
-def test_the_undo_takes_the_copy_too(tmp_path: Path) -> None:
+def test_the_undo_removes_the_copy(tmp_path: Path) -> None:
     undo = node_requests.by_itself(Intervention(Act.RESTORE, "node1", "x.service", setting="/etc/x"))
     here = [word.replace("/run/systemd/system", str(tmp_path)) for word in undo]
     folder = tmp_path / "x.service.d" / "90-fournines-drill"

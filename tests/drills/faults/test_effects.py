@@ -1,4 +1,4 @@
-"""Whether a fault took effect, from what node and driver say: what is not shown is not believed."""
+"""A fault counts only if the node or the driver confirms its effect."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def now(active: str = "active", **states: str) -> Running:
     (Effect.PROCESSES_STOPPED, now("inactive"), False),
     (Effect.PROCESSES_GONE, now(p12_200="S"), True),
     (Effect.PROCESSES_GONE, now("activating"), True),
-    (Effect.PROCESSES_GONE, now(p10_200="S"), True),        # the number came back, the process did not
+    (Effect.PROCESSES_GONE, now(p10_200="S"), True),        # a reused PID
     (Effect.PROCESSES_GONE, now(p11_101="S", p12_200="S"), False),
     (Effect.IS_INACTIVE, now("inactive"), True),
     (Effect.IS_INACTIVE, now("failed"), True),
@@ -46,13 +46,13 @@ def now(active: str = "active", **states: str) -> Running:
     (Effect.IS_INACTIVE, now("deactivating"), False),
     (Effect.IS_INACTIVE, now("active", p99_900="S"), True),   # by its socket
 ])
-def test_a_unit_is_what_the_fault_makes_of_it(effect: Effect, seen: Running, shown: bool) -> None:
+def test_a_unit_shows_the_effect(effect: Effect, seen: Running, shown: bool) -> None:
     assert of_unit(effect, BEFORE, seen).shown is shown
 
 
 @pytest.mark.parametrize(("unit", "serves"), [
     (BEFORE, True), (now(p10_100="T"), False), (now(), False), (now("activating", p10_100="S"), False)])
-def test_only_what_serves_can_be_shown_to_fail(unit: Running, serves: bool) -> None:
+def test_only_a_running_unit_can_be_a_target(unit: Running, serves: bool) -> None:
     assert unit.serves is serves
 
 
@@ -63,7 +63,7 @@ def test_a_unit_is_read_from_two_replies() -> None:
     assert running(UNIT, [replies[0], Failed("no agent")]) == "no agent"
 
 
-def test_of_one_program_the_other_processes_of_its_unit_do_not_count() -> None:
+def test_other_programs_in_the_unit_do_not_count() -> None:
     listed: Reply = {"10": {"name": "glusterd", "state": "S", "started": 100},
                      "11": {"name": "glusterfsd", "state": "T", "started": 101}}
     assert running(UNIT, [{UNIT: {"active": "active"}}, listed], "glusterfsd") == Running(
@@ -82,14 +82,14 @@ def test_packets_are_dropped_when_the_counter_moves(reply: Reply, shown: bool) -
     assert of_packets(reply).shown is shown
 
 
-def test_the_driver_says_whether_a_machine_is_gone() -> None:
+def test_the_driver_reports_the_power_state() -> None:
     assert of_machine(Effect.IS_OFF, "off").shown
     assert not of_machine(Effect.IS_OFF, "on").shown
     assert of_machine(Effect.IS_FROZEN, "frozen").shown
     assert not of_machine(Effect.IS_FROZEN, "off").shown
 
 
-def test_every_cable_must_be_without_a_link() -> None:
+def test_every_cut_link_must_be_down() -> None:
     assert of_share(3).shown
     assert not of_share(0).shown
     assert of_cables({"management": False, "replication": False}).shown
@@ -124,7 +124,7 @@ NETEM = "qdisc netem 8001: dev eth0 root refcnt 2 delay 200ms\n Sent 840 bytes {
     (Effect.WRONG_PASSWORDS, "", False), (Effect.HAS_ALARM, "true", True), (Effect.HAS_ALARM, "false", False),
     (Effect.NO_ROUTE, "unreachable 192.0.2.9 metric 1024\n", True),
     (Effect.NO_ROUTE, "unreachable 192.0.2.90\n", False)])
-def test_what_one_command_tells(effect: Effect, text: str, shown: bool) -> None:
+def test_effects_are_parsed_from_command_output(effect: Effect, text: str, shown: bool) -> None:
     deed = Intervention(Act.LIMIT, "ctl1", UNIT, amount=120, setting="/var/lib/mysql",
                         addresses=("192.0.2.9",))
     reply: Reply = {"rc": 0, "stdout": text, "stderr": ""}

@@ -1,4 +1,4 @@
-"""What is asked of a node to break it, to arm its undo, and to mend it; and real rules in a real kernel."""
+"""The requests that inject a fault, arm its undo and undo it, with real rules in a real kernel."""
 
 from __future__ import annotations
 
@@ -27,14 +27,14 @@ def run(request: object) -> Run:
     return request
 
 
-def test_the_undo_is_a_timer_of_the_drills_own_name() -> None:
+def test_the_undo_timer_has_the_drills_name() -> None:
     argv = run(node_requests.arm(HUNG, 50.4)).argv
     assert argv[:3] == ("systemd-run", "--unit=fournines-drill-x", "--on-active=50s")
     assert argv[argv.index("--") + 1:][:3] == ("systemctl", "kill", "--signal=CONT")
     assert argv[-1] == "mariadb.service"
 
 
-def test_disarming_a_timer_that_is_over_is_no_failure() -> None:
+def test_disarming_an_expired_timer_succeeds() -> None:
     stop, _ = node_requests.disarm(HUNG)
     assert run(stop).argv == ("systemctl", "stop", "fournines-drill-x.timer")
     assert not run(stop).check
@@ -50,10 +50,12 @@ def test_the_whole_unit_is_hit() -> None:
 
 @pytest.mark.parametrize(("boots", "starts", "done"), [
     (True, True, 0), (True, False, 5), (False, True, 0), (False, False, 0)])
-def test_a_unit_that_gave_up_is_forgiven_and_started_if_it_is_systemds(
-        tmp_path: Path, boots: bool, starts: bool, done: int) -> None:
-    """One that is not loaded cannot be forgiven; one that does not start at boot is Pacemaker's. What was
-    stopped with it, because it requires it, is started too, and brings along what nobody else may start."""
+def test_a_failed_unit_is_reset_and_started_if_it_is_enabled(tmp_path: Path, boots: bool, starts: bool,
+                                                             done: int) -> None:
+    """A unit that is not loaded cannot be reset, and one that is not enabled belongs to Pacemaker.
+
+    Units that require it are started too, with their dependencies.
+    """
     said = tmp_path / "said"
     (tmp_path / "systemctl").write_text(
         f'#!/bin/sh\necho "$*" >> {said}\ncase $1 in reset-failed) exit 1;; '
@@ -70,20 +72,20 @@ def test_a_unit_that_gave_up_is_forgiven_and_started_if_it_is_systemds(
         "reset-failed -- x.service", *started]
 
 
-def test_continuing_where_nothing_is_left_is_no_failure() -> None:
+def test_continuing_a_unit_without_processes_succeeds() -> None:
     assert [run(request).check for request in node_requests.requests(HUNG)] == [False]
 
 
 @pytest.mark.parametrize("act", [Act.CUT, Act.POWER_OFF])
-def test_what_is_done_from_outside_is_not_asked_of_the_node(act: Act) -> None:
+def test_driver_faults_have_no_node_requests(act: Act) -> None:
     with pytest.raises(ValueError, match="not done on a node"):
         node_requests.requests(Intervention(act, "ctl1"))
 
 
 @pytest.mark.skipif(os.getuid() != 0 or shutil.which("nft") is None, reason="needs root and nftables")
 @pytest.mark.parametrize("direction", list(Direction))
-def test_the_rules_drop_what_they_name_and_go_as_a_whole(direction: Direction) -> None:
-    """In a network namespace of its own: loopback stands for the cable."""
+def test_the_rules_drop_the_named_peers_and_are_removed_together(direction: Direction) -> None:
+    """In its own network namespace, on loopback."""
     deed = Intervention(Act.DROP, "ctl1", peers=("127.0.0.2",), direction=direction)
     name = f"fn-rules-{os.getpid()}"
 
@@ -112,7 +114,7 @@ def test_the_rules_drop_what_they_name_and_go_as_a_whole(direction: Direction) -
         assert connect("127.0.0.3")
         assert of_packets(dropped()).shown       # type: ignore[arg-type]
         accept = node_requests.by_itself(Intervention(Act.ACCEPT, "ctl1"))
-        for _ in range(2):   # healing what is healed does no harm
+        for _ in range(2):   # the undo is idempotent
             assert inside(*accept).returncode == 0
         assert connect("127.0.0.2")
         assert json.loads(inside("nft", "--json", "list", "tables").stdout)["nftables"][1:] == []
@@ -121,11 +123,11 @@ def test_the_rules_drop_what_they_name_and_go_as_a_whole(direction: Direction) -
 
 
 @pytest.mark.skipif(os.getuid() != 0 or shutil.which("nft") is None, reason="needs root and nftables")
-def test_a_port_of_the_nodes_own_swallows_what_comes_to_it() -> None:
-    """Also on connections that stand; another port, and another address, are as they were."""
+def test_a_blackholed_port_drops_its_packets() -> None:
+    """Established connections too. Other ports and addresses are unaffected."""
     name = f"fn-swallow-{os.getpid()}"
     deed = Intervention(Act.SWALLOW, "ctl1", setting="tcp dport 5000", addresses=("127.0.0.2",))
-    assert str(deed) == "swallow tcp dport 5000"
+    assert str(deed) == "blackhole tcp dport 5000"
 
     def inside(*argv: str, stdin: str = "") -> str:
         return subprocess.run(["ip", "netns", "exec", name, *argv], input=stdin, capture_output=True,
@@ -214,7 +216,7 @@ def test_a_disk_that_has_the_logs_too_is_not_filled(beside: str) -> None:
     said = in_a_mount_namespace(
         f"mount -t tmpfs -o size=1m none /var; mkdir -p /var/lib/mysql; {beside}; "
         f"{fill} 2>&1 || df --output=pcent /var")
-    assert said.startswith("needs a capability: /var/lib/mysql is on no file system of its own")
+    assert said.startswith("needs a capability: /var/lib/mysql is not on a dedicated file system")
     assert re.findall(r"(\d+)%", said) == ["0"]
 
 
@@ -242,23 +244,23 @@ def test_where_no_volume_is_mounted_nothing_is_suspended(tmp_path: Path) -> None
 
 
 @pytest.mark.parametrize("directory", ["/", "/dev"])
-def test_what_is_not_only_data_is_not_filled(directory: str) -> None:
-    """No file may grow meanwhile: a mistake would fill the disk of whoever runs this."""
+def test_a_shared_file_system_is_not_filled(directory: str) -> None:
+    """File sizes are limited, so that a bug cannot fill the test host's disk."""
     fill = run(node_requests.requests(Intervention(Act.FILL, "ctl1", setting=directory))[0]).argv
     done = subprocess.run(("prlimit", "--fsize=0", *fill), capture_output=True, text=True, timeout=20,
                           check=False)
     assert done.returncode == 1
-    assert done.stderr.startswith(f"needs a capability: {directory} is on no file system of its own")
+    assert done.stderr.startswith(f"needs a capability: {directory} is not on a dedicated file system")
 
 
 @pytest.mark.parametrize(("setting", "released"), [("CPUQuota=2%", "CPUQuota="),
                                                    ("MemoryMax=32M", "MemoryMax=infinity")])
-def test_a_limit_is_taken_away_as_systemd_has_it(setting: str, released: str) -> None:
+def test_a_limit_is_removed_with_its_drop_in(setting: str, released: str) -> None:
     undo = Intervention(Act.RELEASE, "ctl1", "x.service", setting=setting)
     assert node_requests.by_itself(undo)[-2:] == ("x.service", released)
 
 
-def test_a_drop_in_goes_with_the_next_boot_and_is_removed_before_the_restart() -> None:
+def test_the_drop_in_is_volatile_and_removed_before_the_restart() -> None:
     deed = Intervention(Act.MISCONFIGURE, "ctl1", "x.service", setting="ReadOnlyPaths=/var/lib/x")
     write, _, restart = node_requests.requests(deed)
     assert isinstance(write, WriteFile)
@@ -271,8 +273,8 @@ def test_a_drop_in_goes_with_the_next_boot_and_is_removed_before_the_restart() -
     assert undo[-2:] == (node_requests.drop_in("x.service"), "x.service")
 
 
-def test_a_setting_that_was_taken_back_already_restarts_nothing(tmp_path: Path) -> None:
-    """By the timer, days before the next drill finds what a killed one has left."""
+def test_a_repeated_undo_restarts_nothing(tmp_path: Path) -> None:
+    """The timer undid it long before the next drill finds the killed run."""
     said = tmp_path / "said"
     (tmp_path / "systemctl").write_text(f'#!/bin/sh\necho "$*" >> {said}\n')
     (tmp_path / "systemctl").chmod(0o755)
@@ -281,7 +283,7 @@ def test_a_setting_that_was_taken_back_already_restarts_nothing(tmp_path: Path) 
     assert not said.exists()
 
 
-def test_a_timer_s_command_is_none_that_systemd_puts_variables_into() -> None:
+def test_the_timer_command_is_escaped_for_systemd() -> None:
     undo = Intervention(Act.RESTORE, "ctl1", "x.service", timer="fournines-drill-x")
     armed = run(node_requests.arm(undo, 60.0)).argv
     assert [word.replace("$$", "$") for word in armed][-len(node_requests.by_itself(undo)):] == list(

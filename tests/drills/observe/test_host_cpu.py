@@ -1,4 +1,4 @@
-"""How busy a lab's computer was, and when a run says so."""
+"""The lab host's CPU load, and its effect on verdicts."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def test_shares_are_those_of_the_window() -> None:
         "5 % idle (25 % taken by its hypervisor)", "50 % idle"]
 
 
-async def test_only_a_computer_with_a_lab_is_read(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_only_a_lab_host_is_sampled(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(host_cpu, "READ_EVERY_S", 0.0)
     with watching_processors(is_lab=True) as of_lab, watching_processors(is_lab=False) as of_hosts:
         await asyncio.sleep(0.05)
@@ -54,12 +54,13 @@ async def test_only_a_computer_with_a_lab_is_read(monkeypatch: pytest.MonkeyPatc
     assert (list(of_lab), list(of_hosts)) == (taken, [])
 
 
-def judged_on(folder: Path, promise_s: float, *, busy: Window) -> Result:
-    """The recorded run, whose gaps are 3.4 s at most, on a computer that is half idle but for ``busy``, which
-    is in seconds from the fault."""
+def judged_on(folder: Path, target_s: float, *, busy: Window) -> Result:
+    """Evaluate the recorded run, whose gaps are at most 3.4 s, on a host that is half idle except in ``busy``
+    (seconds from the fault).
+    """
     copy, observed = recorded_today(folder)
     spec = json.loads((copy / SPEC).read_text())
-    spec["cluster"]["recovery"]["recover_within_s"] = promise_s
+    spec["cluster"]["recovery"]["recover_within_s"] = target_s
     (copy / SPEC).write_text(json.dumps(spec))
     zero_s, readings = read_run(KEPT).timeline.injected_s, [Reading(0.0, 0, 0, 0)]
     for second in range(-10, 60):
@@ -115,10 +116,10 @@ def test_a_later_gap_with_idle_cpu_still_fails_the_drill(tmp_path: Path) -> None
         "from 0 to 3 s after the fault",
         "but 50 % idle in a gap of SQL, standing connection from 25 to 28 s after the fault",
         "but 50 % idle in a gap of SQL, new connection from 25 to 28 s after the fault",
-        "50 % idle with nothing broken"]
+        "50 % idle before the fault"]
 
 
-@pytest.mark.parametrize(("promise_s", "busy"), [(5.0, Window(0.0, 10.0)), (1.5, Window(10.0, 18.0))],
+@pytest.mark.parametrize(("target_s", "busy"), [(5.0, Window(0.0, 10.0)), (1.5, Window(10.0, 18.0))],
                          ids=["no gap was too long", "it was busy at another time"])
-def test_the_computer_is_no_excuse_otherwise(promise_s: float, busy: Window, tmp_path: Path) -> None:
-    assert OVERLOADED not in [item.summary for item in judged_on(tmp_path, promise_s, busy=busy).findings]
+def test_no_warning_unless_a_long_gap_was_saturated(target_s: float, busy: Window, tmp_path: Path) -> None:
+    assert OVERLOADED not in [item.summary for item in judged_on(tmp_path, target_s, busy=busy).findings]

@@ -19,7 +19,7 @@ def after(**changes: object) -> dict[str, Traces | None]:
     return {**BEFORE, "ctl2": replace(CLEAN, **changes)}  # type: ignore[arg-type]
 
 
-def test_as_it_was() -> None:
+def test_an_unchanged_node_passes() -> None:
     assert left_as_found(BEFORE, BEFORE).truth is True
     assert nothing_broke(BEFORE, BEFORE).truth is True
 
@@ -27,7 +27,7 @@ def test_as_it_was() -> None:
 @pytest.mark.parametrize("changes", [
     {"left": ("table inet fournines_drill",)}, {"left": ("fournines-drill-2026.timer loaded active",)},
     {"digests": {"/etc/x": "2"}}, {"digests": {"/etc/x": None}}])
-def test_what_a_drill_left(changes: dict[str, object]) -> None:
+def test_leftovers_are_found(changes: dict[str, object]) -> None:
     verdict = left_as_found(BEFORE, after(**changes))
     assert verdict.truth is False
     assert verdict.evidence[0].startswith("ctl2: ")
@@ -36,11 +36,11 @@ def test_what_a_drill_left(changes: dict[str, object]) -> None:
 @pytest.mark.parametrize("changes", [
     {"failed": ("x.service",)}, {"trouble": ("Process 7 (mariadbd) dumped core.",)},
     {"full": ("/var/log is 97%",)}])
-def test_what_broke_on_the_way(changes: dict[str, object]) -> None:
+def test_side_effects_are_found(changes: dict[str, object]) -> None:
     assert nothing_broke(BEFORE, after(**changes)).truth is False
 
 
-def test_what_was_broken_before_is_not_the_drills() -> None:
+def test_earlier_failures_are_ignored() -> None:
     assert nothing_broke(after(failed=("x.service",)), after(failed=("x.service",))).truth is True
     full = after(full=("/var/log is 96%",))
     assert nothing_broke(full, after(full=("/var/log is 97%",))).truth is True
@@ -48,7 +48,7 @@ def test_what_was_broken_before_is_not_the_drills() -> None:
         "ctl2: /var/lib/mysql is 96%",)
 
 
-def test_what_the_fault_does_to_its_own_unit_is_no_surprise() -> None:
+def test_failures_of_the_targeted_unit_are_expected() -> None:
     killed = after(trouble=("broker.service: Failed with result 'oom-kill'.",))
     assert nothing_broke(BEFORE, killed).truth is False
     assert nothing_broke(BEFORE, killed, ["broker.service"]).truth is True
@@ -56,14 +56,14 @@ def test_what_the_fault_does_to_its_own_unit_is_no_surprise() -> None:
     assert nothing_broke(BEFORE, after(failed=("broker.service",)), ["broker.service"]).truth is False
 
 
-def test_a_node_that_was_not_looked_at_is_unknown() -> None:
+def test_an_unchecked_node_is_unknown() -> None:
     silent = {**BEFORE, "ctl2": None}
     assert left_as_found(BEFORE, silent).truth is None
     assert left_as_found(silent, BEFORE).truth is None
     assert nothing_broke(BEFORE, silent).truth is None
 
 
-async def test_nodes_are_asked_and_their_answers_read() -> None:
+async def test_replies_are_parsed() -> None:
     said = {
         "find": "/run/systemd/system/x.service.d/90-fournines-drill.conf\n",
         "nft": "table inet filter\ntable inet fournines_drill\n",
@@ -96,7 +96,7 @@ async def test_nodes_are_asked_and_their_answers_read() -> None:
 @pytest.mark.parametrize("asked", ["nft", "find", "systemctl", "journalctl", "df"])
 @pytest.mark.parametrize("reply", [Failed("not done within 30 s"),
                                    {"rc": 2, "stdout": "", "stderr": "Compiled without it"}])
-async def test_a_question_that_was_not_answered_is_no_answer(asked: str, reply: Reply) -> None:
+async def test_a_failed_request_makes_the_node_unknown(asked: str, reply: Reply) -> None:
     def answer(request: Request) -> Reply:
         if isinstance(request, FileFacts):
             return {"/etc/x": {"sha256": "1"}}
@@ -112,7 +112,7 @@ async def test_a_question_that_was_not_answered_is_no_answer(asked: str, reply: 
     ("journalctl", "", True), ("journalctl", "Compiled without pattern matching support", False),
     ("df", "df: /var/lib/glance: No such file or directory", True),
     ("find", "find: '/var/lib/glance': No such file or directory", True)])
-async def test_who_finds_nothing_says_so_by_one(asked: str, said: str, told: bool) -> None:
+async def test_exit_status_one_means_no_match(asked: str, said: str, told: bool) -> None:
     def answer(request: Request) -> Reply:
         if isinstance(request, FileFacts):
             return {}
@@ -143,11 +143,11 @@ def views(*numbers: int) -> dict[str, tuple[View, ...]]:
     ("power-off-vip-holder", (7, 8, 9), True), ("power-off-vip-holder", (7, 8, 9, 10, 11, 12), False),
     ("hang-database-writer", (7, 9), True), ("kill-keystone", (), None),
     ("kill-corosync-on-vip-holder", (7, 9), True), ("stop-corosync-on-vip-holder", (7, 8), False)])
-def test_members_do_not_come_and_go(drill: str, numbers: tuple[int, ...], truth: bool | None) -> None:
+def test_view_changes_are_limited(drill: str, numbers: tuple[int, ...], truth: bool | None) -> None:
     assert calm([DRILLS[drill].fault], views(*numbers)).truth is truth
 
 
-def test_two_faults_explain_what_each_does() -> None:
+def test_two_faults_add_their_view_changes() -> None:
     """A power loss and a hang of something else explain no more than the power loss."""
     faults = [DRILLS["power-off-vip-holder"].fault, DRILLS["hang-keystone"].fault]
     assert calm(faults, views(7, 11)).truth is True

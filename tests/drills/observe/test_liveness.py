@@ -19,7 +19,7 @@ from fournines.nodes.fake import FakeNode
 BEFORE = Work({"drills run": 1, "/ notifications.info": 3}, {"ctl1": 9})
 
 
-def test_all_is_as_before() -> None:
+def test_an_unchanged_cluster_passes() -> None:
     assert deaf(BEFORE, BEFORE, ["ctl1"]) == ()
 
 
@@ -27,27 +27,27 @@ def test_all_is_as_before() -> None:
     (Work({"drills run": 0, "/ notifications.info": 3}, {}), "the queue drills run has 0 of its 1 consumers"),
     (Work({"drills run": -1}, {}), "the queue drills run has 0 of its 1 consumers"),
     (Work({"/ notifications.info": 2}, {}), "the queue / notifications.info has 2 of its 3 consumers"),
-    (Work(None, {}), "no broker says who consumes from its queues"),
+    (Work(None, {}), "no broker reports its consumers"),
     (Work({}, {"ctl1": 9, "ctl2": 1}),
      "1 session is still with the database of ctl2, which is not the writer"),
 ])
-def test_what_does_no_work_is_said(now: Work, said: str) -> None:
+def test_stalled_services_are_reported(now: Work, said: str) -> None:
     assert deaf(BEFORE, now, ["ctl1"]) == (said,)
 
 
-def test_what_is_no_loss() -> None:
+def test_harmless_changes_are_ignored() -> None:
     assert deaf(BEFORE, Work({"drills run": 2}, {"ctl1": 30}), ["ctl1"]) == ()   # a queue of replies is gone
-    assert deaf(BEFORE, Work({}, {"ctl1": 1, "ctl2": 1}), []) == ()   # nobody is the writer: an invariant
+    assert deaf(BEFORE, Work({}, {"ctl1": 1, "ctl2": 1}), []) == ()   # no writer: an invariant reports that
     assert deaf(Work({}, {}), Work(None, {}), []) == ()
 
 
 @pytest.mark.parametrize(("pooled", "truth"), [
     (Pooled(3, 1, 0), True), (Pooled(3, 0, 1), False), (Pooled(0, 0, 0), None), (None, None)])
-def test_a_connection_that_says_nothing_is_deaf(pooled: Pooled | None, truth: bool | None) -> None:
+def test_a_silent_connection_is_a_failure(pooled: Pooled | None, truth: bool | None) -> None:
     assert no_deaf_connection("SQL", pooled).truth is truth
 
 
-async def test_the_first_broker_that_answers_is_believed_and_every_database_asked() -> None:
+async def test_one_broker_and_every_database_is_queried() -> None:
     ask = Run(("erl_call",), stdin="status")
     blueprint = Blueprint("demo", ("ctl1", "ctl2"), {}, {}, {}, (), (
         Probe(BROKER, {"ctl1": ask, "ctl2": ask}, str),
@@ -77,16 +77,15 @@ REPORTED = Work({}, {}, {L3: 4, DHCP: 9})
 
 @pytest.mark.parametrize(("reports", "said", "certain"), [
     ({L3: 4, DHCP: 19}, "", False), ({L3: 4, DHCP: 19, "another": 60}, "", False),
-    ({L3: 4, DHCP: 21}, f"{DHCP} has not reported since the fault was taken away", False),
+    ({L3: 4, DHCP: 21}, f"{DHCP} has not reported since the undo", False),
     ({L3: 21}, f"{DHCP} does not report any more", True),
-    (None, "no database says who reports to Neutron and Cinder", False)])
+    (None, "no database reports the heartbeats of Neutron and Cinder", False)])
 def test_an_agent_has_to_report_again(reports: dict[str, int] | None, said: str, certain: bool) -> None:
-    """Its API calls it alive for a minute after the last time: a report of before the undo, 20 s ago, proves
-    nothing."""
+    """Its API lists it as up for another minute, so a report from before the undo proves nothing."""
     assert unheard_of(REPORTED, Work({}, {}, reports), 20.0) == (said, certain)
 
 
-def test_who_did_not_report_before_is_not_missed() -> None:
+def test_an_agent_that_was_down_before_is_ignored() -> None:
     assert unheard_of(Work({}, {}, {}), Work({}, {}, None), 20.0) == ("", False)
     assert unheard_of(Work({}, {}, None), REPORTED, 1.0) == ("", False)
 
@@ -105,8 +104,8 @@ INSERT INTO cinder.services VALUES ('cinder-volume', 'store1@lvm', @day, @now - 
     ('cinder-backup', 'store1', @now, @now, 1)"""
 
 
-async def test_who_is_alive_is_read_from_the_tables_that_its_api_keeps(sql_server: Server) -> None:
-    """By a real server: the columns are those of Neutron and Cinder that the question needs."""
+async def test_heartbeats_are_read_from_the_service_tables(sql_server: Server) -> None:
+    """With a real server and the relevant columns of Neutron and Cinder."""
     def client(statements: str) -> Reply:
         """As the program ``mariadb --batch`` prints it."""
         settings = SqlSettings("127.0.0.1", sql_server.port, "drill", PASSWORD, "drill", "t")

@@ -1,4 +1,4 @@
-"""What a node says of its addresses, and that nothing which happens while it does not speak is missed."""
+"""The sampler reports a node's addresses, and misses no change between samples."""
 
 from __future__ import annotations
 
@@ -53,13 +53,13 @@ def test_volumes_are_the_mounts_asked_for_and_what_is_primary_here() -> None:
     drbd = ("version: 8.4.11 (api:1/proto:86-101)\n"
             " 0: cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate C r-----\n    ns:4 nr:0 dw:4\n"
             " 1: cs:Connected ro:Secondary/Primary ds:UpToDate/UpToDate C r-----\n 2: cs:Unconfigured\n"
-            " 7: cs:Connected ro:Primary/Primary ds:UpToDate/UpToDate C r-----\n")   # somebody else's
+            " 7: cs:Connected ro:Primary/Primary ds:UpToDate/UpToDate C r-----\n")   # not a VIP
     opened = open_cluster(Path(__file__).parents[3] / "examples" / "guide-two-node.yaml")
     assert node_sampler.volumes(mounts_of(resources_of(opened.cluster, opened.timers)), mountinfo, drbd) == [
         "the mount of /var/lib/mysql", "the Primary role of /dev/drbd0"]
 
 
-def test_a_change_is_told_and_then_it_is_quiet(node: Namespace, sampling: subprocess.Popen[bytes]) -> None:
+def test_a_change_is_reported_once(node: Namespace, sampling: subprocess.Popen[bytes]) -> None:
     assert said(sampling) == ([], False)   # of what was before it knows nothing
     assert said(sampling) == ([], True)
     node.take()
@@ -69,8 +69,7 @@ def test_a_change_is_told_and_then_it_is_quiet(node: Namespace, sampling: subpro
     assert ([str(VIP)], False) in heard
 
 
-def test_an_address_that_came_and_went_while_it_stood_still_is_known(
-        node: Namespace, sampling: subprocess.Popen[bytes]) -> None:
+def test_a_change_while_it_was_stopped_is_noticed(node: Namespace, sampling: subprocess.Popen[bytes]) -> None:
     said(sampling)
     for happens, quiet in ((False, True), (True, False)):
         sampling.send_signal(signal.SIGSTOP)
@@ -84,7 +83,7 @@ def test_an_address_that_came_and_went_while_it_stood_still_is_known(
         assert (False in [said(sampling)[1] for _ in range(3)]) is not quiet
 
 
-def test_the_members_of_a_view_are_heard_as_they_are_told() -> None:
+def test_view_members_are_parsed() -> None:
     status = {"wsrep_cluster_status": "Primary", "wsrep_cluster_state_uuid": "u",
               "wsrep_cluster_conf_id": "7", "wsrep_incoming_addresses": "b:0,a:0"}
     session = Session()
@@ -98,7 +97,7 @@ def test_the_members_of_a_view_are_heard_as_they_are_told() -> None:
     assert node_sampler.view({"status": {}}) is None
 
 
-def test_of_corosync_the_last_word_counts_and_the_arbitrator_is_no_member() -> None:
+def test_corosyncs_last_state_counts_without_the_arbitrator() -> None:
     """Or two sides that both had its vote would have a member in common."""
     outputs = Path(__file__).parents[2] / "layers" / "membership" / "outputs"
     whole, cut_off = ((outputs / name).read_text() for name in ("quorum-arbitrated", "quorum-cut-off"))
@@ -112,7 +111,7 @@ def test_of_corosync_the_last_word_counts_and_the_arbitrator_is_no_member() -> N
     ("three-controllers", {node_sampler.DATABASE, node_sampler.BROKERS}), ("guide-two-node", set()),
     ("two-node-arbitrator", {node_sampler.COROSYNC}),
     ("three-node-active-passive", set(node_sampler.WATCHERS))])
-def test_whatever_has_a_majority_is_watched(example: str, groups: set[str]) -> None:
+def test_every_quorum_group_is_sampled(example: str, groups: set[str]) -> None:
     opened = open_cluster(Path(__file__).parents[3] / "examples" / f"{example}.yaml")
     found = majorities_of(opened.cluster, opened.blueprint_with_placeholders())
     assert set(found) == groups

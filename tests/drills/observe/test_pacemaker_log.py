@@ -39,7 +39,7 @@ LINES = (
     (50.0, " notice: Result of monitor operation for p_mysql on node2: ok"))
 
 
-def test_each_step_is_told_from_the_fault() -> None:
+def test_steps_are_timed_from_the_fault() -> None:
     told = [Entry(1000.0 + at_s, text) for at_s, text in LINES]
     found = breakdown({"node2": told, "node1": []}, 1000.0, 1100.0)
     assert [(step.what, step.node) for step in found] == [
@@ -49,13 +49,13 @@ def test_each_step_is_told_from_the_fault() -> None:
     assert [round(step.ended_s, 1) for step in found] == [6.7, 11.9, 20.5, 22.0, 24.0, 31.0]
 
 
-def test_what_was_before_and_after_is_left_out() -> None:
+def test_entries_outside_the_run_are_ignored() -> None:
     told = [Entry(1000.0 + at_s, text) for at_s, text in LINES]
     assert [step.what for step in breakdown({"node2": told}, 1013.0, 1021.0)] == ["promote mysql"]
     assert breakdown({}, 0.0, 1.0) == ()
 
 
-def test_a_journal_is_read_on_our_clock() -> None:
+def test_journal_times_are_converted() -> None:
     line = json.dumps({"__MONOTONIC_TIMESTAMP": "5000000", "MESSAGE": "Node node1 state is now lost"})
     (entry,) = entries({"rc": 0, "stdout": line + "\n", "stderr": ""}, Offset(99.0, 101.0))
     assert entry.at_s == pytest.approx(105.0)
@@ -63,7 +63,7 @@ def test_a_journal_is_read_on_our_clock() -> None:
     assert "--since=-120s" in question(120.0).argv
 
 
-def test_only_what_tells_of_steps_is_read_and_a_beginning_may_be_missing() -> None:
+def test_only_steps_are_read_and_truncation_is_tolerated() -> None:
     (pattern,) = (word.removeprefix("--grep=") for word in question(120.0).argv if "--grep=" in word)
     assert [at_s for at_s, text in LINES if not re.search(pattern, text)] == [3.1, 50.0]
     whole = json.dumps({"__MONOTONIC_TIMESTAMP": "5000000", "MESSAGE": "Node node1 state is now lost"})
@@ -71,12 +71,12 @@ def test_only_what_tells_of_steps_is_read_and_a_beginning_may_be_missing() -> No
     assert entry.text == "Node node1 state is now lost"
 
 
-def test_a_step_survives_being_written_down() -> None:
+def test_a_step_survives_serialization() -> None:
     step = TakeoverStep("mount mysql", "node2", 22.1, 24.0)
     assert step_from_data(json.loads(json.dumps(step.as_data()))) == step
 
 
-def test_actions_begin_where_they_are_done_and_what_failed_has_not_ended() -> None:
+def test_actions_are_local_and_failed_ones_never_end() -> None:
     lines = (" notice: Requesting local execution of promote operation for p_drbd_mysql on node2",
              " notice: Result of promote operation for p_drbd_mysql on node2: ok",
              " notice: Initiating start operation p_mysql_start_0 locally on node2",

@@ -1,4 +1,4 @@
-"""Who is meant: seats from what the load balancers say, the queue's leader from what the brokers say."""
+"""Targets are resolved from the load balancers' and the brokers' state."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def nodes() -> dict[str, FakeNode]:
 
 @pytest.fixture
 def find(nodes: dict[str, FakeNode]) -> Find:
-    """A seat whose holder says ``yes``, and brokers that are asked through ``erl_call``."""
+    """A role whose holder answers ``yes``, and brokers that are queried through ``erl_call``."""
     here = Fact(HAPROXY, test=predicate.Test.EQ, wanted="yes")
     probes = (Probe(HAPROXY, dict.fromkeys(NODES, UnixAsk("/run/haproxy", b"show")), lambda reply: reply),
               Probe(BROKER, dict.fromkeys(NODES, Run(("erl_call", "-e"), stdin="status")), lambda _: None))
@@ -39,7 +39,7 @@ def find(nodes: dict[str, FakeNode]) -> Find:
     return finding(Blueprint("demo", NODES, {}, {}, {}, (), probes, seats=seats), nodes)
 
 
-async def test_the_writer_is_who_is_said_to_be(find: Find, nodes: dict[str, FakeNode]) -> None:
+async def test_the_writer_is_found(find: Find, nodes: dict[str, FakeNode]) -> None:
     for name, node in nodes.items():
         node.script(UnixAsk, "yes" if name == "ctl3" else "no")
     assert await find(Target.DATABASE_WRITER, CLIENTS) == ("ctl3",)
@@ -47,11 +47,11 @@ async def test_the_writer_is_who_is_said_to_be(find: Find, nodes: dict[str, Fake
     assert await find(Target.DATABASE_WRITER, CLIENTS) == ("ctl1", "ctl3")
 
 
-async def test_a_seat_that_the_cluster_has_not_is_held_by_nobody(find: Find) -> None:
+async def test_a_missing_role_has_no_holder(find: Find) -> None:
     assert await find(Target.CACHE_IN_USE, CLIENTS) == ()
 
 
-async def test_brokers_agree_on_who_leads_the_drills_queue(find: Find, nodes: dict[str, FakeNode]) -> None:
+async def test_brokers_agree_on_the_queue_leader(find: Find, nodes: dict[str, FakeNode]) -> None:
     asked: list[Request] = []
 
     def says(leader: str) -> None:
@@ -71,7 +71,7 @@ async def test_brokers_agree_on_who_leads_the_drills_queue(find: Find, nodes: di
     assert await find(Target.QUEUE_LEADER, CLIENTS) == ("ctl1", "ctl2")
 
 
-async def test_words_that_are_no_node_are_no_leader(find: Find, nodes: dict[str, FakeNode]) -> None:
+async def test_an_unknown_node_name_is_no_leader(find: Find, nodes: dict[str, FakeNode]) -> None:
     for node in nodes.values():
         node.script(Run, {"rc": 0, "stdout": "{badmatch, not_found}", "stderr": ""})
     assert await find(Target.QUEUE_LEADER, CLIENTS) == ()
@@ -85,15 +85,14 @@ def test_a_draw_is_the_same_for_the_same_seed() -> None:
     assert draw(NODES, 7, 3) == NODES
 
 
-def test_a_role_is_told_as_it_is() -> None:
+def test_roles_are_described() -> None:
     assert role(Target.VIP_HOLDER, "192.0.2.1", "x.service", named=False).was == "held 192.0.2.1"
     assert role(Target.VIP_HOLDER, "192.0.2.1", "x.service", named=True).was == "ran x.service"
     assert role(Target.ONE, "192.0.2.1", "", named=False).which == "which is a controller"
     assert role(Target.DATABASE_WRITER, "", "", named=False).was == "was the database writer"
 
 
-async def test_of_one_database_and_one_broker_pacemaker_knows_where_they_are(nodes: dict[str, FakeNode],
-                                                                             ) -> None:
+async def test_active_passive_roles_come_from_pacemaker(nodes: dict[str, FakeNode]) -> None:
     seats = (Seat("database", Runs("p_mysql", NODES), NODES),
              Seat("broker", Runs("p_rabbitmq", NODES), NODES))
     probes = (Probe(RESOURCES, dict.fromkeys(NODES, Run(("crm_mon",))), lambda reply: reply),

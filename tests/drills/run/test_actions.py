@@ -1,4 +1,4 @@
-"""Faults taken away again."""
+"""Undoing faults."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ ON = Intervention(Act.POWER_ON, "ctl1")
 
 @dataclass
 class FencedWhileItBoots(MadeUpMachine):
-    """Another powers it off while it boots, and on again two looks later."""
+    """It is fenced while it boots, and is on again two polls later."""
 
     looks: list[str] = field(default_factory=lambda: ["off", "off", "on"])
     boots: int = 0
@@ -51,7 +51,7 @@ async def test_a_machine_that_is_fenced_while_it_boots_is_waited_for(place: Plac
     assert (fenced.boots, fenced.looks) == (2, [])
 
 
-async def test_a_node_that_its_fault_got_fenced_is_waited_for_and_healed_then(place: Place) -> None:
+async def test_a_fenced_node_is_awaited_before_the_undo(place: Place) -> None:
     node = FakeNode("ctl1", unreachable="it is powered off")
     node.script(Run, {"rc": 0, "stdout": "", "stderr": ""})
     layers = {**place.cluster.layers, "membership": object()}
@@ -62,13 +62,13 @@ async def test_a_node_that_its_fault_got_fenced_is_waited_for_and_healed_then(pl
     assert node.changing() == list(node_requests.requests(undo))
 
 
-async def test_where_nobody_fences_a_machine_that_went_off_is_an_error(place: Place,
-                                                                       fenced: FencedWhileItBoots) -> None:
+async def test_without_fencing_a_machine_that_goes_off_is_an_error(place: Place,
+                                                                   fenced: FencedWhileItBoots) -> None:
     with pytest.raises(LabError, match="went off"):
         await actions.heal(replace(place, machines={"ctl1": fenced}), ON)
 
 
-async def test_what_failed_is_forgotten_by_whoever_answers(place: Place) -> None:
+async def test_any_responding_controller_clears_fail_counts(place: Place) -> None:
     asked: list[str] = []
     for name, node in place.nodes.items():
         assert isinstance(node, FakeNode)
@@ -82,7 +82,7 @@ async def test_what_failed_is_forgotten_by_whoever_answers(place: Place) -> None
     assert asked == [second]
 
 
-async def test_what_is_not_forgotten_is_said_and_costs_no_result(place: Place) -> None:
+async def test_a_failed_cleanup_is_reported_and_keeps_the_result(place: Place) -> None:
     """As while something is still being started, for which Pacemaker waits."""
     for node in place.nodes.values():
         assert isinstance(node, FakeNode)
@@ -91,12 +91,11 @@ async def test_what_is_not_forgotten_is_said_and_costs_no_result(place: Place) -
     for node in place.nodes.values():
         assert isinstance(node, FakeNode)
         node.unreachable = "it is off"
-    assert "no controller can be asked" in await actions.forgive(place)
+    assert "no controller responds" in await actions.forgive(place)
 
 
 @pytest.mark.parametrize(("pid", "shown"), [("11", True), ("10", False)])
-async def test_a_process_that_was_not_started_anew_is_not_misconfigured(place: Place, pid: str,
-                                                                        shown: bool) -> None:
+async def test_a_drop_in_counts_only_after_a_restart(place: Place, pid: str, shown: bool) -> None:
     """systemd has read the drop-in; what counts is whether the process that runs has been started with it."""
     deed = Intervention(Act.MISCONFIGURE, "ctl1", "x.service", setting="ReadOnlyPaths=/var/lib/x")
     node = place.nodes["ctl1"]

@@ -47,47 +47,47 @@ def at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(convergence, "LOOK_AGAIN_S", 0.0)
 
 
-async def test_whole_at_first_sight_says_that_nothing_was_seen_missing() -> None:
+async def test_a_healthy_first_poll_has_no_lower_bound() -> None:
     found = await converged([WELL], [Work({"q": 1}, {})])
     assert (found.truth, found.missing_s) == (True, None)
     assert found.redundancy(TIMELINE).lower_s == 0.0
 
 
-async def test_what_came_back_by_itself_is_told_without_a_remedy() -> None:
+async def test_the_last_failure_is_reported_without_its_remedy() -> None:
     found = await converged([ILL, WELL], [Work({"q": 1}, {})])
     assert found.last == "no quorum (1 of 3)"
 
 
-async def test_a_deaf_service_is_not_recovered() -> None:
-    """Every invariant holds at the second look; the queue has its consumer again at the third."""
+async def test_a_stalled_service_is_not_recovered() -> None:
+    """Every invariant holds at the second poll. The queue has its consumer again at the third."""
     found = await converged([ILL, WELL, WELL], [Work({"q": 0}, {}), Work({"q": 1}, {})])
     assert found.truth is True
-    assert "last to come back: the queue q has 0 of its 1 consumers" in found.because
+    assert "last to recover: the queue q has 0 of its 1 consumers" in found.because
     assert found.missing_s is not None
     assert found.whole_s is not None
     assert found.missing_s <= found.whole_s
 
 
-async def test_what_stays_deaf_is_named() -> None:
+async def test_a_service_that_stays_stalled_is_named() -> None:
     found = await converged([WELL], [Work({"q": 0}, {})], within_s=0.0)
     assert found.truth is False
     assert found.because == "not within 0 s: the queue q has 0 of its 1 consumers"
 
 
-async def test_an_agent_that_has_not_reported_since_is_waited_for_and_not_called_missing() -> None:
-    """Its last report is of before the undo, though its API calls it alive."""
+async def test_a_late_agent_report_is_awaited() -> None:
+    """Its last report is from before the undo, although its API lists it as up."""
     before, healed_s = Work({}, {}, {"an agent": 4}), time.monotonic() - 20.0
     works = iter([Work({}, {}, {"an agent": 24}), Work({}, {}, {"an agent": 1})])
     here = place(iter([WELL, WELL]), works)
     found = await converge(here, ClientSettings("192.0.2.1"), before, healed_s, 60.0)
     assert (found.truth, found.missing_s) == (True, None)
-    assert found.last == "an agent has not reported since the fault was taken away"
+    assert found.last == "an agent has not reported since the undo"
     assert next(works, None) is None
 
 
 @pytest.mark.parametrize(("reports", "truth"), [({"an agent": 70}, None), ({}, False)])
-async def test_an_agent_that_stays_silent_is_missing_once_its_api_says_so(
-        reports: dict[str, int], truth: bool | None) -> None:
+async def test_an_agent_is_missing_once_its_api_lists_it_as_down(reports: dict[str, int],
+                                                                 truth: bool | None) -> None:
     here, before = place(iter([WELL]), iter([Work({}, {}, reports)])), Work({}, {}, {"an agent": 4})
     found = await converge(here, ClientSettings("192.0.2.1"), before, time.monotonic() - 60.0, 0.0)
     assert found.truth is truth
@@ -97,8 +97,7 @@ async def test_an_agent_that_stays_silent_is_missing_once_its_api_says_so(
 @pytest.mark.parametrize(("health", "work", "truth"), [
     (replace(ILL, certain=True), Work({"q": 1}, {}), False), (ILL, Work({"q": 1}, {}), None),
     (WELL, Work(None, {}), None)])
-async def test_what_is_only_not_known_to_be_there_is_not_known_to_be_missing(
-        health: Health, work: Work, truth: bool | None) -> None:
+async def test_an_unknown_invariant_is_not_a_failure(health: Health, work: Work, truth: bool | None) -> None:
     found = await converged([health], [work], within_s=0.0)
     assert found.truth is truth
 
@@ -115,7 +114,7 @@ def test_redundancy_counts_from_the_fault() -> None:
     assert replace(found, lower_s=0.0) != found
 
 
-SEEN_WHOLE = Convergence("whole again 4.0 s after the undo", None, 34.0)
+SEEN_WHOLE = Convergence("healthy again 4.0 s after the undo", None, 34.0)
 
 
 async def confirmed(found: Convergence, healths: list[Health], tmp_path: Path,
@@ -127,13 +126,13 @@ async def confirmed(found: Convergence, healths: list[Health], tmp_path: Path,
 @pytest.mark.parametrize(("found", "health"), [
     (SEEN_WHOLE, WELL), (Convergence("not within 60 s: no quorum", 90.0, None, "no quorum", True), WELL),
     (Convergence("not within 60 s: a queue has no consumer", 90.0, None), ILL)])
-async def test_a_look_at_everything_is_kept_and_makes_nothing_better(found: Convergence, health: Health,
-                                                                     tmp_path: Path) -> None:
+async def test_the_full_check_is_recorded_and_never_improves_the_result(found: Convergence, health: Health,
+                                                                        tmp_path: Path) -> None:
     assert await confirmed(found, [health], tmp_path) == found
     assert (tmp_path / "after.json").is_file()
 
 
-async def test_what_only_a_costly_question_finds_puts_full_redundancy_off(tmp_path: Path) -> None:
+async def test_a_failing_costly_check_delays_full_redundancy(tmp_path: Path) -> None:
     began_s = time.monotonic()
     told: list[str] = []
     found = await confirmed(SEEN_WHOLE, [replace(ILL, certain=True), ILL, WELL], tmp_path,
@@ -142,16 +141,16 @@ async def test_what_only_a_costly_question_finds_puts_full_redundancy_off(tmp_pa
     assert found.missing_s is not None
     assert found.whole_s is not None
     assert began_s <= found.missing_s <= found.whole_s
-    assert found.because.endswith("last to come back: no quorum (1 of 3)")
+    assert found.because.endswith("last to recover: no quorum (1 of 3)")
 
 
-async def test_every_look_that_is_certain_counts_and_not_only_the_first(tmp_path: Path) -> None:
+async def test_every_certain_failure_moves_the_lower_bound(tmp_path: Path) -> None:
     found = await confirmed(SEEN_WHOLE, [ILL, replace(ILL, certain=True), WELL], tmp_path)
     assert found.missing_s is not None
 
 
 @pytest.mark.parametrize(("certain", "truth"), [(True, False), (False, None)])
-async def test_and_where_it_stays_the_cluster_is_not_whole(certain: bool, truth: bool | None,
-                                                           tmp_path: Path) -> None:
+async def test_a_lasting_costly_failure_is_unhealthy(certain: bool, truth: bool | None,
+                                                     tmp_path: Path) -> None:
     found = await confirmed(SEEN_WHOLE, [replace(ILL, certain=certain)] * 2, tmp_path, within_s=0.0)
     assert (found.truth, found.because) == (truth, "not within 0 s: no quorum (1 of 3)")

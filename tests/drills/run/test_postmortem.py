@@ -14,7 +14,7 @@ def said(text: str) -> dict[str, object]:
     return {"rc": 0, "stdout": text, "stderr": ""}
 
 
-def test_entries_of_several_engines_are_one_story() -> None:
+def test_entries_of_several_daemons_are_merged_by_time() -> None:
     corosync = said("2026-11-28T11:32:57.1+0000 corosync[8]: a token was lost\n"
                     "2026-11-28T11:32:59.1+0000 corosync[8]: a new membership\n")
     mariadb = said("2026-11-28T11:32:58.0+0000 mariadbd[9]: View:\n  id: 5\n  status: primary\n")
@@ -29,7 +29,7 @@ def test_a_cut_first_line_is_kept_where_it_is() -> None:
         "2026-11-28T11:32:57.1+0000 a: b\nrest of a line\n")
 
 
-def test_each_engine_has_its_own_room() -> None:
+def test_each_daemon_has_its_own_request() -> None:
     """An answer has the last 64 KiB; what Galera says of a transfer must not push Corosync out."""
     questions = journal_questions(90.0)
     assert all("--since=-90s" in question.argv for question in questions)
@@ -38,7 +38,7 @@ def test_each_engine_has_its_own_room() -> None:
     assert len(patterns) == len(set(patterns))
 
 
-async def test_journals_of_who_answers_and_why_of_who_does_not(tmp_path: Path) -> None:
+async def test_an_unreachable_node_gets_the_reason_instead_of_a_journal(tmp_path: Path) -> None:
     here, away = FakeNode("ctl1"), FakeNode("ctl2", unreachable="no route to host")
     here.script(Run, said("2026-11-28T11:32:57.1+0000 corosync[8]: a token was lost\n"))
     folder = RunFolder.create(tmp_path, "power-off-vip-holder")

@@ -1,4 +1,4 @@
-"""What a drill asks of a cluster that is still healing."""
+"""The checks that a drill runs while the cluster recovers."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ async def place(world: World, monkeypatch: pytest.MonkeyPatch) -> Place:
                  lambda run: ClientSettings("192.0.2.1"), recheck=recheck_of(BLUEPRINT, world.nodes))
 
 
-async def test_only_the_first_that_is_wanting_is_asked_for_until_it_holds(place: Place, world: World) -> None:
+async def test_only_the_first_failing_invariant_is_polled(place: Place, world: World) -> None:
     world.accounts.clear()
     wanting = (await place.health()).wanting
     assert [each.name for each in wanting] == [READY, HAS_ACCOUNT]
@@ -49,12 +49,12 @@ async def test_only_the_first_that_is_wanting_is_asked_for_until_it_holds(place:
     assert await place.recheck(wanting) is None
 
 
-async def test_every_invariant_is_seen_to_hold_by_what_it_alone_asks(place: Place, world: World) -> None:
+async def test_every_invariant_can_be_rechecked_alone(place: Place, world: World) -> None:
     world.asleep.clear()
     assert await place.recheck(BLUEPRINT.invariants) is None
 
 
-async def test_what_broke_while_something_else_was_waited_for_is_found(place: Place, world: World) -> None:
+async def test_a_new_failure_during_the_wait_is_found(place: Place, world: World) -> None:
     wanted: list[list[str]] = []
 
     async def recheck(wanting: Sequence[Invariant]) -> Health | None:
@@ -72,15 +72,14 @@ async def test_what_broke_while_something_else_was_waited_for_is_found(place: Pl
     assert (found.truth, HAS_ACCOUNT in found.last) == (True, True)
 
 
-async def test_who_gives_up_has_looked_at_everything_last(place: Place, world: World) -> None:
+async def test_the_last_poll_is_a_full_check(place: Place, world: World) -> None:
     world.changes()
     found = await converge(place, ClientSettings("192.0.2.1"), Work({}, {}), time.monotonic(), 0.5)
     assert (found.truth, READY in found.because) == (False, True)
     assert world.nodes["ctl1"].asked[-1] == ACCOUNT
 
 
-async def test_nothing_costly_is_asked_or_judged_while_clients_are_measured(place: Place,
-                                                                            world: World) -> None:
+async def test_no_costly_probe_runs_during_the_measurement(place: Place, world: World) -> None:
     probes = tuple(replace(probe, costly=probe.name == "store.account") for probe in BLUEPRINT.probes)
     look = health_of(replace(BLUEPRINT, probes=probes), world.nodes)
     world.accounts.clear()

@@ -1,4 +1,4 @@
-"""At whom a drill can be redirected, what becomes of it then, and where that makes no sense."""
+"""Redirecting drills with ``--on``, and the targets that are refused."""
 
 from __future__ import annotations
 
@@ -30,14 +30,14 @@ def test_a_majority_is_more_than_half(target: Target, counts: list[int]) -> None
     assert [target.how_many(controllers) for controllers in range(1, 6)] == counts
 
 
-def test_every_role_can_be_hit_by_what_runs_everywhere() -> None:
+def test_active_active_drills_accept_every_role() -> None:
     for name in ("kill-keystone", "kill-broker", "power-off-vip-holder", "partition-halves",
                  "wrong-password-of-keystone"):
         for role in ROLES.keys() - {"gateway"}:   # it needs the ovn layer
             refuse_what_makes_no_sense(DRILLS[name], role, THREE)
 
 
-def test_a_redirected_drill_has_a_name_of_its_own_and_no_prediction_of_several() -> None:
+def test_a_redirected_drill_has_its_own_name_and_prediction() -> None:
     drill = DRILLS["power-off-vip-holder"]
     some = {named: redirected(drill, named, THREE)
             for named in ("minority", "majority", "vip-holder", "ctl2", "")}
@@ -47,40 +47,40 @@ def test_a_redirected_drill_has_a_name_of_its_own_and_no_prediction_of_several()
     assert target_of(drill, "ctl2") is None
 
 
-def test_a_seed_is_told_where_it_decides() -> None:
+def test_a_seed_is_shown_only_if_it_matters() -> None:
     drill = DRILLS["power-off-vip-holder"]
     assert [seeds([Planned(drill, named, 7)]) for named in ("", "ctl1", "all", "majority", "one")] == [
         "", "", "", "7", "7"]
 
 
 @pytest.mark.parametrize(("name", "named", "cluster", "why", "hint"), [
-    ("kill-keystone", "ctl9", THREE, "ctl9 is no controller", "a role: writer"),
-    ("kill-database-writer", "all", PAIR, "runs on one node at a time", "leave --on out"),
-    ("full-disk-of-broker", "majority", PAIR, "runs on one node at a time", "leave --on out"),
-    ("hang-disk-of-broker", "all", PAIR, "runs on one node at a time", "leave --on out"),
-    ("kill-glance", "all", GROUPS, "runs on one node at a time", "leave --on out"),
-    ("kill-neutron-l3", "one", GROUPS, "runs on one node at a time", "leave --on out"),
-    ("kill-qnetd", "all", ARBITRATED, "breaks the arbitrator", "leave --on out"),
+    ("kill-keystone", "ctl9", THREE, "ctl9 is not a controller", "a role: writer"),
+    ("kill-database-writer", "all", PAIR, "active-passive service", "leave --on out"),
+    ("full-disk-of-broker", "majority", PAIR, "active-passive service", "leave --on out"),
+    ("hang-disk-of-broker", "all", PAIR, "active-passive service", "leave --on out"),
+    ("kill-glance", "all", GROUPS, "active-passive service", "leave --on out"),
+    ("kill-neutron-l3", "one", GROUPS, "active-passive service", "leave --on out"),
+    ("kill-qnetd", "all", ARBITRATED, "targets the arbitrator", "leave --on out"),
     ("power-off-vip-holder", "minority", PAIR, "2 controllers have no minority", "--on one"),
     ("power-off-vip-holder", "leader", ARBITRATED, "it has no layer messaging", "node1, node2"),
-    ("power-off-two", "all", THREE, "makes more than one fault by itself", "--on one"),
-    ("rolling-restart-of-keystone", "majority", THREE, "makes more than one fault by itself", "ctl1"),
+    ("power-off-two", "all", THREE, "already has more than one fault", "--on one"),
+    ("rolling-restart-of-keystone", "majority", THREE, "already has more than one fault", "ctl1"),
     ("partial-partition", "majority", THREE, "separates one controller from one other", "ctl1"),
-    ("detach-disks-of-other-side", "all", PAIR, "takes the disks of one side", "--on one")])
-def test_what_makes_no_sense_is_refused_with_the_way_out(name: str, named: str, cluster: Cluster, why: str,
-                                                         hint: str) -> None:
+    ("detach-disks-of-other-side", "all", PAIR, "detaches the disks of one node", "--on one")])
+def test_an_invalid_target_is_refused_with_a_remedy(name: str, named: str, cluster: Cluster, why: str,
+                                                    hint: str) -> None:
     with pytest.raises(Refused, match=why) as refusal:
         refuse_what_makes_no_sense(DRILLS[name], named, cluster)
     assert hint in refusal.value.hint
 
 
-def test_a_controller_that_is_called_like_a_role_is_not_guessed_at() -> None:
+def test_a_controller_named_like_a_role_is_refused() -> None:
     odd = replace(THREE, nodes=(replace(THREE.nodes[0], name="writer"), *THREE.nodes[1:]))
     with pytest.raises(Refused, match="writer is a role, and the name of a controller"):
         refuse_what_makes_no_sense(DRILLS["kill-keystone"], "writer", odd)
 
 
-def test_machines_of_a_pair_can_all_be_lost() -> None:
+def test_both_machines_of_a_pair_can_be_targets() -> None:
     refuse_what_makes_no_sense(DRILLS["power-off-database-writer"], "all", PAIR)
 
 
@@ -91,9 +91,11 @@ def test_machines_of_a_pair_can_all_be_lost() -> None:
     ("power-off-two", 1, 3, True, True), ("power-off-two", 1, 5, True, False),
     ("kill-keystone", 1, 3, False, False), ("kill-keystone", 3, 3, True, False),
     ("power-off-with-fencing-unreachable", 1, 2, False, True)])
-def test_the_promise_is_about_one_failure(name: str, targets: int, controllers: int, beyond: bool,
-                                          blocks: bool) -> None:
-    """A crash of all leaves machines that restart it; of machines that are off the rest may be too few.
-    Another fault beside the first is no second loss."""
+def test_the_recovery_target_applies_to_one_failure(name: str, targets: int, controllers: int, beyond: bool,
+                                                    blocks: bool) -> None:
+    """Crashed processes are restarted, but too many machines may be off.
+
+    A different second fault is no second loss.
+    """
     extent = Extent(DRILLS[name], targets, controllers)
     assert (extent.is_beyond, extent.blocks) == (beyond, blocks)

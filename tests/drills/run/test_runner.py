@@ -58,12 +58,12 @@ async def test_a_drill_from_end_to_end(place: Place, machine: MadeUpMachine, tmp
         "spec.json", "history.jsonl", "samples.jsonl", "timeline.json", "observed.json", "before.json",
         "after.json", "verdict.json", "clients.log", "console-ctl1.log"}
     found = dict(verdicts(result.folder))
-    # On a computer that is starved a sampler may fall silent for too long: then this is not known, rightly.
+    # On a starved host a sampler may be silent for too long, and then unknown is correct.
     assert found.pop("never two owners of 192.0.2.100") in ("true", "unknown")
     assert found == {
         "ctl1 held 192.0.2.100 and was hit": "true", "TCP connect recovers within 20 s": "true",
-        "the cluster becomes whole again": "true", "the drill leaves nothing behind": "true",
-        "nothing else broke on the way": "true"}
+        "the cluster becomes healthy again": "true", "the drill leaves nothing behind": "true",
+        "nothing else failed": "true"}
     spec = json.loads((result.folder / "spec.json").read_text())
     assert (spec["timers"], spec["machines"]) == ({"vrrp.advert_int": "0.2s"}, {"ctl1": "nspawn"})
     assert "power off: ctl1, which holds 192.0.2.100" in told
@@ -119,7 +119,7 @@ async def test_the_owners_of_every_address_that_is_held_are_watched(
     assert f"never two owners of {unused}" not in found
 
 
-async def test_a_promise_that_is_not_kept(place: Place, tmp_path: Path) -> None:
+async def test_a_missed_recovery_target(place: Place, tmp_path: Path) -> None:
     strict = replace(place, cluster=replace(place.cluster, recovery=Recovery(0.3)))
     result = await run(DRILL, strict, tmp_path)
     assert result.verdict.truth is False
@@ -127,9 +127,9 @@ async def test_a_promise_that_is_not_kept(place: Place, tmp_path: Path) -> None:
         f"journal-{name}.log" for name in place.nodes}
 
 
-@pytest.mark.parametrize("at", ["power off", "what clients notice", "power on"])
-async def test_an_interrupted_drill_heals(place: Place, machine: MadeUpMachine, tmp_path: Path,
-                                          at: str) -> None:
+@pytest.mark.parametrize("at", ["power off", "watching the clients", "power on"])
+async def test_an_interrupted_drill_undoes_its_fault(place: Place, machine: MadeUpMachine, tmp_path: Path,
+                                                     at: str) -> None:
     await interrupted(place, tmp_path, at, BRIEF)
     assert machine.done == ["power_off", "power_on", "wait_up"]
     assert machine.power == "on"
@@ -138,13 +138,13 @@ async def test_an_interrupted_drill_heals(place: Place, machine: MadeUpMachine, 
 
 async def test_a_drill_interrupted_before_the_fault_touches_nothing(place: Place, machine: MadeUpMachine,
                                                                     tmp_path: Path) -> None:
-    await interrupted(place, tmp_path, "nothing broken", DRILL)
+    await interrupted(place, tmp_path, "baseline", DRILL)
     assert machine.done == []
 
 
-async def test_sigterm_heals(place: Place, machine: MadeUpMachine, tmp_path: Path) -> None:
+async def test_sigterm_undoes_the_fault(place: Place, machine: MadeUpMachine, tmp_path: Path) -> None:
     def tell(message: str) -> None:
-        if "what clients notice" in message:
+        if "watching the clients" in message:
             os.kill(os.getpid(), signal.SIGTERM)
 
     with pytest.raises(asyncio.CancelledError):
@@ -152,17 +152,17 @@ async def test_sigterm_heals(place: Place, machine: MadeUpMachine, tmp_path: Pat
     assert machine.done == ["power_off", "power_on", "wait_up"]
 
 
-async def test_what_a_killed_runner_left_is_healed_later(place: Place, machine: MadeUpMachine,
-                                                         tmp_path: Path) -> None:
+async def test_a_killed_runs_fault_is_undone_later(place: Place, machine: MadeUpMachine,
+                                                   tmp_path: Path) -> None:
     RunFolder.create(tmp_path, "x").arm([Intervention(Act.POWER_ON, "ctl1")])
     assert await heal_left_behind(place, tmp_path) == ("ctl1",)
     assert machine.done == ["power_on", "wait_up"]
     assert await heal_left_behind(place, tmp_path) == ()
 
 
-async def test_what_was_left_in_another_cluster_is_told_and_not_healed(
-        place: Place, machine: MadeUpMachine, tmp_path: Path) -> None:
-    """Neither is this cluster's lab, where real hosts are meant."""
+async def test_another_clusters_fault_is_only_reported(place: Place, machine: MadeUpMachine,
+                                                       tmp_path: Path) -> None:
+    """The same applies to this cluster's lab when the drill runs on real hosts."""
     for name, machines, told_as in (("another", {}, "cluster another"),
                                     (place.cluster.name, {"ctl1": "nspawn"},
                                      f"the lab of cluster {place.cluster.name}")):
@@ -181,15 +181,15 @@ async def test_a_drill_is_refused_where_it_would_be_a_second_failure(
     async def ill(*, gently: bool = True) -> Health:
         return Health((Finding(Severity.ERROR, "the database has no quorum"),), Snapshot({}, {}))
 
-    with pytest.raises(Refused, match="not whole: the database has no quorum"):
+    with pytest.raises(Refused, match="not healthy: the database has no quorum"):
         await run(DRILL, replace(place, health=ill), tmp_path)
     with pytest.raises(Refused, match="not allowed: power"):
         await run(DRILL, replace(place, can=frozenset()), tmp_path)
     assert machine.done == []
 
 
-async def test_what_heals_by_itself_is_waited_for(place: Place, namespaces: dict[str, Namespace],
-                                                  tmp_path: Path) -> None:
+async def test_a_transient_failure_is_waited_out(place: Place, namespaces: dict[str, Namespace],
+                                                 tmp_path: Path) -> None:
     looks = iter(["a device is asked again", "a device is asked again", ""])
 
     async def healing(*, gently: bool = True) -> Health:
@@ -198,16 +198,16 @@ async def test_what_heals_by_itself_is_waited_for(place: Place, namespaces: dict
 
     namespaces["ctl1"].drop()
     told: list[str] = []
-    with pytest.raises(DrillError, match="held by nobody"):   # so it came past the look
+    with pytest.raises(DrillError, match="held by no node"):   # so it came past the look
         await run(BRIEF, replace(place, health=healing), tmp_path, told.append)
-    assert [line for line in told if "whole" in line] == [
-        "waiting up to 60 s until the cluster is whole: a device is asked again"]
+    assert [line for line in told if "healthy" in line] == [
+        "waiting up to 60 s until the cluster is healthy: a device is asked again"]
 
 
-async def test_nobody_holds_the_address(place: Place, namespaces: dict[str, Namespace],
-                                        tmp_path: Path) -> None:
+async def test_a_vip_without_a_holder_is_an_error(place: Place, namespaces: dict[str, Namespace],
+                                                  tmp_path: Path) -> None:
     namespaces["ctl1"].drop()
-    with pytest.raises(DrillError, match="held by nobody"):
+    with pytest.raises(DrillError, match="held by no node"):
         await run(BRIEF, place, tmp_path)
 
 

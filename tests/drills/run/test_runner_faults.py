@@ -1,4 +1,4 @@
-"""The runner and the faults that are not a machine's: cables, and the units of a node."""
+"""The runner with faults of links and units."""
 
 from __future__ import annotations
 
@@ -28,8 +28,8 @@ from fournines.nodes.fake import FakeNode
 pytestmark = pytest.mark.skipif(os.getuid() != 0, reason="makes network namespaces")
 
 
-async def test_a_cut_cable_is_seen_and_plugged_in_again(place: Place, machine: MadeUpMachine,
-                                                        tmp_path: Path) -> None:
+async def test_a_cut_link_is_confirmed_and_restored(place: Place, machine: MadeUpMachine,
+                                                    tmp_path: Path) -> None:
     result = await run(CUT, place, tmp_path)
     assert machine.done == ["cut management", "heal management"]
     hit = result.verdicts[0]
@@ -38,8 +38,8 @@ async def test_a_cut_cable_is_seen_and_plugged_in_again(place: Place, machine: M
 
 
 @pytest.mark.usefixtures("impatient")
-async def test_a_cable_that_stayed_in_proves_nothing(place: Place, machine: MadeUpMachine,
-                                                     tmp_path: Path) -> None:
+async def test_a_link_that_stayed_up_proves_nothing(place: Place, machine: MadeUpMachine,
+                                                    tmp_path: Path) -> None:
     machine.works = False
     result = await run(CUT, place, tmp_path)
     assert result.verdict.truth is None
@@ -52,7 +52,7 @@ async def test_a_hung_unit_is_seen_and_continued(place: Place, unit: Unit, tmp_p
     assert unit.said == ["arm", "--signal=STOP", "--signal=CONT", "disarm"]
     assert (unit.state, unit.timers) == ("S", set())
     assert result.verdicts[0].truth is True, result.verdicts
-    assert "2 of 2 processes of haproxy.service stand still (state T)" in result.verdicts[0].because
+    assert "2 of 2 processes of haproxy.service are stopped (state T)" in result.verdicts[0].because
     assert f"hang {UNIT}: ctl1, which holds 192.0.2.100" in told
     assert armed(tmp_path) == {}
 
@@ -64,14 +64,14 @@ async def test_a_fault_may_take_a_moment_to_be_seen(place: Place, unit: Unit, tm
 
 
 @pytest.mark.usefixtures("impatient")
-async def test_signals_that_reach_nobody_prove_nothing(place: Place, unit: Unit, tmp_path: Path) -> None:
+async def test_signals_without_effect_prove_nothing(place: Place, unit: Unit, tmp_path: Path) -> None:
     unit.deaf = True
     result = await run(HANG, place, tmp_path)
     assert result.verdict.truth is None
     assert "0 of 2 processes" in result.verdicts[0].because
 
 
-@pytest.mark.parametrize("at", ["hang haproxy", "what clients notice", "continue haproxy"])
+@pytest.mark.parametrize("at", ["hang haproxy", "watching the clients", "continue haproxy"])
 async def test_an_interrupted_hang_is_continued_and_its_timer_gone(place: Place, unit: Unit, tmp_path: Path,
                                                                    at: str) -> None:
     await interrupted(place, tmp_path, at, HANG)
@@ -80,8 +80,8 @@ async def test_an_interrupted_hang_is_continued_and_its_timer_gone(place: Place,
     assert armed(tmp_path) == {}
 
 
-@pytest.mark.parametrize("at", ["cut management", "what clients notice", "plug in"])
-async def test_an_interrupted_cut_is_healed(place: Place, machine: MadeUpMachine, tmp_path: Path,
+@pytest.mark.parametrize("at", ["cut management", "watching the clients", "plug in"])
+async def test_an_interrupted_cut_is_undone(place: Place, machine: MadeUpMachine, tmp_path: Path,
                                             at: str) -> None:
     await interrupted(place, tmp_path, at, CUT)
     assert machine.pulled == set()
@@ -102,7 +102,7 @@ async def test_the_undo_is_on_disk_and_armed_before_the_fault(place: Place, unit
     assert seen == [(["continue"], ["arm"])]
 
 
-async def test_what_cannot_be_armed_is_not_broken(place: Place, unit: Unit, tmp_path: Path) -> None:
+async def test_no_fault_is_injected_without_its_timer(place: Place, unit: Unit, tmp_path: Path) -> None:
     node = place.nodes["ctl1"]
     assert isinstance(node, FakeNode)
     node.script(lambda request: isinstance(request, Run) and request.argv[0] == "systemd-run",
@@ -113,35 +113,32 @@ async def test_what_cannot_be_armed_is_not_broken(place: Place, unit: Unit, tmp_
     assert armed(tmp_path) == {}
 
 
-async def test_a_node_that_is_lost_before_healing_is_left_to_its_timer(place: Place, unit: Unit,
-                                                                       tmp_path: Path) -> None:
+async def test_an_unreachable_node_is_left_to_its_timer(place: Place, unit: Unit, tmp_path: Path) -> None:
     node, told = place.nodes["ctl1"], []
     assert isinstance(node, FakeNode)
 
     def tell(message: str) -> None:
         told.append(message)
-        if "what clients notice" in message:
+        if "watching the clients" in message:
             node.unreachable = "no route to host"
 
     with pytest.raises(Unreachable):
         await run(HANG, place, tmp_path, tell)
     (timer,) = unit.timers
-    assert f"ctl1 does not answer: its timer {timer.removesuffix('.timer')} takes the fault away" in told
+    assert f"ctl1 does not respond: its timer {timer.removesuffix('.timer')} will undo the fault" in told
     ((left,),) = armed(tmp_path).values()   # and the next drill looks after it
     assert (left.act, left.target) == (Act.CONTINUE, "ctl1")
 
 
-async def test_a_unit_that_does_not_serve_is_not_broken_further(place: Place, unit: Unit,
-                                                                tmp_path: Path) -> None:
+async def test_a_unit_that_is_down_is_not_targeted(place: Place, unit: Unit, tmp_path: Path) -> None:
     unit.state = "T"
-    with pytest.raises(DrillError, match="does not serve"):
+    with pytest.raises(DrillError, match="is not running"):
         await run(HANG, place, tmp_path)
     assert unit.said == []
 
 
-async def test_what_a_killed_runner_left_in_a_node_is_healed_later(place: Place, unit: Unit,
-                                                                   machine: MadeUpMachine,
-                                                                   tmp_path: Path) -> None:
+async def test_a_killed_runs_node_fault_is_undone_later(place: Place, unit: Unit, machine: MadeUpMachine,
+                                                        tmp_path: Path) -> None:
     RunFolder.create(tmp_path, "x").arm([Intervention(Act.CONTINUE, "ctl1", UNIT, timer="fournines-drill-x")])
     RunFolder.create(tmp_path, "y").arm([Intervention(Act.PLUG_IN, "ctl1", networks=("management",))])
     unit.state = "T"
@@ -151,8 +148,8 @@ async def test_what_a_killed_runner_left_in_a_node_is_healed_later(place: Place,
     assert await heal_left_behind(place, tmp_path) == ()
 
 
-async def test_a_target_that_moves_with_nothing_broken_is_left_alone(place: Place, machine: MadeUpMachine,
-                                                                     tmp_path: Path) -> None:
+async def test_a_target_that_moves_during_the_baseline_stops_the_drill(place: Place, machine: MadeUpMachine,
+                                                                       tmp_path: Path) -> None:
     said = iter((("ctl1",), ("ctl2",)))
 
     async def find(target: Target, settings: ClientSettings) -> tuple[str, ...]:
@@ -164,18 +161,17 @@ async def test_a_target_that_moves_with_nothing_broken_is_left_alone(place: Plac
     assert machine.done == []
 
 
-async def test_a_named_node_is_hit_whoever_the_target_is(place: Place, machine: MadeUpMachine,
-                                                         tmp_path: Path) -> None:
+async def test_a_named_node_replaces_the_target(place: Place, machine: MadeUpMachine, tmp_path: Path) -> None:
     elsewhere = replace(CUT, fault=replace(CUT.fault, target=Target.CACHE_IN_USE))
     result = await run(elsewhere, place, tmp_path, named="ctl1")
     assert result.target == "ctl1"
     assert result.verdicts[0].question == "ctl1 was a controller and was hit"
-    with pytest.raises(Refused, match="ctl9 is no controller"):
+    with pytest.raises(Refused, match="ctl9 is not a controller"):
         await run(elsewhere, place, tmp_path, named="ctl9")
 
 
-async def test_a_gap_stands_beside_its_prediction(place: Place, unit: Unit, tmp_path: Path) -> None:
-    """The service refuses for 0.8 s: more than a chain of a hundredth, whatever else this computer does."""
+async def test_a_gap_is_compared_with_its_prediction(place: Place, unit: Unit, tmp_path: Path) -> None:
+    """The service refuses for 0.8 s, which exceeds a chain of 0.01 s under any load."""
     chain = Chain("tiny", "VIP client", "loadbalancer", (Branch((Term("x", (), 0.0, 0.01),)),))
     result = await run(replace(watched(HANG), chain="tiny"), replace(place, chains=(chain,)), tmp_path)
     (row,) = result.rows
@@ -187,14 +183,14 @@ async def test_a_gap_stands_beside_its_prediction(place: Place, unit: Unit, tmp_
     assert row.truth is True
 
 
-async def test_what_the_cluster_does_not_have_is_refused(place: Place, tmp_path: Path) -> None:
+async def test_a_missing_layer_is_refused(place: Place, tmp_path: Path) -> None:
     with pytest.raises(Refused, match="the layer cache, which the cluster does not have"):
         await run(DRILLS["kill-memcached-in-use"], place, tmp_path)
     with pytest.raises(Refused, match="no network replication"):
         await run(replace(CUT, fault=replace(CUT.fault, networks=("replication",))), place, tmp_path)
 
 
-async def test_a_run_is_held_against_sentences(place: Place, unit: Unit, tmp_path: Path) -> None:
+async def test_expectations_are_checked(place: Place, unit: Unit, tmp_path: Path) -> None:
     """The service refuses for 0.8 s: no more than a minute, and more than nothing."""
     wanted = [parse("within 1m every path is served again"), parse("at most 0 requests of TCP connect fail")]
     result = await run(watched(HANG), place, tmp_path, expect=wanted)
@@ -204,15 +200,15 @@ async def test_a_run_is_held_against_sentences(place: Place, unit: Unit, tmp_pat
 
 
 @pytest.mark.usefixtures("impatient")
-async def test_of_a_fault_that_was_not_there_nothing_follows(place: Place, unit: Unit,
-                                                             tmp_path: Path) -> None:
+async def test_expectations_are_unknown_without_a_confirmed_fault(place: Place, unit: Unit,
+                                                                  tmp_path: Path) -> None:
     unit.deaf = True
     result = await run(HANG, place, tmp_path, expect=[parse("within 1m every path is served again")])
     assert result.verdicts[-1].truth is None
 
 
-async def test_of_one_database_only_that_is_read_back(place: Place) -> None:
-    """The other side has none that could be asked."""
+async def test_only_the_active_database_is_read_back(place: Place) -> None:
+    """The passive node runs no database."""
     async def find(target: Target, settings: ClientSettings) -> tuple[str, ...]:
         return ("ctl2",) if target is Target.DATABASE_WRITER else ()
 
@@ -220,4 +216,4 @@ async def test_of_one_database_only_that_is_read_back(place: Place) -> None:
     for pattern, asked in (("active-passive", ("ctl2",)), ("active-active", ("ctl1", "ctl2"))):
         cluster = replace(place.cluster, layers={"database": {"pattern": pattern}})
         here = replace(place, cluster=cluster, find=find)
-        assert await _Run(CUT, here, folder, lambda _: None, "", 0)._keepers() == asked
+        assert await _Run(CUT, here, folder, lambda _: None, "", 0)._database_nodes() == asked

@@ -1,4 +1,4 @@
-"""The runner and more than one fault: while the first heals, beside it, and on one node after the other."""
+"""The runner with cascading, simultaneous and rolling faults."""
 
 from __future__ import annotations
 
@@ -29,14 +29,14 @@ from fournines.nodes.fake import FakeNode
 pytestmark = pytest.mark.skipif(os.getuid() != 0, reason="makes network namespaces")
 
 
-async def test_a_second_fault_comes_while_the_first_heals(place: Place, unit: Unit, machine: MadeUpMachine,
-                                                          tmp_path: Path) -> None:
-    """A cable, then a hang; each with its own undo, and both have to be seen."""
+async def test_a_second_fault_comes_during_the_recovery(place: Place, unit: Unit, machine: MadeUpMachine,
+                                                        tmp_path: Path) -> None:
+    """A link cut, then a hang. Each has its own undo, and both must be confirmed."""
     told: list[str] = []
     result = await run(replace(CUT, then=HANG.fault), place, tmp_path, told.append)
     assert machine.done == ["cut management", "heal management"]
     assert unit.said == ["arm", "--signal=STOP", "--signal=CONT", "disarm"]
-    second = told.index(f"hang {UNIT}: ctl1, while the first one heals")
+    second = told.index(f"hang {UNIT}: ctl1, during the first recovery")
     assert second > told.index("plug in management: ctl1")
     hit = result.verdicts[0]
     assert hit.truth is True
@@ -72,8 +72,8 @@ async def test_every_controller_has_its_turn(place: Place, unit: Unit, other_uni
 
 
 @pytest.mark.usefixtures("impatient")
-async def test_nobody_has_a_turn_while_something_is_missing(place: Place, unit: Unit, other_unit: Unit,
-                                                            tmp_path: Path) -> None:
+async def test_no_turn_begins_while_the_cluster_is_unhealthy(place: Place, unit: Unit, other_unit: Unit,
+                                                             tmp_path: Path) -> None:
     async def health(*, gently: bool = True) -> Health:
         lost = Finding(Severity.ERROR, "a member is missing")
         return Health((lost,) if "--signal=CONT" in unit.said else (), Snapshot({}, {}))
@@ -81,11 +81,11 @@ async def test_nobody_has_a_turn_while_something_is_missing(place: Place, unit: 
     result = await run(replace(HANG, rolling=True, converge_s=1.0), replace(place, health=health), tmp_path)
     assert other_unit.said == []
     assert result.verdicts[0].truth is None
-    assert "ctl2 had no turn: not within 1 s: " in result.verdicts[0].because
+    assert "ctl2 was skipped: not within 1 s: " in result.verdicts[0].because
 
 
-async def test_what_was_off_may_speak_again_while_the_second_fault_is_there(
-        place: Place, unit: Unit, machine: MadeUpMachine, tmp_path: Path) -> None:
+async def test_a_node_may_be_back_during_the_second_fault(place: Place, unit: Unit, machine: MadeUpMachine,
+                                                          tmp_path: Path) -> None:
     controllers = [node.name for node in place.cluster.controllers]
     seed = next(each for each in range(99) if draw(controllers, each) == ("ctl1",))
     off = replace(watched(brief("power-off-vip-holder")), then=replace(HANG.fault, target=Target.ONE))
@@ -101,9 +101,9 @@ async def test_a_cascade_whose_second_fault_is_not_seen_proves_nothing(place: Pl
     assert result.verdict.truth is None
 
 
-async def test_an_interrupted_cascade_heals_both(place: Place, unit: Unit, machine: MadeUpMachine,
-                                                 tmp_path: Path) -> None:
-    await interrupted(place, tmp_path, "while the first one heals", replace(CUT, then=HANG.fault))
+async def test_an_interrupted_cascade_undoes_both(place: Place, unit: Unit, machine: MadeUpMachine,
+                                                  tmp_path: Path) -> None:
+    await interrupted(place, tmp_path, "during the first recovery", replace(CUT, then=HANG.fault))
     assert (unit.state, unit.timers, machine.pulled) == ("S", set(), set())
     assert armed(tmp_path) == {}
 
@@ -136,15 +136,15 @@ class Side:
         return {"rc": 0, "stdout": text, "stderr": ""}
 
 
-async def test_a_fault_beside_the_first_is_there_before_and_goes_with_it(place: Place, machine: MadeUpMachine,
-                                                                         tmp_path: Path) -> None:
+async def test_a_simultaneous_fault_comes_first_and_is_undone_with_it(place: Place, machine: MadeUpMachine,
+                                                                      tmp_path: Path) -> None:
     side, order = Side(), []
     node = place.nodes["ctl2"]
     assert isinstance(node, FakeNode)
     node.script(lambda request: isinstance(request, Run | UnitFacts), side.answer)
 
     def tell(message: str) -> None:
-        if message.startswith(("cut ", "detach", "watching for 5")):
+        if message.startswith(("cut ", "detach", "watching the clients for 5")):
             (written,) = tmp_path.glob("*/undo.json")
             order.append((message[:6], [each["act"] for each in json.loads(written.read_text())]))
 
@@ -163,13 +163,13 @@ async def test_a_fault_beside_the_first_is_there_before_and_goes_with_it(place: 
                                                                      ("cut management", "ctl1")]
     assert beside.injected_s < first.injected_s < first.undone_s == beside.undone_s
     truths = {each.question: each.truth for each in result.verdicts}
-    assert truths["nothing is served before the fault is taken away"] is False   # the heir went on
-    assert truths["verify says what is wrong meanwhile"] is False                # and this place sees nothing
+    assert truths["nothing is served before the undo"] is False   # the successor kept serving
+    assert truths["verify reports the fault"] is False                # this environment reports no failure
     assert truths["TCP connect recovers within 20 s of the undo"] is not False
 
 
-async def test_beside_a_node_that_was_named_another_is_hit(
-        place: Place, other_unit: Unit, machine: MadeUpMachine, tmp_path: Path) -> None:
+async def test_the_simultaneous_fault_avoids_the_named_node(place: Place, other_unit: Unit,
+                                                            machine: MadeUpMachine, tmp_path: Path) -> None:
     """Though it holds the service address."""
     both = replace(HANG, beside=replace(CUT.fault, target=Target.OTHER))
     result = await run(both, place, tmp_path, named="ctl2")
@@ -178,7 +178,7 @@ async def test_beside_a_node_that_was_named_another_is_hit(
     assert result.target == "ctl2"
 
 
-async def test_what_fills_a_volume_goes_wherever_the_volume_went(place: Place, tmp_path: Path) -> None:
+async def test_a_filler_is_removed_wherever_the_volume_moved(place: Place, tmp_path: Path) -> None:
     emptied: list[str] = []
 
     def answering(name: str) -> Callable[[Request], Reply]:

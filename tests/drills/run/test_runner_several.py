@@ -1,4 +1,4 @@
-"""The runner and one fault on several nodes: each is hit, each has to be seen, and each is healed."""
+"""The runner with one fault on several nodes. Each is injected, confirmed and undone."""
 
 from __future__ import annotations
 
@@ -40,9 +40,9 @@ def other_unit(place: Place, service: Service) -> Unit:
     return unit_on("ctl2", place, service)
 
 
-async def test_every_node_is_hit_and_healed(place: Place, unit: Unit, other_unit: Unit,
-                                            tmp_path: Path) -> None:
-    """However long it takes, as long as it ends: the promise is about one."""
+async def test_every_node_gets_the_fault_and_its_undo(place: Place, unit: Unit, other_unit: Unit,
+                                                      tmp_path: Path) -> None:
+    """Any gap that ends is allowed, because the target applies to single failures."""
     hasty, told = replace(place, cluster=replace(place.cluster, recovery=Recovery(0.1))), list[str]()
     result = await run(watched(HANG), hasty, tmp_path, told.append, named="all")
     assert (unit.said, other_unit.said) == (WHOLE, WHOLE)
@@ -60,17 +60,17 @@ async def test_every_node_is_hit_and_healed(place: Place, unit: Unit, other_unit
 
 
 @pytest.mark.usefixtures("impatient")
-async def test_one_that_is_not_seen_to_be_hit_proves_nothing(place: Place, unit: Unit, other_unit: Unit,
-                                                             tmp_path: Path) -> None:
+async def test_one_unconfirmed_target_makes_it_unknown(place: Place, unit: Unit, other_unit: Unit,
+                                                       tmp_path: Path) -> None:
     other_unit.deaf = True
     result = await run(HANG, place, tmp_path, named="all")
     assert result.verdicts[0].truth is None
     assert "ctl2: 0 of 2 processes" in result.verdicts[0].because
 
 
-@pytest.mark.parametrize("at", ["hang haproxy", "what clients notice"])
-async def test_interrupted_it_heals_them_all(place: Place, unit: Unit, other_unit: Unit, tmp_path: Path,
-                                             at: str) -> None:
+@pytest.mark.parametrize("at", ["hang haproxy", "watching the clients"])
+async def test_an_interruption_undoes_all(place: Place, unit: Unit, other_unit: Unit, tmp_path: Path,
+                                          at: str) -> None:
     await interrupted(place, tmp_path, at, replace(HANG, fault=replace(HANG.fault, target=Target.ALL)))
     assert [(each.state, each.timers) for each in (unit, other_unit)] == [("S", set()), ("S", set())]
     assert armed(tmp_path) == {}
@@ -78,7 +78,7 @@ async def test_interrupted_it_heals_them_all(place: Place, unit: Unit, other_uni
 
 @dataclass
 class Stays(MadeUpMachine):
-    """The address stays where it was: nobody is left to take it."""
+    """The address stays where it was, because no node is left to take it."""
 
     def power_off(self) -> None:
         self.done.append("power_off")
@@ -89,21 +89,21 @@ class Stays(MadeUpMachine):
 async def test_without_a_majority_nothing_may_be_served(place: Place, namespaces: dict[str, Namespace],
                                                         service: Service, tmp_path: Path) -> None:
     machines = {name: Stays(node, node, service) for name, node in namespaces.items()}
-    long = replace(watched(brief("power-off-all")), observe_s=4.0)   # what is under way may arrive for 2 s
+    long = replace(watched(brief("power-off-all")), observe_s=4.0)   # responses in flight may arrive for 2 s
     result = await run(long, replace(place, machines=machines), tmp_path)
     assert [machine.done for machine in machines.values()] == [["power_off", "power_on", "wait_up"]] * 2
     hit = result.verdicts[0]
-    assert (hit.question, hit.truth) == ("ctl1, ctl2 were hit, each of which was a controller", True)
+    assert (hit.question, hit.truth) == ("ctl1, ctl2 were hit, each of which was a node", True)
     truths = {each.question: each.truth for each in result.verdicts}
-    assert truths["nothing is served before the fault is taken away"] is False   # this service has no machine
+    assert truths["nothing is served before the undo"] is False   # this service has no machine
     assert "TCP connect is served again by itself" in truths
     assert (result.folder / "during.json").exists()
     assert judged(result.folder) == result
 
 
-async def test_what_was_left_on_several_is_healed_at_once(place: Place, namespaces: dict[str, Namespace],
-                                                          service: Service, tmp_path: Path) -> None:
-    """One that waits for another to begin would be waited for in vain."""
+async def test_leftover_faults_are_undone_concurrently(place: Place, namespaces: dict[str, Namespace],
+                                                       service: Service, tmp_path: Path) -> None:
+    """Machines that need each other to start would otherwise wait forever."""
     @dataclass
     class Waits(Stays):
         def wait_up(self, timeout_s: float = 120.0) -> None:

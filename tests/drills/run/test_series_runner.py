@@ -1,4 +1,4 @@
-"""Several drills one after the other, on the place made up for the runner."""
+"""Series of drills in the simulated environment."""
 
 from __future__ import annotations
 
@@ -44,17 +44,17 @@ async def test_a_drill_twice(place: Place, machine: MadeUpMachine, tmp_path: Pat
     assert group.count == 2
     page = series_page(view)
     assert all(f"{item.folder}/report.html" in page for item in series.attempts)
-    assert "29956 good ones in a row" in page
+    assert "29956 passes in a row" in page
 
 
-async def test_an_interrupted_series_has_healed_and_tells_what_was_done(
-        place: Place, machine: MadeUpMachine, tmp_path: Path) -> None:
+async def test_an_interrupted_series_undoes_and_summarizes(place: Place, machine: MadeUpMachine,
+                                                           tmp_path: Path) -> None:
     told: list[str] = []
     breaking = asyncio.Event()
 
     def tell(message: str) -> None:
         told.append(message)
-        if "what clients notice" in message and f"run 2 of 3: {CUT.name}" in told:
+        if "watching the clients" in message and f"run 2 of 3: {CUT.name}" in told:
             breaking.set()
 
     running = asyncio.create_task(run_series("cut, 3 times", times(CUT, 3, 0), place, tmp_path, tell,
@@ -82,31 +82,31 @@ async def test_a_drill_that_cannot_be_done_here_does_not_end_a_suite(place: Plac
     view = series_view(series, recorded_runs(series))
     without = next(group for group in view.comparison.groups if group.drill == first.drill)
     assert (without.count, without.coverage) == (1, 0.0)
-    assert "A run came to no result" in series_page(view)
+    assert "A run has no result" in series_page(view)
 
 
-async def test_where_nothing_can_be_done_nothing_is_begun(place: Place, tmp_path: Path) -> None:
+async def test_a_series_without_a_possible_drill_does_not_start(place: Place, tmp_path: Path) -> None:
     with pytest.raises(Refused, match="not allowed: cables"):
         await run_series("x", times(CUT, 2, 0), replace(place, can=frozenset({Capability.POWER})), tmp_path,
                          name="x")
     assert os.listdir(tmp_path) == []
 
 
-async def test_a_cluster_that_stays_ill_stops_the_series(place: Place, machine: MadeUpMachine,
-                                                         tmp_path: Path) -> None:
+async def test_an_unhealthy_cluster_stops_the_series(place: Place, machine: MadeUpMachine,
+                                                     tmp_path: Path) -> None:
     async def health(*, gently: bool = True) -> Health:
         return ILL if machine.done else WELL
 
     series = await run_series("x", times(replace(CUT, converge_s=0.1), 3, 0), replace(place, health=health),
                               tmp_path, name="x", whole_within_s=0.1)
     assert len(series.attempts) == 1
-    assert "cannot be healed: not whole within 0.1 s: the database has no quorum" in series.stopped
+    assert "did not recover: not healthy within 0.1 s: the database has no quorum" in series.stopped
     assert json.loads((series.folder / SERIES).read_text())["asked"] == 3
 
 
-async def test_what_a_drill_left_is_mended_before_the_next(place: Place, machine: MadeUpMachine,
-                                                           namespaces: dict[str, Namespace],
-                                                           tmp_path: Path) -> None:
+async def test_leftovers_are_undone_before_the_next_drill(place: Place, machine: MadeUpMachine,
+                                                          namespaces: dict[str, Namespace],
+                                                          tmp_path: Path) -> None:
     machine.power_off()
     machine.pulled.add("management")
     run = RunFolder.create(RunFolder.create(tmp_path, "x3").path, "x")

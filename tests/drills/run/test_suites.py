@@ -18,8 +18,8 @@ CLUSTER = load(Path(__file__).parents[3] / "examples" / "three-controllers.yaml"
 DATABASE = replace(CLUSTER, layers={"database": {}})
 
 
-def test_core_is_every_failure_once_that_a_lab_can_make() -> None:
-    """Of what clients need; what they do not talk to is a suite of its own."""
+def test_core_has_every_failure_that_a_lab_can_inject() -> None:
+    """Of client-facing components. Auxiliary daemons have their own suite."""
     core, maintenance = ([item.drill for item in SUITES[name].items] for name in ("core", "maintenance"))
     assert len(core) == len(set(core)) >= 25
     attendants = {drill.name for drill in FAMILIES["attendants"] if not drill.is_orderly}
@@ -30,7 +30,7 @@ def test_core_is_every_failure_once_that_a_lab_can_make() -> None:
     assert not set(core) & set(maintenance)
 
 
-def test_what_is_drawn_is_the_same_for_the_same_seed() -> None:
+def test_the_same_seed_draws_the_same_drills() -> None:
     drawn = at_random(50, 7, frozenset(Capability), DATABASE)
     assert drawn == at_random(50, 7, frozenset(Capability), DATABASE)
     assert drawn != at_random(50, 8, frozenset(Capability), DATABASE)
@@ -47,14 +47,14 @@ def test_every_suite_can_be_planned(name: str) -> None:
     assert [item.seed for item in planned] == list(range(5, 5 + len(planned)))
 
 
-def test_a_suite_of_ours_leaves_out_what_the_cluster_has_not() -> None:
+def test_a_built_in_suite_omits_drills_that_do_not_apply() -> None:
     there, others = SUITES["core"].where(replace(CLUSTER, layers={"database": {}, "storage": {}}))
     assert {DRILLS[item.drill].layer for item in there.items} == {"", "database", "storage"}
     assert "kill-broker" in others
     assert len(there.items) + len(others) == len(SUITES["core"].items)
 
 
-def test_what_goes_from_node_to_node_needs_a_service_on_each() -> None:
+def test_rolling_drills_need_an_active_active_layer() -> None:
     one_at_a_time = replace(CLUSTER, layers={"database": {"pattern": "active-passive"}})
     there, others = SUITES["rolling"].where(one_at_a_time)
     assert there.items == ()
@@ -64,7 +64,7 @@ def test_what_goes_from_node_to_node_needs_a_service_on_each() -> None:
     assert "rolling-restart-of-databases" not in drawn
 
 
-def test_a_file_of_ones_own() -> None:
+def test_a_suite_file() -> None:
     suite = read_suite(b"""
 suite: nightly
 drills:
@@ -80,28 +80,28 @@ drills:
 
 
 def test_sentences_in_a_suite() -> None:
-    suite = read_suite(b"drills: [{drill: kill-broker, expect: [within 1m the cluster is whole]}]", FILE)
+    suite = read_suite(b"drills: [{drill: kill-broker, expect: [within 1m the cluster is healthy]}]", FILE)
     (planned,) = suite.planned(1)
-    assert [item.text for item in planned.expect] == ["within 1m the cluster is whole"]
+    assert [item.text for item in planned.expect] == ["within 1m the cluster is healthy"]
     with pytest.raises(SuiteFileError, match="1 problem"):
         read_suite(b"drills: [{drill: kill-broker, expect: [all is well]}]", FILE)
     with pytest.raises(SuiteFileError, match="1 problem"):
         read_suite(b"drills: [{drill: kill-broker, expect: {a: b}}]", FILE)
 
 
-def test_the_name_of_the_file_will_do() -> None:
+def test_the_file_name_is_the_default_suite_name() -> None:
     assert read_suite(b"drills: [kill-broker]", FILE).name == "nightly"
 
 
 @pytest.mark.parametrize("name", ["staging/nightly", "/../../nightly"])
-def test_the_runs_of_a_suite_lie_where_the_next_drill_looks_for_what_is_left_broken(name: str) -> None:
+def test_a_suites_runs_are_searched_for_pending_undos(name: str) -> None:
     with pytest.raises(SuiteFileError) as problem:
         read_suite(f"suite: {name}\ndrills: [kill-broker]".encode(), FILE)
     assert [str(finding) for finding in problem.value.findings] == [
         f"nightly.yaml:1:8: suite is {name}, which cannot be the name of a folder: write it without a slash"]
 
 
-def test_everything_wrong_in_a_file_is_told_at_once() -> None:
+def test_all_errors_in_a_file_are_reported_together() -> None:
     with pytest.raises(SuiteFileError) as problem:
         read_suite(b"""drill: x
 drills:
@@ -118,18 +118,26 @@ drills:
         "nightly.yaml:4:35: times is 0: write a number from 1 to 1000",
         "nightly.yaml:5:5: this names no drill: see `fournines drill list`",
         "nightly.yaml:6:44: times is 5000: write a number from 1 to 1000",
-        "nightly.yaml:6:32: seed is yes: write a whole number"]
+        "nightly.yaml:6:32: seed is yes: write an integer"]
 
 
 @pytest.mark.parametrize("content", [b"", b"[]", b"drills: []", b"drills: x", b"\0", b"a: [", b"7"])
-def test_what_is_no_suite_is_refused(content: bytes) -> None:
+def test_a_file_that_is_no_suite_is_refused(content: bytes) -> None:
     with pytest.raises(SuiteFileError):
         read_suite(content, FILE)
 
 
-def test_what_is_not_there() -> None:
+def test_a_missing_suite_is_an_error() -> None:
     with pytest.raises(DrillError, match="there is no suite nightli") as problem:
         suite_of("nightli")
     assert "core" in problem.value.hint
     with pytest.raises(DrillError, match="cannot be read: No such file"):
         suite_of("none.yaml")
+
+
+def test_plain_names_select_the_same_drills_and_suites() -> None:
+    assert suite_of("auxiliary") is suite_of("attendants")
+    suite = read_suite(b"drills: [blackhole-keystone, kill-brick-watchdog, hang-api-agent-check, "
+                       b"stop-vrrp-quorum, kill-cache-watchdog]", Path("plain.yaml"))
+    assert [item.drill for item in suite.items] == [
+        "swallow-keystone", "kill-copy-guard", "hang-api-errands", "stop-vip-witness", "kill-cache-guard"]

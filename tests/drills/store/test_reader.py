@@ -38,8 +38,7 @@ def test_a_recorded_run() -> None:
 
 
 @pytest.mark.parametrize("path", [KEPT, BROKEN], ids=lambda path: path.name)
-def test_the_inferred_times_give_the_gaps_that_were_judged(path: Path,
-                                                           monkeypatch: pytest.MonkeyPatch) -> None:
+def test_inferred_times_give_the_recorded_gaps(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The runner knew the true times: only with nearly those does the history yield the same gaps, counted as
     they were then: by one good answer."""
     monkeypatch.setattr(gaps, "SERVED_AGAIN", 1)
@@ -72,21 +71,21 @@ def test_a_timeline_with_clocks_is_taken_as_it_is(folder: Path) -> None:
     assert run.samples["ctl3"] == ()
 
 
-def test_a_run_has_its_name_from_inside_too(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_run_has_its_name_from_inside_its_folder(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(folder)
     assert read_run(Path()).name == KEPT.name
 
 
-def test_a_torn_end_is_left_out_and_told(folder: Path) -> None:
+def test_an_incomplete_last_line_is_ignored_and_noted(folder: Path) -> None:
     for name in ("history.jsonl", "samples.jsonl"):
         with (folder / name).open("a") as file:
             file.write('{"event":"ok","pa')
     run = read_run(folder)
     assert run.history == read_run(KEPT).history
-    assert [note.split()[0] for note in run.notes] == ["history.jsonl", "samples.jsonl", "This"]
+    assert [note.split()[0] for note in run.notes] == ["history.jsonl", "samples.jsonl", "An"]
 
 
-def test_a_fault_that_is_still_there_is_told(folder: Path) -> None:
+def test_a_pending_undo_is_noted(folder: Path) -> None:
     (folder / "undo.json").write_text("{}")
     assert STILL_BROKEN in read_run(folder).notes
 
@@ -114,7 +113,7 @@ def without(name: str, *keys: str) -> Callable[[Path], None]:
 
 
 @pytest.mark.parametrize(("change", "said"), [
-    (remove("verdict.json"), "verdict.json is missing: the run came to no verdict"),
+    (remove("verdict.json"), "verdict.json is missing: the run has no verdict"),
     (remove("spec.json"), "spec.json is missing"),
     (remove("history.jsonl"), "history.jsonl is missing"),
     (remove("samples.jsonl"), "samples.jsonl is missing"),
@@ -122,7 +121,7 @@ def without(name: str, *keys: str) -> Callable[[Path], None]:
     (put("verdict.json", "[]"), "verdict.json cannot be used: it is not an object"),
     (without("verdict.json", "rows"), "verdict.json cannot be used: it lacks rows"),
     (without("spec.json", "cluster", "vips"), "spec.json cannot be used: it lacks vips"),
-    (put("history.jsonl", ""), "history.jsonl cannot be used: no request is in it"),
+    (put("history.jsonl", ""), "history.jsonl cannot be used: it has no requests"),
     (put("history.jsonl", 'what\n{"event":"ok"}\n'), "history.jsonl cannot be used: line 1 of the history"),
     (put("history.jsonl", '{"event":"ok"}\n'), "history.jsonl cannot be used: an event lacks path"),
     (put("history.jsonl", '{"event":"ok","path":"x","op":"y","key":"z","value":"","t_intended":1}\n'),
@@ -132,8 +131,8 @@ def without(name: str, *keys: str) -> Callable[[Path], None]:
      "samples.jsonl does not show when the fault began"),
     (put("timeline.json", "{}"), "timeline.json cannot be used: it lacks began_s"),
 ])
-def test_a_broken_folder_is_an_error_that_says_where_and_what_to_do(
-        folder: Path, change: Callable[[Path], None], said: str) -> None:
+def test_a_damaged_folder_names_the_file_and_a_remedy(folder: Path, change: Callable[[Path], None],
+                                                      said: str) -> None:
     change(folder)
     with pytest.raises(DrillError) as caught:
         read_run(folder)
@@ -141,12 +140,12 @@ def test_a_broken_folder_is_an_error_that_says_where_and_what_to_do(
     assert caught.value.hint
 
 
-def test_what_is_no_folder_is_refused(tmp_path: Path) -> None:
+def test_a_path_that_is_no_folder_is_refused(tmp_path: Path) -> None:
     with pytest.raises(DrillError, match="is not a run folder"):
         read_run(tmp_path / "none")
 
 
-def test_no_truth_is_guessed(folder: Path) -> None:
+def test_an_invalid_truth_value_is_refused(folder: Path) -> None:
     data = json.loads((folder / "verdict.json").read_text())
     data["verdict"]["truth"] = "perhaps"
     (folder / "verdict.json").write_text(json.dumps(data))
@@ -154,7 +153,7 @@ def test_no_truth_is_guessed(folder: Path) -> None:
         read_run(folder)
 
 
-def test_an_old_run_of_several_faults_says_that_it_tells_of_one(folder: Path) -> None:
+def test_an_old_run_of_several_faults_is_noted(folder: Path) -> None:
     spec = json.loads((folder / "spec.json").read_text())
     spec["drill"]["beside"] = spec["drill"]["fault"]
     (folder / "spec.json").write_text(json.dumps(spec))
@@ -163,7 +162,7 @@ def test_an_old_run_of_several_faults_says_that_it_tells_of_one(folder: Path) ->
     assert len(run.deeds) == 1
 
 
-def test_what_was_remarked_before_there_were_findings_is_one(folder: Path) -> None:
+def test_old_remarks_become_findings(folder: Path) -> None:
     data = json.loads((folder / "verdict.json").read_text())
     (folder / "verdict.json").write_text(json.dumps({**data, "remarks": ["slower than predicted: SQL"]}))
     assert read_run(folder).result.findings == (Finding(Severity.WARNING, "slower than predicted: SQL"),)

@@ -1,4 +1,4 @@
-"""A run folder judged: everything that its verdict rests on is in it, and counts."""
+"""Evaluating a run folder: all evidence is in it, and all of it counts."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from fournines.drills.store.writer import DURING, OBSERVED, SPEC, TIMELINE, VERD
 from fournines.errors import DrillError
 from report.recorded_runs import KEPT, NODES, deliveries_put_back, recorded_today
 
-LEFT, BROKE = "the drill leaves nothing behind", "nothing else broke on the way"
+LEFT, BROKE = "the drill leaves nothing behind", "nothing else failed"
 RECOVERS = f"{SQL_NEW} recovers within 5 s"
 MOUNT = "the mount of /var/lib/mysql"
 ONE_MOUNT = f"never two owners of {MOUNT}"
@@ -37,7 +37,7 @@ def truths(result: Result) -> Mapping[str, bool | None]:
     return {verdict.question: verdict.truth for verdict in result.verdicts}
 
 
-def test_a_run_is_judged_without_its_verdict(tmp_path: Path) -> None:
+def test_a_run_is_evaluated_without_a_stored_verdict(tmp_path: Path) -> None:
     """As the runner does it, before there is one."""
     folder, _ = recorded_today(tmp_path)
     (folder / VERDICT).unlink()
@@ -70,7 +70,7 @@ def afterwards(observed: Observed, traces: Traces | None) -> Observed:
     (lambda seen: replace(seen, whole_again=False), WHOLE_AGAIN, False),
     (lambda seen: replace(seen, effect=Sight(False, "it is on")), RECOVERS, None),
 ])
-def test_each_thing_that_was_observed_decides(change: Callable[[Observed], Observed], question: str,
+def test_each_observation_affects_the_verdict(change: Callable[[Observed], Observed], question: str,
                                               truth: bool | None, tmp_path: Path) -> None:
     folder, observed = recorded_today(tmp_path)
     assert truths(judged(folder))[question] is True
@@ -83,8 +83,8 @@ def test_each_thing_that_was_observed_decides(change: Callable[[Observed], Obser
 @pytest.mark.parametrize(("both", "fenced_s", "question", "truth"), [
     (False, 0.3, ONE_MOUNT, True), (True, 0.3, ONE_MOUNT, False),
     (False, 0.3, FENCED_FIRST, True), (False, 5.0, FENCED_FIRST, False)])
-def test_a_volume_is_judged_by_the_samples_of_the_nodes(both: bool, fenced_s: float, question: str,
-                                                        truth: bool, tmp_path: Path) -> None:
+def test_volume_ownership_comes_from_the_samples(both: bool, fenced_s: float, question: str, truth: bool,
+                                                 tmp_path: Path) -> None:
     """ctl1 has it until it is off, ctl2 with the address, 0.6 s later; with ``both`` at last ctl3 too."""
     folder, observed = recorded_today(tmp_path)
     healed_s = read_run(KEPT).timeline.healed_s
@@ -105,9 +105,9 @@ def put_into(folder: Path, name: str, change: Callable[[dict[str, object]], None
     (folder / name).write_text(json.dumps(data))
 
 
-def test_a_run_is_held_against_the_sentences_that_it_was_given(tmp_path: Path) -> None:
+def test_recorded_expectations_are_checked(tmp_path: Path) -> None:
     folder, observed = recorded_today(tmp_path)
-    soon, late = "within 10s the cluster is whole", "within 1m the cluster is whole"
+    soon, late = "within 10s the cluster is whole", "within 1m the cluster is healthy"
     put_into(folder, SPEC, lambda spec: spec.update(expect=[soon, late]))
     found = truths(judged(folder))
     assert (found[soon], found[late]) == (False, True)
@@ -133,7 +133,7 @@ def test_a_message_that_may_still_be_in_the_queue_is_not_lost(empty: bool, lost:
     assert (truths(result)[sentence], truths(result)[f"{AMQP} keeps what it acknowledged"]) == (truth, truth)
 
 
-def test_what_was_foreseen_when_it_ran_is_what_counts(tmp_path: Path) -> None:
+def test_the_recorded_prediction_is_used(tmp_path: Path) -> None:
     """SQL was away for 2.0 s at least: that is too slow for a chain of one."""
     folder, _ = recorded_today(tmp_path)
     one = {"lower_s": 0.0, "upper_s": 1.0, "chain": "a chain", "shortest": "", "longest": "a wait (1 s)"}
@@ -143,10 +143,10 @@ def test_what_was_foreseen_when_it_ran_is_what_counts(tmp_path: Path) -> None:
     assert (finding.where, result.verdict.truth) == (SQL_NEW, True)
 
 
-def test_where_nobody_may_serve_what_verify_said_meanwhile_counts(tmp_path: Path) -> None:
+def test_verify_must_report_a_blocking_fault(tmp_path: Path) -> None:
     folder, _ = recorded_today(tmp_path)
     put_into(folder, SPEC, lambda spec: spec["drill"].update(blocks=True))   # type: ignore[attr-defined]
-    question = "verify says what is wrong meanwhile"
+    question = "verify reports the fault"
     warning = {"severity": "warning", "summary": "a clock", "remedy": "", "detail": "", "where": ""}
     assert truths(judged(folder))[question] is False
     for severity, said in (("warning", False), ("error", True)):
@@ -160,7 +160,7 @@ def test_where_nobody_may_serve_what_verify_said_meanwhile_counts(tmp_path: Path
 
 
 def falls_silent(folder: Path, node: str, from_s: float, until_s: float = 1e9) -> None:
-    """What its sampler said between the two moments is gone."""
+    """Remove the node's samples between the two times."""
     lines = (folder / "samples.jsonl").read_text().splitlines()
     said = [line for line in lines if json.loads(line)["node"] != node
             or not from_s <= json.loads(line)["t"] <= until_s]
@@ -187,38 +187,38 @@ def hit_at_once(folder: Path, observed: Observed, *nodes: str) -> None:
     RunFolder(folder).write(OBSERVED, replace(observed, targets=nodes).as_data())
 
 
-def test_of_several_that_were_hit_each_has_to_fall_silent(tmp_path: Path) -> None:
-    """And the promise says nothing of them."""
+def test_every_target_must_fall_silent(tmp_path: Path) -> None:
+    """The recovery target does not apply to them."""
     folder, observed = recorded_today(tmp_path)
     hit_at_once(folder, observed, "ctl1", "ctl3")
     first = judged(folder).verdicts[0]
-    assert (first.truth, first.because) == (None, "ctl3 went on speaking after the fault")
+    assert (first.truth, first.because) == (None, "ctl3 kept sending samples after the fault")
     falls_silent(folder, "ctl3", read_run(folder).timeline.injected_s)
     result = judged(folder)
     found = truths(result)
     assert result.target == "ctl1, ctl3"
     assert found["ctl1, ctl3 were hit, each of which was a controller"] is True
     assert found[f"{SQL_NEW} is served again by itself"] is True
-    assert found["no write is served before the fault is taken away"] is False   # one of three was enough
+    assert found["no write is served before the undo"] is False   # one of three was enough
     assert found["never two owners of 192.168.42.101"] is True
 
 
 @pytest.mark.parametrize(("then", "was"), [
     ("database-writer", "was the database writer"), ("queue-leader", "led the drill's queue")])
-def test_a_target_of_before_is_known_by_its_name_of_then(then: str, was: str, tmp_path: Path) -> None:
+def test_old_target_names_are_understood(then: str, was: str, tmp_path: Path) -> None:
     folder, _ = recorded_today(tmp_path)
     put_into(folder, SPEC, lambda spec: spec["drill"]["fault"].update(target=then))   # type: ignore[index]
     assert truths(judged(folder))[f"ctl1 {was} and was hit"] is True
 
 
-def test_others_that_a_run_of_before_hit_beside_the_first_are_lost_too(tmp_path: Path) -> None:
+def test_old_simultaneous_targets_count_as_lost(tmp_path: Path) -> None:
     folder, _ = recorded_today(tmp_path)
     put_into(folder, SPEC, lambda spec: spec["drill"].update(   # type: ignore[attr-defined]
         beside={**spec["drill"]["fault"], "target": "others"}))   # type: ignore[index]
     assert truths(judged(folder))[f"{SQL_NEW} is served again by itself"] is True
 
 
-def test_a_machine_that_pacemaker_turns_on_again_may_speak_before_the_undo(tmp_path: Path) -> None:
+def test_a_fenced_machine_may_be_back_before_the_undo(tmp_path: Path) -> None:
     folder, _ = recorded_today(tmp_path)
     back_s = read_run(folder).timeline.injected_s + 8.0
     with (folder / "samples.jsonl").open("a") as samples:
@@ -228,7 +228,7 @@ def test_a_machine_that_pacemaker_turns_on_again_may_speak_before_the_undo(tmp_p
     assert judged(folder).verdicts[0].truth is True
 
 
-def test_a_fault_that_goes_from_node_to_node_explains_as_much_on_each(tmp_path: Path) -> None:
+def test_a_rolling_fault_explains_changes_on_each_node(tmp_path: Path) -> None:
     """The writer changes more often than one fault explains, and less often than three."""
     folder, _ = recorded_today(tmp_path)
     events = [json.loads(line) for line in (folder / "history.jsonl").read_text().splitlines()]
@@ -243,7 +243,7 @@ def test_a_fault_that_goes_from_node_to_node_explains_as_much_on_each(tmp_path: 
     assert truths(judged(folder))[question] is True
 
 
-def test_a_run_of_before_is_judged_by_what_it_has_and_the_rest_is_unknown(tmp_path: Path) -> None:
+def test_missing_data_of_an_old_run_is_unknown(tmp_path: Path) -> None:
     result = judged(deliveries_put_back(tmp_path))
     found = {verdict.question: verdict for verdict in result.verdicts}
     for question in (KEEPS, LEFT, BROKE):
@@ -255,7 +255,7 @@ def test_a_run_of_before_is_judged_by_what_it_has_and_the_rest_is_unknown(tmp_pa
     assert [row.lost for row in result.rows if row.path == SQL_NEW] == [None]
 
 
-def test_views_of_before_are_judged_where_it_is_known_how_far_they_may_be_apart(tmp_path: Path) -> None:
+def test_old_views_need_the_eviction_time(tmp_path: Path) -> None:
     """That follows from the timers: nothing does where they are not those that are derived now."""
     folder, run = deliveries_put_back(tmp_path), read_run(KEPT)
     with (folder / "samples.jsonl").open("a") as samples:
@@ -269,7 +269,7 @@ def test_views_of_before_are_judged_where_it_is_known_how_far_they_may_be_apart(
     assert truths(judged(folder))[question] is True
 
 
-def test_a_no_that_cannot_be_judged_again_stays_one(tmp_path: Path) -> None:
+def test_a_stored_failure_stays_a_failure(tmp_path: Path) -> None:
     folder = deliveries_put_back(tmp_path)
     asked_then = Verdict("within 1s the cluster is whole", False, "it was not")
 
@@ -283,37 +283,37 @@ def test_a_no_that_cannot_be_judged_again_stays_one(tmp_path: Path) -> None:
     put_into(folder, VERDICT, change)
     result = judged(folder)
     found = {verdict.question: verdict for verdict in result.verdicts}
-    assert (found[KEEPS].truth, found[KEEPS].because) == (False, "as it was judged then: 3 lost")
+    assert (found[KEEPS].truth, found[KEEPS].because) == (False, "from the stored verdict: 3 lost")
     assert found[asked_then.question].truth is False
     assert (found["it was sunny"].truth, found["it was sunny"].because) == (None, NOT_KEPT)
     assert result.verdict.truth is False
 
 
-def test_a_fault_that_was_not_shown_then_is_not_shown_now(tmp_path: Path) -> None:
+def test_an_unconfirmed_fault_stays_unconfirmed(tmp_path: Path) -> None:
     folder = deliveries_put_back(tmp_path)
     put_into(folder, VERDICT, lambda data: data["verdicts"][0].update(   # type: ignore[index]
-        truth="unknown", because="its driver says that it is on"))
+        truth="unknown", because="the lab reports that it is on"))
     first, recovery, *_ = judged(folder).verdicts
-    assert (first.truth, first.because) == (None, "its driver says that it is on")
+    assert (first.truth, first.because) == (None, "the lab reports that it is on")
     assert recovery.truth is None
 
 
 @pytest.mark.parametrize("name", [SPEC, "history.jsonl", "samples.jsonl"])
-def test_what_cannot_be_judged_says_why(name: str, tmp_path: Path) -> None:
+def test_an_unusable_folder_says_why(name: str, tmp_path: Path) -> None:
     folder, _ = recorded_today(tmp_path)
     (folder / name).unlink()
     with pytest.raises(DrillError, match=f"{name} is missing"):
         judged(folder)
 
 
-def test_a_drill_that_does_what_nobody_knows_any_more_cannot_be_judged(tmp_path: Path) -> None:
+def test_an_unknown_fault_cannot_be_evaluated(tmp_path: Path) -> None:
     folder, _ = recorded_today(tmp_path)
     put_into(folder, SPEC, lambda spec: spec["drill"]["fault"].update(inject="unplug"))   # type: ignore[index]
     with pytest.raises(DrillError, match="'unplug' is not a valid Act"):
         judged(folder)
 
 
-def test_nodes_that_have_the_same_are_written_down_once(tmp_path: Path) -> None:
+def test_equal_nodes_share_an_entry(tmp_path: Path) -> None:
     folder, _ = recorded_today(tmp_path)
     data = json.loads((folder / OBSERVED).read_text())
     assert [item["nodes"] for item in data["rows"]] == [list(NODES)]

@@ -111,7 +111,7 @@ def test_an_interrupted_suite_stops_gracefully_with_one_summary(plane: ControlPl
         print(err)   # shown if this test fails
     assert process.returncode == 130, err
     assert all(machine.has_link("management") for machine in machines)
-    assert "watching for 10 s what clients notice" in err
+    assert "watching the clients for 10 s" in err
     told = json.loads(out)
     assert (told["asked"], told["done"], told["interrupted"]) == (2, 1, True)
     (first,) = told["attempts"]

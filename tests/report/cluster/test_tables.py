@@ -69,11 +69,11 @@ def test_a_drill_ends_with_a_table_and_the_folder() -> None:
         "power-off-vip-holder", "ctl1", 5.0, verdict, (Verdict("SQL recovers", False, "gap 7 s"),),
         (row("SQL", 7.0, 2, False), row("TCP", 0.8, None, True), row("AMQP", float("inf"), 0, None)),
         Path("runs/1")))
-    assert lines[0] == "power-off-vip-holder on ctl1; the promise: within 5.00 s"
+    assert lines[0] == "power-off-vip-holder on ctl1; recovery target: 5.00 s"
     assert lines[2:5] == ["SQL 7.00 s no gap none 7 1 0 290 2 broken",
                           "TCP 0.80 s no gap none 7 1 0 - - kept",
                           "AMQP no end seen no gap none 7 1 0 290 0 unknown"]
-    assert lines[5:] == ["broken: SQL recovers: gap 7 s", "verdict: broken", "everything about it: runs/1"]
+    assert lines[5:] == ["broken: SQL recovers: gap 7 s", "verdict: broken", "run folder: runs/1"]
 
 
 def test_a_prediction_stands_beside_its_gap_and_what_does_not_fit_below() -> None:
@@ -89,7 +89,7 @@ def test_a_prediction_stands_beside_its_gap_and_what_does_not_fit_below() -> Non
                                                                  "Keystone 0.80 s up to 2.80 s"]
     assert lines[4].startswith("TCP none - no gap none")
     assert lines[5:] == ["warning: SQL: slower than predicted", "a gap of 4 s", "hint: look for a wait",
-                         "verdict: kept", "everything about it: runs/1"]
+                         "verdict: kept", "run folder: runs/1"]
 
 
 def test_full_redundancy_stands_beside_the_first_success() -> None:

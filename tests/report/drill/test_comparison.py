@@ -52,7 +52,7 @@ def endless(view: RunView) -> RunView:
     return replace(view, paths=(replace(first, row=row), *others))
 
 
-def test_a_gap_without_an_end_is_the_worst_and_null_for_programs(views: tuple[RunView, RunView]) -> None:
+def test_a_gap_without_an_end_is_the_worst_and_null_in_json(views: tuple[RunView, RunView]) -> None:
     comparison = compare([endless(views[0]), views[1]])
     summary = comparison.groups[0].paths[0]
     assert summary.worst_s == math.inf
@@ -69,13 +69,13 @@ def test_it_fits_on_a_screen(views: tuple[RunView, RunView]) -> None:
     console = Console(file=out, markup=False, highlight=False, width=140, color_system=None)
     show_comparison(console, compare(views))
     lines = [" ".join(line.split()) for line in out.getvalue().splitlines()]
-    assert lines[0] == "power-off-vip-holder 2 runs; the promise: kept 1, broken 1, unknown 0"
+    assert lines[0] == "power-off-vip-holder 2 runs: kept 1, broken 1, unknown 0"
     assert "20261126T231159Z ctl1 broken 2.65 s 5.41 s 2.85 s 0.60 s 0.76 s 1.40 s" in lines
     assert any(line.startswith("broken: 20261126T231159Z: AMQP publish recovers") for line in lines)
     assert "SQL, standing connection 2.91 s 3.17 s 3.17 s 2 0 0" in lines
     shows = " ".join(lines[-2:])
-    assert "1 good of 2 runs shows with 95 % confidence that at least 2.5 % of such failures go well" in shows
-    assert shows.endswith("takes 29956 good ones in a row. Flake rate 50 %.")
+    assert "1 of 2 runs passed, which shows a success rate of at least 2.5 % (95 % confidence)" in shows
+    assert shows.endswith("takes 29956 passes in a row. Flake rate 50 %.")
 
 
 def test_the_percentile_is_a_figure_that_was_measured() -> None:

@@ -11,7 +11,7 @@ from fournines.report.drill.run_view import run_view
 from report.recorded_runs import BROKEN, KEPT
 
 
-def test_what_was_noticed_is_a_case_that_passed_and_says_it() -> None:
+def test_a_warning_is_a_passed_case_with_its_text() -> None:
     kept = run_view(read_run(KEPT))
     slow = Finding(Severity.WARNING, "slower than predicted", "look for a wait", "9 s", "AMQP publish")
     (suite,) = Xml.fromstring(junit([replace(kept, findings=(slow,))]))  # noqa: S314 - made here

@@ -1,4 +1,4 @@
-"""The page itself: whole in one file, and opened by a real browser."""
+"""The HTML report: self-contained, and opened in a real browser."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ def pages() -> Iterator[tuple[str, str]]:
 
 
 @pytest.mark.parametrize("text", [pytest.param(text, id=name) for name, text in pages()])
-def test_the_markup_is_whole_and_readable_by_machines(text: str) -> None:
+def test_the_markup_is_well_formed_and_accessible(text: str) -> None:
     outline = Outline(text)
     assert (outline.wrong, outline.open) == ([], [])
     assert outline.headings[0] == 1
@@ -104,7 +104,7 @@ def test_nothing_is_fetched_and_nothing_is_run(text: str) -> None:
 
 
 def test_it_says_the_verdict_first_and_everything_in_words(page: str) -> None:
-    for said in ("The promise was kept.", "3.35 s", "Of 1220 acknowledged writes, none was lost.",
+    for said in ("The recovery target was met.", "3.35 s", "Of 1220 acknowledged writes, none was lost.",
                  "whole again 20.9 s after the undo", "52.6 minutes a year", "as predicted",
                  "ctl2: seen to hold it from 0.6 s after the fault", "database crash",
                  "Unflushed disk writes survive the power loss", "seen to within 0.10 s"):
@@ -114,23 +114,23 @@ def test_it_says_the_verdict_first_and_everything_in_words(page: str) -> None:
         assert escape(timer.because) in page
 
 
-def test_a_broken_promise_is_said_with_its_reason() -> None:
+def test_a_missed_target_shows_its_reason() -> None:
     run = read_run(BROKEN)
     text = run_page(run, run_view(run))
-    assert "The promise was broken." in text
+    assert "The recovery target was missed, or a check failed." in text
     assert "AMQP publish recovers within 5 s: a gap of at least 5.20 s and at most 5.41 s." in text
 
 
-def test_what_was_noticed_is_told_with_its_evidence(page: str) -> None:
+def test_warnings_show_their_evidence(page: str) -> None:
     run = kept_run()
     slow = Finding(Severity.WARNING, "slower than predicted", "look for a wait", "9 s", "AMQP publish")
     text = run_page(run, run_view(replace(run, result=replace(run.result, findings=(slow,)))))
     assert "<b>AMQP publish: slower than predicted</b>: 9 s. What to do: look for a wait." in text
-    assert "The promise was kept." in text
+    assert "The recovery target was met." in text
     assert "slower than predicted" not in page
 
 
-def test_a_gap_that_began_late_is_told_of(page: str) -> None:
+def test_a_late_gap_is_explained(page: str) -> None:
     run = kept_run()
     late = replace(run.result.rows[0], gap_upper_s=0.5, first_success_s=11.5)
     result = replace(run.result, rows=(late, *run.result.rows[1:]))
@@ -139,7 +139,7 @@ def test_a_gap_that_began_late_is_told_of(page: str) -> None:
     assert "began later than the fault" not in page
 
 
-def test_what_pacemaker_did_is_told_where_it_runs(page: str) -> None:
+def test_pacemaker_steps_are_shown(page: str) -> None:
     run = fenced_run()
     text = run_page(run, run_view(run))
     assert "What the cluster did meanwhile" in text
@@ -156,7 +156,7 @@ def test_every_fault_is_on_the_page(page: str) -> None:
             "kill haproxy.service on ctl2.") in text
     assert "<li>power off on another node: there is none.</li>" in text
     assert text.count('<th role="rowheader" scope="row">power off</th>') == 3
-    assert "With kernels of their own, on one computer: ctl1, ctl2, ctl3." in text
+    assert "With kernels of their own, on one host: ctl1, ctl2, ctl3." in text
     assert "DRBD and a watchdog are not there" not in text
     assert "This run broke one thing once: power off on ctl1." in " ".join(page.split())
 
@@ -165,11 +165,11 @@ def test_unknown_is_said_to_be_unknown() -> None:
     run = kept_run()
     view = replace(run_view(run), verdict=Verdict("x", None, "nobody looked"))
     text = run_page(run, view)
-    assert "Whether the promise was kept is not known." in text
-    assert "The promise was kept." not in text
+    assert "It is unknown whether the recovery target was met." in text
+    assert "The recovery target was met." not in text
 
 
-def test_what_was_recorded_is_never_taken_for_markup() -> None:
+def test_recorded_text_is_escaped() -> None:
     run = kept_run()
     evil = '<script>alert("x")</script>'
     view = run_view(run)
@@ -238,7 +238,7 @@ FRAMES = """\
 
 @pytest.mark.tool("chromium", "chromium")
 @pytest.mark.parametrize("width", [390, 1280])
-def test_a_browser_shows_every_page_whole(tool: str, tmp_path: Path, width: int) -> None:
+def test_a_browser_renders_every_page_completely(tool: str, tmp_path: Path, width: int) -> None:
     """No complaint on the console, no request, nothing wider than the screen, every row of every table is in
     what it built. In frames of one window: a browser takes longer to start than to show them all."""
     texts = list(pages())
@@ -259,7 +259,7 @@ def test_a_browser_shows_every_page_whole(tool: str, tmp_path: Path, width: int)
 
 
 @pytest.mark.tool("chromium", "chromium")
-def test_the_browser_would_have_told(tool: str, tmp_path: Path) -> None:
+def test_the_browser_check_can_fail(tool: str, tmp_path: Path) -> None:
     """The check above can fail: a page that asks for something and has a faulty script is found out."""
     path = tmp_path / "bad.html"
     path.write_text('<script>nothing.at.all()</script><img src="http://192.0.2.1/picture.png">'

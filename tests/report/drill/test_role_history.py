@@ -1,4 +1,4 @@
-"""Who held each VIP and the writer's role, as the report shows it."""
+"""The holders of each VIP and the database writer in the report."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from report.recorded_runs import kept_run
 
 
 def written_by(before: str, after: str) -> Recorded:
-    """The recorded run, which is of before inserts said who took them."""
+    """The recorded run, whose inserts did not name their server yet."""
     run = kept_run()
     zero_s = run.timeline.injected_s
     operations = tuple(replace(item, result=before if (item.done_s or 0.0) < zero_s + 1 else after)
@@ -24,7 +24,7 @@ def written_by(before: str, after: str) -> Recorded:
     return replace(run, history=replace(run.history, operations=operations))
 
 
-def test_the_writer_is_who_acknowledged_inserts_and_nobody_during_a_gap() -> None:
+def test_the_writer_follows_acknowledged_inserts() -> None:
     *_, writer = seats(written_by("ctl1", "ctl3"))
     assert writer.name == WRITER
     first, second, third = writer.held
@@ -45,4 +45,4 @@ def test_the_page_has_each_vip_and_the_writer() -> None:
     run = replace(run, elsewhere={"192.168.42.102": run.samples})
     assert [seat.name for seat in seats(run)] == ["192.168.42.101", "192.168.42.102", WRITER]
     page = run_page(run, run_view(run))
-    assert all(f"<h3>Who held {escape(seat.name)}</h3>" in page for seat in seats(run))
+    assert all(f"<h3>Holder of {escape(seat.name)}</h3>" in page for seat in seats(run))

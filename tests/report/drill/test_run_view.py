@@ -48,7 +48,7 @@ def test_the_longest_gap_may_be_that_on_return(view: RunView) -> None:
     assert view.worst.longest == pytest.approx((2.0, 3.352), abs=0.001)
 
 
-def test_all_gaps_of_a_path_cost(view: RunView) -> None:
+def test_the_cost_sums_all_gaps(view: RunView) -> None:
     path = view.paths[0]
     assert [gap.on_return for gap in path.gaps] == [False, True]
     assert path.cost.upper_s == pytest.approx(path.row.gap_upper_s + path.row.return_upper_s, abs=0.001)
@@ -75,7 +75,7 @@ def test_timers_of_another_derivation_are_values_only() -> None:
     assert all(path.prediction is None for path in view.paths)
 
 
-def test_what_was_not_tested_is_everything_else(view: RunView) -> None:
+def test_untested_failures_are_listed(view: RunView) -> None:
     faults = [item.fault for item in view.untested.not_injected]
     assert "node power loss" not in faults
     assert {"silent drop", "database crash", "API hang"} <= set(faults)
@@ -83,7 +83,7 @@ def test_what_was_not_tested_is_everything_else(view: RunView) -> None:
     assert view.untested.unwatched == ("image data",)
 
 
-def test_of_several_faults_each_is_told_and_none_was_not_tested() -> None:
+def test_every_fault_is_listed_as_tested() -> None:
     view = run_view(run_of_all())
     assert [(deed.what, deed.target) for deed in view.deeds] == [
         ("power off", "ctl2"), ("power off", "ctl3"), ("power off", "ctl1"), ("kill haproxy.service", "ctl2")]
@@ -94,14 +94,14 @@ def test_of_several_faults_each_is_told_and_none_was_not_tested() -> None:
     assert view.as_data()["deeds"][0]["target"] == "ctl2"   # type: ignore[index]
 
 
-def test_a_cluster_that_was_not_seen_whole_has_no_such_moment() -> None:
+def test_an_unrecovered_cluster_has_no_recovery_time() -> None:
     run = kept_run()
-    verdicts = tuple(replace(item, truth=None) if item.question == "the cluster becomes whole again" else item
+    verdicts = tuple(replace(item, truth=None) if item.question.endswith("healthy again") else item
                      for item in run.result.verdicts)
     assert run_view(replace(run, result=replace(run.result, verdicts=verdicts))).moments.whole_s is None
 
 
-def test_it_is_plain_data_for_programs(view: RunView) -> None:
+def test_it_converts_to_json(view: RunView) -> None:
     data = json.loads(json.dumps(view.as_data(), allow_nan=False))
     assert data["verdict"]["truth"] == "true"
     assert data["paths"][0]["row"]["truth"] == "true"
@@ -109,7 +109,7 @@ def test_it_is_plain_data_for_programs(view: RunView) -> None:
     assert data["paths"][0]["prediction"]["agreement"] == "as predicted"
 
 
-def test_a_gap_without_an_end_is_null_for_programs() -> None:
+def test_a_gap_without_an_end_is_null_in_json() -> None:
     run = kept_run()
     dead = replace(run.history, operations=tuple(
         item for item in run.history.operations if item.intended_s < run.timeline.injected_s + 1.0))
@@ -132,7 +132,7 @@ def test_an_upload_may_take_as_long_as_its_three_requests() -> None:
     assert "it is three requests" not in run_page(run, run_view(run))
 
 
-def test_a_broken_promise_names_the_path() -> None:
+def test_a_missed_target_names_the_path() -> None:
     view = run_view(read_run(BROKEN))
     assert view.verdict.truth is False
     assert [path.row.path for path in view.paths if path.row.truth is False] == ["AMQP publish"]
@@ -153,7 +153,7 @@ def test_the_year_has_52_minutes_and_a_half() -> None:
     (share(Cost(0.0, ALLOWED_S / 400)), "0.25 %"), (share(Cost(1.0, math.inf)), "not known"),
     (times(Cost(1.0, math.inf)), "not known"), (times(Cost(0.0, 0.0)), "no limit seen"),
     (moment(-0.04), "0.0 s before the fault"), (moment(0.62), "0.6 s after the fault")])
-def test_how_it_is_said(said: str, expected: str) -> None:
+def test_values_are_formatted(said: str, expected: str) -> None:
     assert said == expected
 
 
@@ -177,6 +177,6 @@ def test_a_note_of_the_folder_reaches_the_report() -> None:
     assert run_view(replace(read_run(KEPT), notes=("mind this",))).notes == ("mind this",)
 
 
-def test_verdicts_are_those_of_the_run_and_not_made_anew(view: RunView) -> None:
+def test_stored_verdicts_are_not_recomputed(view: RunView) -> None:
     assert view.verdicts == read_run(KEPT).result.verdicts
     assert Verdict("never two owners of 192.168.42.101", True, "seen to within 0.10 s") in view.verdicts

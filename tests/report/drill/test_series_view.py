@@ -58,7 +58,7 @@ def test_a_drill_that_ran_twice_has_its_figures() -> None:
     assert OVERLOADED not in " ".join(lines)
 
 
-def test_pages_and_programs_are_told_of_an_overloaded_computer() -> None:
+def test_html_and_json_report_a_saturated_host() -> None:
     busy, plain = overloaded_run(), read_run(BROKEN)
     view = view_of(plain, busy)
     assert [item.as_data()["overloaded"] for item in view.attempts] == [False, True]

@@ -35,15 +35,15 @@ def test_the_axis_is_linear_and_has_a_few_round_ticks() -> None:
 
 def test_events_stand_where_they_happened(pictures: Chart) -> None:
     assert [event.text for event in pictures.events] == [
-        "0.0 s: power off, ctl1", "20.0 s: power on, ctl1", "41.1 s: the cluster is whole again"]
+        "0.0 s: power off, ctl1", "20.0 s: power on, ctl1", "41.1 s: the cluster is healthy again"]
     assert pictures.events[0].at == pytest.approx(100 * 10.0 / 51.1, abs=0.2)
     assert pictures.events[-1].at == 100.0
 
 
-def test_the_cluster_is_whole_when_that_was_seen_and_not_when_the_clients_stopped() -> None:
+def test_recovery_is_marked_when_it_was_observed() -> None:
     run = run_of_all()
     run = replace(run, result=replace(run.result, redundancy=Redundancy(0.0, 38.0, 3.0)))
-    assert chart(run, run_view(run)).events[-1].text == "38.0 s: the cluster is whole again"
+    assert chart(run, run_view(run)).events[-1].text == "38.0 s: the cluster is healthy again"
 
 
 def test_every_fault_has_its_mark_and_its_window() -> None:
@@ -54,7 +54,7 @@ def test_every_fault_has_its_mark_and_its_window() -> None:
         "0.0 s: power off, ctl2; 0.2 s: power off, ctl3; 0.4 s: power off, ctl1",
         "20.0 s: power on, ctl1; 20.0 s: power on, ctl2; 20.0 s: power on, ctl3",
         "30.0 s: kill haproxy.service, ctl2", "35.0 s: start haproxy.service, ctl2",
-        "41.1 s: the cluster is whole again"]
+        "41.1 s: the cluster is healthy again"]
     svg = drawn.holders[ADDRESS][0].svg
     shapes = re.findall(r'class="(fault|healing)" x="([\d.]+)"[^>]* width="([\d.]+)"', svg)
     assert [kind for kind, _, _ in shapes] == ["fault", "healing", "fault", "healing"]
@@ -62,10 +62,10 @@ def test_every_fault_has_its_mark_and_its_window() -> None:
         assert float(x) + float(width) == pytest.approx(float(later), abs=0.2)
 
 
-def test_a_cluster_that_stays_broken_is_not_called_whole(run: Recorded) -> None:
+def test_an_unrecovered_cluster_is_not_marked_healthy(run: Recorded) -> None:
     view = run_view(run)
     broken = replace(view, moments=replace(view.moments, whole_s=None))
-    assert chart(run, broken).events[-1].text.endswith("was not seen to be whole again")
+    assert chart(run, broken).events[-1].text.endswith("did not become healthy")
 
 
 def test_every_request_is_a_bar_of_its_kind(run: Recorded, pictures: Chart) -> None:
@@ -88,15 +88,15 @@ def test_bars_are_as_high_as_the_latency(pictures: Chart) -> None:
     assert levels["10 s"] == TOP
 
 
-def test_who_held_the_address_is_drawn_and_said(pictures: Chart) -> None:
+def test_vip_holders_are_drawn_and_described(pictures: Chart) -> None:
     assert [panel.name for panel in pictures.holders[ADDRESS]] == ["ctl1", "ctl2", "ctl3"]
     assert ['class="held"' in panel.svg for panel in pictures.holders[ADDRESS]] == [True, True, False]
-    assert "it did not say whether it holds 192.168.42.101 from" in pictures.holders[ADDRESS][0].words
+    assert "it sent no samples of 192.168.42.101 from" in pictures.holders[ADDRESS][0].words
     assert pictures.holders[ADDRESS][2].words == "ctl3 was never seen to hold 192.168.42.101"
 
 
-def test_a_node_that_was_never_heard_is_drawn_as_unseen(run: Recorded) -> None:
+def test_a_node_without_samples_is_drawn_as_unseen(run: Recorded) -> None:
     deaf = replace(run, samples={"ctl1": run.samples["ctl1"]})
     panel = chart(deaf, run_view(deaf)).holders[ADDRESS][1]
     assert 'class="unseen"' in panel.svg
-    assert "it did not say whether it holds" in panel.words
+    assert "it sent no samples of" in panel.words

@@ -15,7 +15,7 @@ from fournines.report.drill.untested import (
 PAGE = Path(__file__).parents[3] / "docs" / "explanation" / "what-the-lab-shows.md"
 
 
-def test_what_a_lab_cannot_show_is_what_the_documentation_says() -> None:
+def test_the_lab_limits_match_the_documentation() -> None:
     """Every point of the page's list is in the report, and the report has no other."""
     _, _, after = PAGE.read_text(encoding="utf-8").partition("**Not shown by containers**")
     containers, _, own = after.partition("**A machine with its own kernel**")
@@ -32,7 +32,7 @@ def named(machines: Mapping[str, str] | None) -> list[str]:
     return [name for limit in limits(machines) for name, _ in limit.points]
 
 
-def test_what_could_not_be_shown_is_that_of_the_place() -> None:
+def test_the_limits_depend_on_the_environment() -> None:
     module = "Kernel modules that the host lacks"
     assert {module, "Clocks are shared", "Switches"} < set(named({"ctl1": "nspawn"}))
     assert named({"ctl1": "uml"}) == [*(name for name, _ in OWN_KERNELS_CANNOT_SHOW), "Switches"]
@@ -45,6 +45,6 @@ def test_what_could_not_be_shown_is_that_of_the_place() -> None:
     assert own.of.endswith(": ctl2, ctl3.")
 
 
-def test_the_words_for_machines_are_those_of_the_lab() -> None:
+def test_driver_names_match_the_lab() -> None:
     for driver in Driver:
         assert len(limits({"ctl1": driver.value})) == 2

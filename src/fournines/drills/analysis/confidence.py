@@ -1,8 +1,7 @@
-"""What a number of good runs shows: the exact binomial bound (Clopper and Pearson, 1934). Pure.
+"""The exact binomial confidence bound for a number of passed runs (Clopper and Pearson, 1934).
 
-Twenty good runs of twenty do not show that a failure always goes well. They show, with 95 % confidence, that
-it does so in at least 86 % of all cases: were it in fewer, twenty in a row would be a luck that one has less
-than once in twenty times.
+Twenty passes in twenty runs show a success rate of at least 86% with 95% confidence. At a lower rate, twenty
+in a row would happen less than one time in twenty.
 """
 
 from __future__ import annotations
@@ -10,12 +9,14 @@ from __future__ import annotations
 import math
 
 CONFIDENCE = 0.95
-_STEPS = 60   # halvings: far below what a double can tell apart
+_STEPS = 60   # bisection steps, beyond a double's precision
 
 
 def at_least(good: int, of: int, confidence: float = CONFIDENCE) -> float:
-    """The share of cases that go well at least, one-sided, after ``good`` of ``of`` runs did; 0 where none
-    did. Raises ValueError where the counts cannot be."""
+    """The one-sided lower bound of the success rate after ``good`` passes in ``of`` runs.
+
+    Raises ValueError for impossible counts.
+    """
     if not 0 <= good <= of:
         raise ValueError(f"{good} good runs of {of}")
     if not good:
@@ -31,13 +32,15 @@ def at_least(good: int, of: int, confidence: float = CONFIDENCE) -> float:
 
 
 def runs_to_show(share: float, confidence: float = CONFIDENCE) -> int:
-    """How many runs in a row have to go well to show this share. For small failure rates it is the rule of
-    three: 3 divided by the rate."""
+    """The number of consecutive passes that shows this success rate.
+
+    It is about 3 divided by a small failure rate.
+    """
     return math.ceil(math.log(1 - confidence) / math.log(share))
 
 
 def _chance_of(good: int, of: int, share: float) -> float:
-    """That at least ``good`` of ``of`` runs go well where each does with probability ``share``."""
+    """The probability of at least ``good`` passes in ``of`` runs, at the success rate ``share``."""
     if share <= 0.0 or share >= 1.0:
         return float(share >= 1.0)
     return math.fsum(math.exp(math.lgamma(of + 1) - math.lgamma(count + 1) - math.lgamma(of - count + 1)

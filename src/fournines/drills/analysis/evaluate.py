@@ -1,4 +1,4 @@
-"""Judge: from everything that was recorded to verdicts and the table. Pure."""
+"""Computes the verdicts and the result table from a run's evidence."""
 
 from __future__ import annotations
 
@@ -48,16 +48,16 @@ from fournines.drills.model.verdict import Verdict
 from fournines.drills.observe.leftovers import calm, left_as_found, nothing_broke
 from fournines.findings import Finding
 
-NOT_KEPT = "the run has no record of what this rests on"
-WHOLE_AGAIN = "the cluster becomes whole again"
+NOT_KEPT = "the run did not record the data for this check"
+WHOLE_AGAIN = "the cluster becomes healthy again"
 INSERTS = (SQL_STANDING, SQL_NEW)
 WRITING = (*INSERTS, AMQP)
-POOLED = (SQL_STANDING,)   # paths whose clients keep connections for later
-SILENT_AFTER_S = 2.0   # what may still arrive of a machine that is off
+POOLED = (SQL_STANDING,)   # paths with a connection pool
+SILENT_AFTER_S = 2.0   # samples from a machine that lost power may arrive this late
 
 
 def took_effect(evidence: Evidence) -> Verdict:
-    """Whether the fault hit machines that served, just before, and then were what the fault makes of them."""
+    """Whether the targets had their role just before the fault, and then showed its effect."""
     question = f"{evidence.target} were hit, each of which {evidence.role}" if len(evidence.targets) > 1 \
         else f"{evidence.target} {evidence.role} and was hit"
     served = evidence.served or _held_it(evidence)
@@ -66,16 +66,16 @@ def took_effect(evidence: Evidence) -> Verdict:
             return Verdict(question, None, sight.because)
     until_s = evidence.timeline.healed_s if evidence.silent_until_s is None else evidence.silent_until_s
     silent = Window(evidence.timeline.injected_s + SILENT_AFTER_S, until_s)
-    if not evidence.silences or silent.end_s <= silent.start_s:   # it may speak again before that shows
+    if not evidence.silences or silent.end_s <= silent.start_s:   # it may be back before that could show
         return Verdict(question, True, f"{served.because}; then {evidence.effect.because}")
     if loud := [node for node in evidence.targets
                 if any(sample.lo_s in silent for sample in evidence.samples.get(node, ()))]:
-        return Verdict(question, None, f"{', '.join(loud)} went on speaking after the fault")
+        return Verdict(question, None, f"{', '.join(loud)} kept sending samples after the fault")
     return Verdict(question, True, f"{served.because}, fell silent, and {evidence.effect.because}")
 
 
 def _held_it(evidence: Evidence) -> Sight:
-    """As the node itself saw it, many times a second."""
+    """Whether the target's own samples show the VIP just before the fault."""
     (target,) = evidence.targets   # an address has one holder
     before = [sample for sample in evidence.samples.get(target, ())
               if sample.hi_s < evidence.timeline.injected_s]
@@ -87,9 +87,11 @@ def _held_it(evidence: Evidence) -> Sight:
 
 def judge(evidence: Evidence, *, recover_within_s: float, slow_s: float,
           foreseen: Mapping[str, Foreseen]) -> tuple[list[Verdict], list[Row], list[Finding]]:
-    """Every verdict, a row per path, and the paths that were slower than ``foreseen``. Where the fault cannot
-    be shown to have taken effect, a recovery that was measured proves nothing and is unknown; a lost write is
-    lost all the same."""
+    """All verdicts, one row per path, and warnings for paths that were slower than predicted.
+
+    If the fault's effect is not confirmed, the recovery verdicts are unknown. A lost write is still a
+    failure.
+    """
     effect = took_effect(evidence)
     store_of = _stores(evidence)
     verdicts, rows, findings = [effect], [], []
@@ -101,7 +103,7 @@ def judge(evidence: Evidence, *, recover_within_s: float, slow_s: float,
         if bounds is not None:
             found = replace(found, predicted_lower_s=bounds.lower_s, predicted_upper_s=bounds.upper_s)
         if effect.truth is not True:
-            recovery = replace(recovery, truth=None, because=f"not shown: {effect.because}")
+            recovery = replace(recovery, truth=None, because=f"the fault is not confirmed: {effect.because}")
         elif bounds is not None:
             recovery = if_possible(recovery, found, bounds, slow_s)
             findings.append(too_slow(found, bounds, slow_s))
@@ -122,7 +124,7 @@ def judge(evidence: Evidence, *, recover_within_s: float, slow_s: float,
     verdicts += filter(None, [in_order(evidence.actions, evidence.orders)])
     if evidence.blocks:
         verdicts += [_held_back(evidence),
-                     Verdict("verify says what is wrong meanwhile", bool(evidence.said_meanwhile),
+                     Verdict("verify reports the fault", bool(evidence.said_meanwhile),
                              next(iter(evidence.said_meanwhile), "it found nothing"))]
     verdicts.append(Verdict(WHOLE_AGAIN, evidence.whole_again, evidence.convergence))
     return verdicts, rows, [finding for finding in findings if finding is not None]
@@ -130,7 +132,7 @@ def judge(evidence: Evidence, *, recover_within_s: float, slow_s: float,
 
 def _recovery(evidence: Evidence, path: str, writes: Writes | None, recover_within_s: float,
               slow_s: float) -> tuple[Verdict, Row]:
-    """How long the path was away, against the promise."""
+    """The path's gaps, compared with the recovery target."""
     blocked_until_s = evidence.timeline.healed_s if evidence.blocks else -math.inf
     operations = evidence.history.of(path)
     measured = measure(operations, evidence.timeline, in_time_s(path, slow_s))
@@ -143,24 +145,24 @@ def _recovery(evidence: Evidence, path: str, writes: Writes | None, recover_with
 
 
 def _lost(evidence: Evidence, path: str, writes: Writes | None) -> int | None:
-    """How many acknowledged writes; None where some may be there that nobody has read."""
+    """The number of lost acknowledged writes. None if not everything was read back."""
     if writes is None or not writes.read or (path == AMQP and not _drained(evidence)):
         return None
     return len(writes.lost)
 
 
 def _drained(evidence: Evidence) -> bool:
-    """Whether the consumer was seen to get everything that was in the queue."""
+    """Whether the consumer received everything in the queue."""
     return evidence.finished and evidence.history.drained.get(AMQP, False)
 
 
 def _if_kept(evidence: Evidence, verdict: Verdict) -> Verdict:
-    """Unknown where the run does not have what it rests on."""
+    """Unknown if the run did not record the necessary data."""
     return verdict if evidence.complete else replace(verdict, truth=None, because=NOT_KEPT, evidence=())
 
 
 def _owners(evidence: Evidence) -> list[Verdict]:
-    """Of the clients' address, of each other VIP and each volume that anybody was seen to hold."""
+    """Checks the service VIP, and every other VIP and volume that a node held."""
     window = Window(evidence.timeline.began_s, evidence.timeline.ended_s)
     faulty = Window(evidence.timeline.injected_s, evidence.timeline.ended_s)
     excused = dict.fromkeys({*evidence.targets, *evidence.others}, faulty) if evidence.silences else {}
@@ -172,8 +174,11 @@ def _owners(evidence: Evidence) -> list[Verdict]:
 
 
 def _held_back(evidence: Evidence) -> Verdict:
-    """In maintenance nothing is recovered. Where nobody can know whether he is the only one, nobody serves; a
-    node that nothing was done to may answer what needs no majority, and takes no write."""
+    """Checks that the cluster did not recover while it must not.
+
+    In maintenance mode, Pacemaker does nothing. Without a majority or fencing, nothing is served, except that
+    an unaffected node may answer reads.
+    """
     if any(fault.inject is Act.UNMANAGE for fault in evidence.faults):
         return untouched(evidence.actions, evidence.controllers,
                          Window(evidence.timeline.injected_s, evidence.timeline.healed_s))
@@ -184,13 +189,15 @@ def _held_back(evidence: Evidence) -> Verdict:
                    else item.path not in {*CHECKED_ONLY, *DATA_PLANE, *TASKS})
               and item.sent_s is not None and item.sent_s in window]
     what = "no write" if only_writes else "nothing"
-    return Verdict(f"{what} is served before the fault is taken away", not served,
+    return Verdict(f"{what} is served before the undo", not served,
                    f"{len(served)} requests were answered" if served else "no request was answered")
 
 
 def _stores(evidence: Evidence) -> dict[str, Writes]:
-    """The set checker's comparison for every path that writes. Both SQL paths write to one table: each is
-    compared with its own values."""
+    """The set checker's comparison for every path that writes.
+
+    The two SQL paths share a table, so each is compared with its own values.
+    """
     found = {}
     history = evidence.history
     for path in INSERTS:
@@ -221,15 +228,15 @@ def _keeping(evidence: Evidence, store_of: Mapping[str, Writes]) -> list[Verdict
 
 
 def _checked(evidence: Evidence) -> list[Verdict]:
-    """What else must hold of the answers, on the paths that the clients took."""
+    """The correctness checks of the paths that the clients took."""
     history, found = evidence.history, []
     inserts = [item for path in INSERTS for item in history.of(path)]
     if inserts:
         writers = one_writer(inserts, MOST_CHANGES * len(evidence.faults))
         found.append(_seen_later(saturation.of_timeouts(writers, evidence), inserts, evidence))
-    if evidence.views:   # a database that is one process has none
+    if evidence.views:   # a single database server has no views
         found.append(_of_majority(DATABASE, evidence.views, evidence.views_apart_s, evidence))
-        if not evidence.beyond:   # members that have lost their majority look for one in many steps
+        if not evidence.beyond:   # without a majority, the view changes many times
             found.append(saturation.of_timeouts(calm(evidence.faults, evidence.views), evidence))
     if operations := history.of(SQL_REGISTER):
         found.append(_seen_later(register(SQL_REGISTER, operations), operations, evidence))
@@ -259,7 +266,7 @@ def _of_tenant(evidence: Evidence) -> list[Verdict]:
 
 
 def _seen_later(verdict: Verdict, operations: Sequence[Operation], evidence: Evidence) -> Verdict:
-    """What was only seen before the fault says nothing of it."""
+    """A pass becomes unknown if nothing was acknowledged after the fault."""
     later = any(item.outcome is Outcome.OK and item.intended_s >= evidence.timeline.injected_s
                 for item in operations)
     if later or verdict.truth is not True:
@@ -274,5 +281,5 @@ def _of_majority(group: str, said: Mapping[str, Sequence[View]], apart_s: float,
              if any(item.lo_s >= evidence.timeline.injected_s for item in views)]
     if verdict.truth is not True or len(spoke) >= min(2, len(said)):
         return verdict
-    who = " and ".join(spoke) or "nobody"
-    return replace(verdict, truth=None, because=f"after the fault only {who} said in which component it was")
+    who = " and ".join(spoke) or "no node"
+    return replace(verdict, truth=None, because=f"after the fault, membership was reported by {who}")

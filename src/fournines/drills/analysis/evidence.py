@@ -1,4 +1,4 @@
-"""Evidence: all that a run has recorded, as the judge is given it."""
+"""The input of the evaluation: everything that a run recorded."""
 
 from __future__ import annotations
 
@@ -20,57 +20,71 @@ from fournines.drills.observe.leftovers import Everywhere
 
 @dataclass(frozen=True, slots=True)
 class Evidence:
-    """All that was recorded. ``views``: what each node said of its database's component, empty where there
-    are none; ``views_apart_s``: how long two may differ. ``rows`` maps each node to what it has in the run's
-    table, ``bank`` to its accounts, None where it could not be asked. ``faults`` are all that were made, one
-    for each node. ``traces_before`` and ``traces_after`` are what was on the nodes. ``role`` is what made
-    each of the ``targets`` one (``held 192.0.2.1``); ``served`` how that was seen before the fault, None
-    where only the samples of the address tell. ``effect`` is what was seen of the fault, which ``silences``
-    the machines or not; ``whole_again`` whether the cluster converged, None where it was never known not to
-    have, and ``convergence`` how that was seen. ``finished`` says whether the clients ended well. ``others``
-    are machines that a fault beside the first has hit. ``silent_until_s``: when the targets may speak again
-    although nobody has taken the fault away. ``blocks``: nothing may be served meanwhile; ``beyond``: more
-    was lost at once than the promise is about; ``said_meanwhile`` is what ``verify`` found while the fault
-    was there. ``off_s`` is when Pacemaker had fenced a node. ``elsewhere``: of each other VIP, and of the
-    ``volumes``, what was seen of it. ``majorities``: the same as ``views``, of each other group that has one.
-    ``actions`` are what Pacemaker did on the ``controllers``, ``orders`` what it had to keep. ``complete`` is
-    false for a run of before ``rows``, ``bank`` and the traces were kept."""
+    """Everything that a run recorded."""
 
     history: History
     timeline: Timeline
     targets: tuple[str, ...]
+    """The nodes that got the main fault."""
     address: str
+    """The service VIP."""
     samples: Mapping[str, Sequence[Sample]]
+    """Each node's samples of that VIP."""
     views: Mapping[str, Sequence[View]]
+    """Each node's Galera views. Empty without Galera."""
     views_apart_s: float
+    """How long two Galera views may differ."""
     rows: Mapping[str, Sequence[str] | None]
+    """The run's table on each node, or None if it could not be read."""
     bank: Mapping[str, Books | None]
+    """The bank's tables, likewise."""
     traces_before: Everywhere
     traces_after: Everywhere
     faults: Sequence[Fault]
+    """All faults, one entry for each affected node."""
     role: str
+    """What made the nodes targets, such as ``held 192.0.2.1``."""
     served: Sight | None
+    """How that was confirmed before the fault. None if the VIP's samples must show it."""
     effect: Sight
+    """The observed effect of the fault."""
     silences: bool
+    """Whether the fault stops the targets' samples."""
     whole_again: bool | None
+    """Whether the cluster became healthy again. None if that is unknown."""
     convergence: str
+    """The reason for ``whole_again``."""
     finished: bool
+    """Whether the client process ended normally."""
     others: frozenset[str] = frozenset()
+    """The nodes that got a simultaneous second fault."""
     silent_until_s: float | None = None
+    """When the targets may be back, even before the undo."""
     blocks: bool = False
+    """The cluster must not serve during the fault."""
     beyond: bool = False
+    """It was more than a single failure."""
     said_meanwhile: Sequence[str] = ()
+    """The errors that ``verify`` found during the fault."""
     off_s: Mapping[str, float] = field(default_factory=dict)
+    """When Pacemaker fenced each node."""
     elsewhere: Mapping[str, Mapping[str, Sequence[Sample]]] = field(default_factory=dict)
+    """The samples of every other VIP and of each volume."""
     volumes: Sequence[str] = ()
+    """The keys of ``elsewhere`` that are volumes."""
     majorities: Mapping[str, Mapping[str, Sequence[View]]] = field(default_factory=dict)
+    """The views of every other quorum group."""
     actions: Actions = field(default_factory=dict)
+    """Pacemaker's actions on the controllers."""
     orders: Sequence[Precedence] = ()
+    """Pacemaker's ordering constraints."""
     controllers: Sequence[str] = ()
     complete: bool = True
+    """False for an old run without ``rows``, ``bank`` and the traces."""
     processors: Sequence[Reading] = ()
+    """The lab host's CPU readings."""
 
     @property
     def target(self) -> str:
-        """All of them, in words."""
+        """The targets, separated by commas."""
         return ", ".join(self.targets)

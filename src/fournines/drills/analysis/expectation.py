@@ -1,9 +1,9 @@
-"""Expectations: sentences that a run is held against, besides what every drill is judged by.
+"""The user's own checks for a run, written as sentences.
 
     within 10s exactly one node holds the address
     within 10s exactly one node answers vip:internal
     within 3s SQL, new connection is served again
-    within 1m the cluster is whole
+    within 1m the cluster is healthy
     at most 5 requests of AMQP publish fail
     no acknowledged write is lost
 
@@ -28,23 +28,25 @@ from fournines.errors import DrillError
 STEP_S = 0.1
 FORMS = ("within TIME exactly one node holds the address", "within TIME exactly one node answers vip:NAME",
          "within TIME every path is served again", "within TIME PATH is served again",
-         "within TIME the cluster is whole", "at most N requests of PATH fail",
+         "within TIME the cluster is healthy", "at most N requests of PATH fail",
          "no acknowledged write is lost")
 
 
 @dataclass(frozen=True, slots=True)
 class Seen:
-    """What a run has shown. ``kept`` are the verdicts on what was acknowledged by stores that have no row;
-    ``silenced`` are the nodes that could not speak from the fault on. ``samples`` are of the clients'
-    address, ``vips`` of each by its name."""
+    """The results that expectations are checked against."""
 
     rows: Sequence[Row]
     redundancy: Redundancy
     samples: Mapping[str, Sequence[Sample]]
+    """Each node's samples of the service VIP."""
     timeline: Timeline
     silenced: Collection[str] = ()
+    """The nodes that the fault turned off or froze."""
     kept: Sequence[Verdict] = ()
+    """The verdicts on acknowledged writes that have no row."""
     vips: Mapping[str, Mapping[str, Sequence[Sample]]] = field(default_factory=dict)
+    """The samples of each VIP, by its name."""
 
 
 Judge = Callable[[Seen], tuple[bool | None, str]]
@@ -52,19 +54,19 @@ Judge = Callable[[Seen], tuple[bool | None, str]]
 
 @dataclass(frozen=True, slots=True)
 class Expectation:
-    """``text`` is the sentence as it was written."""
+    """A parsed sentence."""
 
     text: str
     judge: Judge
 
     def verdict(self, seen: Seen) -> Verdict:
-        """Whether the run was so."""
+        """Whether it holds for the run."""
         truth, because = self.judge(seen)
         return Verdict(self.text, truth, because)
 
 
 def parse(text: str) -> Expectation:
-    """The sentence. Raises ``DrillError`` that shows every form there is."""
+    """Parse a sentence. Raises ``DrillError`` with a list of the valid forms."""
     words = " ".join(text.split())
     if words == "no acknowledged write is lost":
         return Expectation(words, _nothing_lost)
@@ -77,7 +79,7 @@ def parse(text: str) -> Expectation:
 
 
 def _not_understood(words: str) -> DrillError:
-    return DrillError(f"the expectation cannot be understood: {words}",
+    return DrillError(f"cannot parse the expectation: {words}",
                       hint=f"write one of: {'; '.join(FORMS)}")
 
 
@@ -93,8 +95,8 @@ def _within(what: str, limit_s: float, words: str) -> Judge:
         return lambda seen: _one_holds(seen, limit_s)
     if named := re.fullmatch(r"exactly one node answers vip:(\S+)", what):
         return lambda seen: _one_answers(seen, named[1], limit_s)
-    if what == "the cluster is whole":
-        return lambda seen: _whole(seen.redundancy, limit_s)
+    if what in ("the cluster is healthy", "the cluster is whole"):
+        return lambda seen: _healthy(seen.redundancy, limit_s)
     if what == "every path is served again":
         return lambda seen: _served(seen.rows, limit_s)
     if found := re.fullmatch(r"(.+) is served again", what):
@@ -124,16 +126,16 @@ def _served(rows: Sequence[Row], limit_s: float) -> tuple[bool | None, str]:
 
 
 def _in_doubt(row: Row) -> bool:
-    """Not because its gap ended near a limit: nobody asked, or it was not served before."""
+    """Whether the path had no requests or no steady baseline. A gap near the target does not count."""
     return not row.requests or (row.truth is None and not row.gap_upper_s and not row.return_upper_s)
 
 
-def _whole(redundancy: Redundancy, limit_s: float) -> tuple[bool | None, str]:
+def _healthy(redundancy: Redundancy, limit_s: float) -> tuple[bool | None, str]:
     if redundancy.upper_s <= limit_s:
-        return True, f"everything was there after {redundancy.upper_s:.1f} s"
+        return True, f"it was healthy after {redundancy.upper_s:.1f} s"
     if redundancy.lower_s > limit_s:
-        return False, f"after {redundancy.lower_s:.1f} s something was missing: {redundancy.last}"
-    return None, f"between {redundancy.lower_s:.1f} and {redundancy.upper_s:.1f} s it became whole, or never"
+        return False, f"after {redundancy.lower_s:.1f} s it was still unhealthy: {redundancy.last}"
+    return None, f"it recovered between {redundancy.lower_s:.1f} and {redundancy.upper_s:.1f} s, or never"
 
 
 def _few_fail(seen: Seen, most: int, path: str) -> tuple[bool | None, str]:
@@ -158,14 +160,14 @@ def _nothing_lost(seen: Seen) -> tuple[bool | None, str]:
 
 
 def _one_answers(seen: Seen, name: str, limit_s: float) -> tuple[bool | None, str]:
-    """A node that runs answers for the addresses that it holds."""
+    """A running node answers for the addresses that it holds."""
     if name not in seen.vips:
         return None, f"the cluster has no VIP {name}, but {', '.join(seen.vips)}"
     return _one_holds(replace(seen, samples=seen.vips[name]), limit_s)
 
 
 def _one_holds(seen: Seen, limit_s: float) -> tuple[bool | None, str]:
-    """From then until the end, looked at ten times a second."""
+    """Checked ten times a second, from the limit to the end of the run."""
     start_s = seen.timeline.injected_s + limit_s
     double = [clash for clash in clashes(seen.samples) if clash.end_s >= start_s]
     if double:
@@ -173,7 +175,7 @@ def _one_holds(seen: Seen, limit_s: float) -> tuple[bool | None, str]:
     held = [item for node, samples in seen.samples.items() for item in holdings(node, samples)]
     count = int(max(0.0, seen.timeline.ended_s - start_s) / STEP_S)
     if not count:
-        return None, "the run was over before"
+        return None, "the run ended before that time"
     for number in range(count):
         moment_s = start_s + number * STEP_S
         if any(item.start_s - STEP_S <= moment_s <= item.end_s + STEP_S for item in held):
@@ -181,6 +183,6 @@ def _one_holds(seen: Seen, limit_s: float) -> tuple[bool | None, str]:
         after_s = moment_s - seen.timeline.injected_s
         if unseen := [node for node, samples in seen.samples.items() if node not in seen.silenced
                       and not any(abs(each.lo_s - moment_s) <= SILENCE_S for each in samples)]:
-            return None, f"{after_s:.1f} s after the fault {', '.join(unseen)} did not say what it held"
-        return False, f"{after_s:.1f} s after the fault nobody held it"
-    return True, f"from {limit_s:g} s after the fault on, always one"
+            return None, f"{after_s:.1f} s after the fault {', '.join(unseen)} sent no sample"
+        return False, f"{after_s:.1f} s after the fault no node held it"
+    return True, f"from {limit_s:g} s after the fault, exactly one node held it"

@@ -1,9 +1,8 @@
-"""Observed: what a verdict rests on and nobody can ask for again, as ``observed.json`` in the run's folder.
+"""``observed.json``: the evidence that cannot be collected again later.
 
-What clients and samplers told is in files of their own, as it came. This is the rest: what was seen of the
-fault, what every node had of the clients' writes at the end, and what was on the nodes before and after.
-Nodes that had the same are written down together, and what was on one afterwards where it is not as before.
-Of a configuration file only that shows: by its digest somebody could try passwords that are in it.
+It has the fault's effect, the writes that were read back, and each node's state before and after. The history
+and the samples have their own files. Nodes with equal data share an entry, and the state afterwards is stored
+only if it changed. File digests are replaced by numbers, because a digest could be used to guess passwords.
 """
 
 from __future__ import annotations
@@ -27,12 +26,7 @@ Value = TypeVar("Value")
 
 @dataclass(frozen=True, slots=True)
 class Observed:
-    """``targets`` are the nodes that were hit, and ``effect`` is what was seen of that. ``rows`` maps each
-    node to what it has in the run's table, ``bank`` to its accounts, None where it could not be asked;
-    ``before`` and ``after`` are what was on each node. ``whole_again``: whether the cluster converged, None
-    where it was never known not to have, and ``convergence`` how that was seen; ``redundancy`` when.
-    ``finished`` says whether the clients ended well, ``steps`` and ``actions`` what Pacemaker did,
-    ``processors`` how busy the computer of a lab was."""
+    """The content of ``observed.json``. Fields without a description are those of ``Evidence``."""
 
     targets: tuple[str, ...]
     effect: Sight
@@ -40,17 +34,22 @@ class Observed:
     convergence: str
     finished: bool
     redundancy: Redundancy | None
+    """When the cluster was healthy again."""
     rows: Mapping[str, Sequence[str] | None] = field(default_factory=dict)
     bank: Mapping[str, Books | None] = field(default_factory=dict)
     before: Everywhere = field(default_factory=dict)
+    """Each node's state before the fault."""
     after: Everywhere = field(default_factory=dict)
+    """Each node's state at the end."""
     steps: tuple[TakeoverStep, ...] = ()
+    """The steps of Pacemaker's failover."""
     processors: tuple[Reading, ...] = ()
     actions: Actions = field(default_factory=dict)
     during_status: int | None = None
+    """The exit status of the ``--during`` command, if there was one."""
 
     def as_data(self) -> dict[str, object]:
-        """Plain data; digests of files are numbers in it, the same for the same."""
+        """Plain data. Equal digests become equal numbers."""
         numbers: dict[str, str] = {}
         before, after = (_numbered(traces, numbers) for traces in (self.before, self.after))
         changed = {node: traces for node, traces in after.items() if traces != before[node]}
@@ -58,22 +57,22 @@ class Observed:
             "targets": self.targets, "effect": asdict(self.effect), "whole_again": word(self.whole_again),
             "convergence": self.convergence, "finished": self.finished, "during_status": self.during_status,
             "redundancy": None if self.redundancy is None else self.redundancy.as_data(),
-            "rows": _together(self.rows, list), "bank": _together(self.bank, asdict),
-            "before": _together(before, asdict), "after": _together(changed, asdict),
+            "rows": _grouped(self.rows, list), "bank": _grouped(self.bank, asdict),
+            "before": _grouped(before, asdict), "after": _grouped(changed, asdict),
             "steps": [step.as_data() for step in self.steps],
             "processors": [asdict(reading) for reading in self.processors],
             "actions": {node: [asdict(action) for action in done] for node, done in self.actions.items()}}
 
 
 def observed_from_data(data: Data) -> Observed:
-    """What ``as_data`` made. Raises KeyError, TypeError or ValueError where it is something else."""
-    before, changed = (_apart(data, key, lambda item: _traces(object_(item, "has")))
+    """The inverse of ``as_data``. Raises KeyError, TypeError or ValueError for other data."""
+    before, changed = (_ungrouped(data, key, lambda item: _traces(object_(item, "has")))
                        for key in ("before", "after"))
     return Observed(
         _targets(data), _sight(object_(data, "effect")), truth_of(data["whole_again"]),
         str(data["convergence"]), data["finished"] is True, redundancy_from_data(object_(data, "redundancy")),
-        rows=_apart(data, "rows", lambda item: _texts(item, "has")),
-        bank=_apart(data, "bank", lambda item: _books(object_(item, "has"))),
+        rows=_ungrouped(data, "rows", lambda item: _texts(item, "has")),
+        bank=_ungrouped(data, "bank", lambda item: _books(object_(item, "has"))),
         before=before, after={**before, **changed},
         steps=tuple(map(step_from_data, objects(data, "steps"))),
         processors=tuple(map(_reading, objects(data, "processors"))) if "processors" in data else (),
@@ -82,15 +81,15 @@ def observed_from_data(data: Data) -> Observed:
 
 
 def _numbered(everywhere: Everywhere, numbers: dict[str, str]) -> Everywhere:
-    """With a number for each digest, of those in ``numbers`` and new ones that are added to them."""
+    """Replace each digest by its number in ``numbers``, adding new ones."""
     return {node: None if traces is None else replace(traces, digests={
         path: None if digest is None else numbers.setdefault(digest, str(len(numbers)))
         for path, digest in traces.digests.items()}) for node, traces in everywhere.items()}
 
 
-def _together(of_nodes: Mapping[str, Value | None],
+def _grouped(of_nodes: Mapping[str, Value | None],
               plain: Callable[[Value], object]) -> list[dict[str, object]]:
-    """``[{"nodes": [...], "has": ...}]``, null where they could not be asked."""
+    """``[{"nodes": [...], "has": ...}]``, with null for nodes that could not be read."""
     found: list[tuple[list[str], Value | None]] = []
     for node, value in of_nodes.items():
         alike = next((nodes for nodes, other in found if other == value), None)
@@ -101,14 +100,14 @@ def _together(of_nodes: Mapping[str, Value | None],
     return [{"nodes": nodes, "has": None if value is None else plain(value)} for nodes, value in found]
 
 
-def _apart(data: Data, key: str, read: Callable[[Data], Value]) -> dict[str, Value | None]:
-    """node -> what it has."""
+def _ungrouped(data: Data, key: str, read: Callable[[Data], Value]) -> dict[str, Value | None]:
+    """The value of each node."""
     return {str(node): None if item["has"] is None else read(item)
             for item in objects(data, key) for node in items(item, "nodes")}
 
 
 def _targets(data: Data) -> tuple[str, ...]:
-    """Runs of before a drill could hit several nodes name one."""
+    """Old runs have a single ``target``."""
     return tuple(_texts(data, "targets")) if "targets" in data else (str(data["target"]),)
 
 
@@ -127,10 +126,10 @@ def _actions(data: Data) -> Actions:
 
 
 def _books(data: Data) -> Books:
-    return Books([_whole(each) for each in items(data, "balances")], _texts(data, "ledger"))
+    return Books([_balance(each) for each in items(data, "balances")], _texts(data, "ledger"))
 
 
-def _whole(value: object) -> int:
+def _balance(value: object) -> int:
     if not isinstance(value, int):
         raise TypeError(f"{value!r} is not a balance")
     return value

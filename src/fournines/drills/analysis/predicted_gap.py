@@ -1,6 +1,4 @@
-"""Foreseen: how long a client waits after a fault by the timers in force, and what it means where it waited
-longer, or not as long. Pure.
-"""
+"""The gap that the effective timers predict for a fault, and its comparison with the measured gap."""
 
 from __future__ import annotations
 
@@ -17,11 +15,11 @@ from fournines.drills.model.verdict import Verdict
 from fournines.findings import Finding, Severity
 
 SLOWER = "slower than predicted"
-SLOWER_REMEDY = "look for a wait that the timers do not know of, or a computer without a processor to spare"
+SLOWER_REMEDY = "look for a timeout that the chain lacks, or for a host without idle CPU"
 
 
 class Agreement(StrEnum):
-    """Of a measured gap with what was foreseen; both are known only between bounds."""
+    """How a measured gap compares with the prediction. Both are known only between bounds."""
 
     WITHIN = "as predicted"
     LONGER = "longer than predicted"      # something else went wrong too
@@ -30,14 +28,17 @@ class Agreement(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Foreseen:
-    """A gap lasts at least ``lower_s`` (0 where that is not certain) and at most ``upper_s``. ``chain`` names
-    the sums that say so, ``shortest`` and ``longest`` are what is summed up in each."""
+    """The predicted bounds of a gap."""
 
     lower_s: float
+    """0 if there is no certain minimum."""
     upper_s: float
     chain: str
+    """The name of the timer chain."""
     shortest: str
+    """The terms of the lower bound, in words."""
     longest: str
+    """The terms of the upper bound, in words."""
 
     def as_data(self) -> dict[str, object]:
         """Plain data for ``spec.json``."""
@@ -45,13 +46,13 @@ class Foreseen:
 
 
 def foreseen_from_data(data: Data) -> Foreseen:
-    """What ``as_data`` made. Raises KeyError or TypeError where it is something else."""
+    """The inverse of ``as_data``. Raises KeyError or TypeError for other data."""
     return Foreseen(number(data, "lower_s"), number(data, "upper_s"), str(data["chain"]),
                     str(data["shortest"]), str(data["longest"]))
 
 
 def foreseen_by(chain: Chain, *, lower_holds: bool) -> Foreseen:
-    """``lower_holds``: the node that was hit is the one that the chains suppose."""
+    """``lower_holds`` tells whether the target is the node that the chain assumes."""
     least = max(chain.branches, key=lambda branch: branch.lower_s)
     lower_s = least.lower_s if lower_holds else 0.0
     return Foreseen(lower_s, chain.upper_s, chain.name,
@@ -65,9 +66,11 @@ def _sum(waits: Iterable[tuple[Term, float]]) -> str:
 
 
 def agreement(row: Row, foreseen: Foreseen, slow_s: float) -> Agreement:
-    """Of the gap while the fault was there: only what is certain counts. A request that was under way when
-    the fault came makes a gap longer than the fault did, by no more than the resolution. A client calls an
-    answer good that took up to ``slow_s``, so a path that stood still for that long need not show any gap."""
+    """Compares the gap during the fault, and reports only a certain difference.
+
+    A request in flight at the injection lengthens a gap by up to the resolution. A stall of up to ``slow_s``
+    may show no gap at all.
+    """
     if row.gap_lower_s - row.resolution_s > foreseen.upper_s:
         return Agreement.LONGER
     return Agreement.SHORTER if _most_s(row, slow_s) < foreseen.lower_s else Agreement.WITHIN
@@ -78,8 +81,7 @@ def _most_s(row: Row, slow_s: float) -> float:
 
 
 def too_slow(row: Row, foreseen: Foreseen, slow_s: float) -> Finding | None:
-    """That the path stood still for longer than the timers explain: a warning, for the promise does not hang
-    on it. None where it did not."""
+    """A warning if the gap was longer than predicted. It does not affect the verdict."""
     if agreement(row, foreseen, slow_s) is not Agreement.LONGER:
         return None
     return Finding(
@@ -89,11 +91,10 @@ def too_slow(row: Row, foreseen: Foreseen, slow_s: float) -> Finding | None:
 
 
 def if_possible(recovery: Verdict, row: Row, foreseen: Foreseen, slow_s: float) -> Verdict:
-    """The verdict on how long the path was away; unknown instead of true where that is less than the fault
-    can have taken."""
+    """The recovery verdict, but unknown instead of true if the gap was shorter than is possible."""
     if recovery.truth is not True or agreement(row, foreseen, slow_s) is not Agreement.SHORTER:
         return recovery
     return replace(
         recovery, truth=None, evidence=(f"{foreseen.chain} = {foreseen.shortest} at least",),
         because=f"measured faster than possible: a gap of at most {_most_s(row, slow_s):.2f} s where "
-                f"{shown(foreseen.lower_s)} or more was predicted; look at the measurement")
+                f"{shown(foreseen.lower_s)} or more was predicted; check the measurement")

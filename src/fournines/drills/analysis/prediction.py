@@ -1,8 +1,7 @@
-"""Prediction: what the timers in force say that a client waits after a fault. Pure.
+"""Predicts each client path's gap from the effective timers.
 
-A run writes it down. For one of before that was done, and for its report, the timers are derived anew from
-the cluster that it did write down. Where the values that were in force are not those that this version
-derives, nothing follows from them: the chains would be of another cluster.
+A run records its prediction. For older runs, and for reports, the timers are derived again from the recorded
+cluster. If they differ from the recorded timers, there is no prediction.
 """
 
 from __future__ import annotations
@@ -31,18 +30,20 @@ from fournines.layers.api.services import SERVICES
 CHAIN_PATHS: Mapping[str, tuple[str, ...]] = {
     SQL_STANDING: (STANDING,), SQL_NEW: (NEW,), AMQP: (PUBLISHER,), KEYSTONE: (API, ONE_KEYSTONE),
     **{listing_path(service.title): (API,) for service in SERVICES if service.listing}, TCP: (VIP,)}
-"""Path of a client -> paths of the chains, of which a cluster has one at most."""
-NAMED = 5   # timers that are not as derived, before the others are only counted
+"""For each client path, its names in the timer chains. A cluster has at most one of them."""
+NAMED = 5   # differing timers to name; the rest are counted
 
 
 @dataclass(frozen=True, slots=True)
 class Derivation:
-    """``timers`` is None where there is no derivation for what was in force; ``because`` then says why.
-    ``foreseen`` are the failures that this version knows for such a cluster, whatever was in force."""
+    """The timers of a recorded cluster, derived again."""
 
     timers: Timers | None
+    """None if they differ from the recorded ones."""
     because: str = ""
+    """Why ``timers`` is None."""
     foreseen: tuple[Chain, ...] = ()
+    """This version's chains for such a cluster, whatever was recorded."""
 
     @property
     def chains(self) -> tuple[Chain, ...]:
@@ -50,7 +51,7 @@ class Derivation:
 
 
 def derivation_of(spec: Spec) -> Derivation:
-    """The timers of the recorded cluster with their formulas, if they are those that were in force."""
+    """The recorded cluster's timers with their formulas, if they match the recorded values."""
     try:
         timers = derive(spec.cluster)
     except ClusterFileError as problem:
@@ -67,13 +68,13 @@ def derivation_of(spec: Spec) -> Derivation:
 
 
 def chain_of(path: str, fault: str, chains: Iterable[Chain]) -> Chain | None:
-    """What the fault, as the chains call it, means for the path of a client; None where no chain says."""
+    """The chain for that fault and client path, or None."""
     paths = CHAIN_PATHS.get(path, ())
     return next((chain for chain in chains if chain.fault == fault and chain.path in paths), None)
 
 
 def predicted(chains: Iterable[Chain], fault: str, *, lower_holds: bool) -> dict[str, Foreseen]:
-    """client path -> what is foreseen for it after the fault of that name, where there is a chain for it."""
+    """The prediction for each client path that has a chain for that fault."""
     known = tuple(chains)
     found = {path: chain_of(path, fault, known) for path in CHAIN_PATHS}
     return {path: foreseen_by(chain, lower_holds=lower_holds)
@@ -81,7 +82,7 @@ def predicted(chains: Iterable[Chain], fault: str, *, lower_holds: bool) -> dict
 
 
 def predicted_for(spec: Spec) -> Mapping[str, Foreseen]:
-    """For a recorded run: as it wrote it down, or derived anew for one that did not."""
+    """The prediction of a recorded run. It is derived again if the run has none."""
     if spec.predicted is not None:
         return spec.predicted
     return predicted(derivation_of(spec).chains, spec.chain, lower_holds=spec.lower_holds)

@@ -1,4 +1,4 @@
-"""Result: what a drill found out, as values for whoever shows them."""
+"""The result of a drill, as values for reports."""
 
 from __future__ import annotations
 
@@ -15,36 +15,51 @@ from fournines.drills.observe.host_cpu import OVERLOADED
 from fournines.drills.observe.pacemaker_log import TakeoverStep, step_from_data
 from fournines.findings import Finding, Severity, finding_from_data
 
-NEVER = "never"   # null says that there was nothing to wait for
+NEVER = "never"   # null means that there was no gap
+_OLD_QUESTIONS = {
+    "the cluster becomes whole again": "the cluster becomes healthy again",
+    "no pooled connection is deaf": "no pooled connection hangs",
+    "never two stations answer for": "never two MAC addresses answer ARP for",
+    "image is there, once and whole": "image is stored once and intact",
+    "no money is made or lost": "account balances match the ledger",
+    "verify says what is wrong meanwhile": "verify reports the fault",
+    "is served before the fault is taken away": "is served before the undo",
+    "nothing else broke on the way": "nothing else failed"}
 _OLD_OVERLOADED = "the lab's computer had no processor to spare"
 
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One client path in the table. Seconds; a gap's bounds are what it lasted at least and at most
-    (infinite: no end was seen), zero where there was none. ``gap`` is while the fault was there, ``return``
-    while the cluster became whole again. ``acknowledged`` and ``lost`` are None where nothing is written,
-    ``lost`` also where not everything was read back.
-    ``predicted`` are the bounds of the gap that follow from the timers, None where they say nothing.
-    ``first_success_s``: from the fault to the first good answer after the longest gap that it made, infinite
-    where none came, None where it made none."""
+    """One client path in the result table.
+
+    A gap's bounds are 0 without a gap, and infinite without an end.
+    """
 
     path: str
     gap_lower_s: float
     gap_upper_s: float
+    """With ``gap_lower_s``: the longest gap during the fault."""
     return_lower_s: float
     return_upper_s: float
+    """With ``return_lower_s``: the longest gap that began after the undo."""
     resolution_s: float
     requests: int
     failed: int
     unknown: int
     slow: int
     acknowledged: int | None
+    """None if the path writes nothing."""
     lost: int | None
+    """None if it writes nothing, or if not everything was read back."""
     truth: bool | None
     predicted_lower_s: float | None = None
     predicted_upper_s: float | None = None
+    """With ``predicted_lower_s``: the timers' prediction, or None."""
     first_success_s: float | None = None
+    """From the fault to the first good response after its longest gap.
+
+    None without a gap, and infinite if none came.
+    """
 
     def as_data(self) -> dict[str, object]:
         """Plain data; JSON has no infinity, so a gap without an end has null as its upper bound."""
@@ -57,22 +72,23 @@ class Row:
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """``verdict`` is the drill's: the worst of ``verdicts``. ``folder`` holds everything it rests on.
-    ``findings`` are what else was noticed, and breaks no promise: paths that were slower than predicted, a
-    lab's computer that was overloaded.
-    ``redundancy`` is when everything was there again, not only served; None in runs of before that was
-    measured. ``steps`` are what Pacemaker did, where the cluster has one."""
+    """The result of one run."""
 
     drill: str
     target: str
     recover_within_s: float
     verdict: Verdict
+    """The worst of ``verdicts``."""
     verdicts: tuple[Verdict, ...]
     rows: tuple[Row, ...]
     folder: Path
+    """The run folder, with all evidence."""
     findings: tuple[Finding, ...] = ()
+    """Warnings that do not affect the verdict, such as a gap that was longer than predicted."""
     redundancy: Redundancy | None = None
+    """When all invariants held again. None for old runs."""
     steps: tuple[TakeoverStep, ...] = ()
+    """The steps of Pacemaker's failover, if any."""
 
     def as_data(self) -> dict[str, object]:
         """Plain data for ``verdict.json`` and ``--json``."""
@@ -85,20 +101,30 @@ class Result:
 
 
 def result_from_data(data: Data, folder: Path) -> Result:
-    """What ``Result.as_data`` made, of the run in ``folder`` (which may have moved since). Raises KeyError,
-    TypeError or ValueError where it is something else."""
+    """The inverse of ``Result.as_data``, for the run that is now in ``folder``.
+
+    Raises KeyError, TypeError or ValueError for other data.
+    """
     return Result(
         str(data["drill"]), str(data["target"]), number(data, "recover_within_s"),
         verdict_from_data(object_(data, "verdict")),
-        tuple(verdict_from_data(item) for item in objects(data, "verdicts")),
+        tuple(_reworded(verdict_from_data(item)) for item in objects(data, "verdicts")),
         tuple(_row_from_data(item) for item in objects(data, "rows")), folder,
         _findings(data),
         redundancy_from_data(object_(data, "redundancy")) if data.get("redundancy") else None,
         tuple(map(step_from_data, objects(data, "steps"))) if "steps" in data else ())
 
 
+def _reworded(verdict: Verdict) -> Verdict:
+    """With today's name of the check, so that an old run can be compared with its re-evaluation."""
+    question = verdict.question
+    for old, new in _OLD_QUESTIONS.items():
+        question = question.replace(old, new)
+    return replace(verdict, question=question)
+
+
 def _findings(data: Data) -> tuple[Finding, ...]:
-    """Runs of before there were any have remarks, or nothing."""
+    """Old runs have ``remarks``, or nothing."""
     if "findings" in data:
         found = map(finding_from_data, objects(data, "findings"))
         return tuple(replace(item, summary=OVERLOADED) if item.summary == _OLD_OVERLOADED else item
@@ -122,7 +148,7 @@ def _bound(data: Data, key: str) -> float:
 
 
 def _seconds(data: Data, key: str) -> float | None:
-    """None where nothing was predicted, and in runs of before there were predictions."""
+    """None if the key is null or missing."""
     return None if data.get(key) is None else number(data, key)
 
 

@@ -1,4 +1,4 @@
-"""Spec: what ``spec.json`` says of a run, read back into values. Pure."""
+"""Reads ``spec.json``, the description of a run."""
 
 from __future__ import annotations
 
@@ -12,43 +12,47 @@ from fournines.drills.analysis.predicted_gap import Foreseen, foreseen_from_data
 from fournines.drills.model.drill import Act, Capability, Direction, Drill, Effect, Fault, Target
 from fournines.drills.model.json_fields import Data, items, named_objects, number, object_, objects
 
-CHAIN_OF_OLD_RUNS = "node power loss"   # there was one drill only, power-off-vip-holder
+CHAIN_OF_OLD_RUNS = "node power loss"   # the only drill then was power-off-vip-holder
 TARGETS_OF_OLD_RUNS = {"database-writer": Target.DATABASE_WRITER, "queue-leader": Target.QUEUE_LEADER,
-                       "others": Target.OTHER}   # all of them: who they were its deeds say
+                       "others": Target.OTHER}   # the recorded injections name them
 
 
 @dataclass(frozen=True, slots=True)
 class Spec:
-    """``act`` and ``undo`` as the drill named them, which need not be acts that there still are; ``broken``
-    is what they are done to, empty where that is a whole machine. ``chain`` is what the timers' chains call
-    the failure, and ``lower_holds`` whether their lower bounds hold for the node that was hit. ``timers``
-    were in force: name -> value as written. ``several``: it breaks more than one thing. ``machines``: node ->
-    what a lab's driver made it of, none of real hosts; None where the run does not say. ``named``: the node
-    that was hit is not the drill's own target. ``expect`` are sentences that the run is held against.
-    ``predicted``: client path -> what the timers foresaw, None where the run does not say. ``views_apart_s``:
-    how long members of the database may differ in their view, None where it has none, or none is told.
-    ``majorities`` are the groups that were watched, ``orders`` what Pacemaker had to keep. Of the cluster's
-    layers only the names are real: their settings are not read back."""
+    """The content of ``spec.json``. Fields without a description are those of ``Drill``."""
 
     drill: str
     summary: str
     act: str
+    """The injection's name. This version may no longer know it."""
     undo: str
+    """The undo's name, likewise."""
     broken: str
+    """The affected unit or networks. Empty for a whole machine."""
     chain: str
     lower_holds: bool
     observe_s: float
     slow_s: float
     cluster: Cluster
+    """Its layers' settings are plain data."""
     timers: Mapping[str, str]
+    """The effective timers as text."""
     several: bool
+    """Whether the drill has more than one fault."""
     machines: Mapping[str, str] | None
+    """The lab driver of each node. Empty for real hosts, and None if it was not recorded."""
     named: bool = False
+    """Whether ``--on`` named a node."""
     expect: tuple[str, ...] = ()
+    """The user's expectations."""
     predicted: Mapping[str, Foreseen] | None = None
+    """The prediction for each client path. None if it was not recorded."""
     views_apart_s: float | None = None
+    """How long two Galera views may differ. None without Galera, or if it was not recorded."""
     majorities: tuple[str, ...] = ()
+    """The quorum groups that were sampled."""
     orders: tuple[Precedence, ...] = ()
+    """Pacemaker's ordering constraints."""
 
     @property
     def address(self) -> str:
@@ -57,7 +61,7 @@ class Spec:
 
 
 def spec_from_data(data: Data) -> Spec:
-    """Raises KeyError, TypeError or ValueError where something is missing or strange."""
+    """Raises KeyError, TypeError or ValueError for missing or invalid data."""
     drill = object_(data, "drill")
     fault = object_(drill, "fault")
     timers = object_(data, "timers")
@@ -83,8 +87,10 @@ def spec_from_data(data: Data) -> Spec:
 
 
 def drill_from_data(data: Data) -> Drill:
-    """The whole drill; one of before has not all that there is now. Raises as ``spec_from_data``, and
-    ValueError too where it does what this version does not know."""
+    """The complete drill, with defaults for fields that an old run lacks.
+
+    Raises like ``spec_from_data``, also for a fault that this version does not know.
+    """
     drill = object_(data, "drill")
     given = {item.name: drill[item.name] for item in fields(Drill) if item.name in drill}
     faults = {name: _fault(object_(drill, name)) for name in ("fault", "then", "beside") if drill.get(name)}
@@ -109,7 +115,7 @@ def _target(name: str) -> Target:
 
 
 def _broken(fault: Data) -> str:
-    """A unit, or networks; runs of before the catalogue name neither."""
+    """The unit or the networks. The oldest runs name neither."""
     networks = items(fault, "networks") if "networks" in fault else []
     return str(fault.get("unit", "")) or " and ".join(map(str, networks))
 

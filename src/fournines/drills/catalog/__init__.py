@@ -1,4 +1,4 @@
-"""Every drill there is: one file for each family of faults, in which a drill is a row of data."""
+"""All drills, with one file for each family of faults."""
 
 from __future__ import annotations
 
@@ -24,3 +24,17 @@ FAMILIES: Mapping[str, tuple[Drill, ...]] = {
     "arbitrator": arbitrator.DRILLS, "cascades": cascades.DRILLS, "rolling": rolling.DRILLS,
     "cloud": cloud.DRILLS}
 DRILLS: Mapping[str, Drill] = {drill.name: drill for family in FAMILIES.values() for drill in family}
+
+_PLAIN_WORDS = {"api-errands": "api-agent-check", "swallow": "blackhole", "copy-guard": "brick-watchdog",
+                "-guard": "-watchdog", "vip-witness": "vrrp-quorum"}
+
+
+def plain_name(name: str) -> str:
+    """A drill's name in the field's terms. Run folders and JSON keep the original name."""
+    for original, plain in _PLAIN_WORDS.items():
+        name = name.replace(original, plain)
+    return name
+
+
+NAMED: Mapping[str, Drill] = {**{plain_name(name): drill for name, drill in DRILLS.items()}, **DRILLS}
+"""Every drill by its original name and by its plain name."""

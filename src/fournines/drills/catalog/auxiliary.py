@@ -1,5 +1,7 @@
-"""Processes that no client talks to: they watch, measure, name or mount what clients talk to, keep the time,
-or do work that nobody waits for. Clients should notice nothing, and the cluster becomes whole by itself."""
+"""Auxiliary daemons, which no client talks to.
+
+Clients should notice nothing, and the cluster should recover by itself.
+"""
 
 from __future__ import annotations
 
@@ -19,39 +21,39 @@ from fournines.layers.loadbalancer.witness import UNIT as VIP_WITNESS
 from fournines.layers.messaging.artifacts import GUARD_UNIT as BROKER_GUARD
 from fournines.layers.network.artifacts import AGENTS
 
-_PORT_MAPPER = "epmd.service"   # which its socket starts
-_BRICK = "glusterfsd"           # which glusterd starts, in its own unit
+_PORT_MAPPER = "epmd.service"   # socket-activated
+_BRICK = "glusterfsd"           # started by glusterd, in the same unit
 
-_ATTENDANTS = (
-    Process("database-health", "what tells the load balancer how the writing database is",
+_AUXILIARY = (
+    Process("database-health", "the health endpoint of the database writer",
             Target.DATABASE_WRITER, DATABASE_HEALTH, "database", pattern=ACTIVE_ACTIVE),
-    Process("database-guard", "what restarts a database that is left alone", Target.ONE, DATABASE_GUARD,
+    Process("database-guard", "the watchdog that restarts an isolated database", Target.ONE, DATABASE_GUARD,
             "database", pattern=ACTIVE_ACTIVE),
-    Process("broker-guard", "what restarts a broker that is left alone", Target.ONE, BROKER_GUARD,
+    Process("broker-guard", "the watchdog that restarts an isolated broker", Target.ONE, BROKER_GUARD,
             "messaging", pattern=ACTIVE_ACTIVE),
-    Process("cache-guard", "what empties a cache that is no longer in use", Target.ONE, CACHE_GUARD, "cache",
+    Process("cache-guard", "the watchdog that flushes a standby cache", Target.ONE, CACHE_GUARD, "cache",
             service="cache-guard"),
-    Process("vip-witness", "what keeps the service address from having two owners, where it is,",
+    Process("vip-witness", "the VRRP quorum daemon on the VIP holder",
             Target.VIP_HOLDER, VIP_WITNESS, "loadbalancer", service="vip-witness", watched=True),
-    Process("epmd", "what knows where a controller's broker listens", Target.ONE, _PORT_MAPPER, "messaging",
+    Process("epmd", "Erlang's port mapper on one controller", Target.ONE, _PORT_MAPPER, "messaging",
             pattern=ACTIVE_ACTIVE),
-    Process("api-errands", "what tells the load balancers whether the APIs of a controller serve", Target.ONE,
+    Process("api-errands", "the API agent-check on one controller", Target.ONE,
             ERRANDS, "api", pattern=ACTIVE_ACTIVE),
-    Process("glusterd", "what replicates images, on one controller", Target.ONE, GLUSTERD_UNIT, "images"),
-    Process("copy-guard", "what restarts a copy of the images that has died", Target.ONE, COPY_GUARD,
+    Process("glusterd", "glusterd on one controller", Target.ONE, GLUSTERD_UNIT, "images"),
+    Process("copy-guard", "the watchdog that restarts a dead brick", Target.ONE, COPY_GUARD,
             "images"),
-    Process("images-mount", "the file system of the images, on one controller", Target.ONE, MOUNT_UNIT,
+    Process("images-mount", "the GlusterFS mount on one controller", Target.ONE, MOUNT_UNIT,
             "images"),
-    Process("chrony", "what keeps the time, on one controller", Target.ONE, CHRONY_UNIT, "host"),
+    Process("chrony", "chrony on one controller", Target.ONE, CHRONY_UNIT, "host"),
     Process("ceilometer-central", "Telemetry's central agent", Target.API, CEILOMETER, "api",
             service="ceilometer-central"),
     *(Process(agent.name.removesuffix("-agent"), f"Neutron's {agent.description} agent", Target.NETWORK,
               agent.unit, "network") for agent in AGENTS),
 )
 DRILLS = (
-    *(drill for process in _ATTENDANTS for drill in process.drills()),
-    Drill("kill-brick", "what serves one copy of the images is killed, and its glusterd lives on",
+    *(drill for process in _AUXILIARY for drill in process.drills()),
+    Drill("kill-brick", "one GlusterFS brick is killed while its glusterd keeps running",
           kill(Target.ONE, GLUSTERD_UNIT, _BRICK), layer="images"),
-    Drill("hang-brick", "what serves one copy of the images hangs, and its glusterd does not",
+    Drill("hang-brick", "one GlusterFS brick hangs while its glusterd keeps running",
           hang(Target.ONE, GLUSTERD_UNIT, _BRICK), layer="images"),
 )

@@ -1,7 +1,6 @@
-"""A second fault, made when the first has just been taken away and the cluster is still becoming whole.
+"""A second fault, injected after the undo of the first while the cluster is still recovering.
 
-Both hit what the cluster can lose one of; the second is a process, as two members of a quorum of three at
-once are more than any cluster promises to survive.
+The second fault affects only a process, because no cluster survives losing two of three quorum members.
 """
 
 from __future__ import annotations
@@ -15,14 +14,14 @@ from fournines.layers.messaging.artifacts import BROKER_UNIT
 
 DRILLS = (
     Drill("power-off-then-kill-haproxy",
-          "a controller comes back after a power loss, and the load balancer that all goes through is killed",
+          "while a controller recovers from a power loss, HAProxy on the VIP holder is killed",
           power_off(Target.OTHER), then=kill(Target.VIP_HOLDER, HAPROXY_UNIT), then_layer="loadbalancer"),
     Drill("hang-database-writer-then-kill-keepalived",
-          "the database that took all writes goes on after a hang, and what moves the address is killed",
+          "while the database writer recovers from a hang, Keepalived on the VIP holder is killed",
           hang(Target.DATABASE_WRITER, MARIADB_UNIT), layer="database",
           then=kill(Target.VIP_HOLDER, KEEPALIVED_UNIT), then_layer="loadbalancer"),
     Drill("kill-broker-then-hang-keystone",
-          "a broker comes back after a crash, and one Keystone hangs",
+          "while a broker recovers from a crash, one Keystone hangs",
           kill(Target.QUEUE_LEADER, BROKER_UNIT), layer="messaging", then=hang(Target.API, KEYSTONE),
           then_layer="api"),
 )

@@ -1,4 +1,4 @@
-"""Networks fail: cables are pulled, or packets are lost while every link stays up."""
+"""Network faults: links go down, or packets are dropped while every link stays up."""
 
 from __future__ import annotations
 
@@ -8,24 +8,22 @@ from fournines.drills.model.drill import Direction, Drill, Target
 
 DRILLS = (
     Drill("cut-management-of-vip-holder",
-          "the machine that holds the service address loses its cable to clients and services",
+          "the VIP holder loses its management link",
           cut(Target.VIP_HOLDER, "management"), chain=MANAGEMENT_CUT),
     Drill("cut-replication-of-writer",
-          "the machine whose database takes all writes loses its cable to the other members",
+          "the database writer loses its replication link",
           cut(Target.DATABASE_WRITER, "replication"), layer="database", chain=REPLICATION_CUT),
     Drill("cut-all-links-of-vip-holder",
-          "the machine that holds the service address loses every cable",
+          "the VIP holder loses all links",
           cut(Target.VIP_HOLDER), chain="silent drop"),
     Drill("asymmetric-partition",
-          "the machine that holds the service address no longer hears the others on management; they hear it",
+          "the VIP holder receives nothing from the other controllers on management, but can still send",
           drop(Target.VIP_HOLDER, Direction.HEARD, "management"), chain=MANAGEMENT_CUT),
     Drill("partition-halves",
-          "no packet passes between the machine that holds the service address and the other controllers; "
-          "clients reach both halves",
+          "the VIP holder is partitioned from the other controllers; clients reach both sides",
           drop(Target.VIP_HOLDER, Direction.BOTH), chain="silent drop", lower_holds=False),
-    # No chain: brokers pause and are started again, which takes as long as the machine does.
+    # No chain: brokers pause and are restarted, and the time for that depends on the machine.
     Drill("partial-partition",
-          "the machine that holds the service address and one other do not hear each other; the third hears "
-          "both",
+          "the VIP holder is partitioned from one other controller; the third reaches both",
           drop_of_one(Target.VIP_HOLDER)),
 )

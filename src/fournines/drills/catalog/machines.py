@@ -1,4 +1,4 @@
-"""A whole machine is lost: off, or on and executing nothing."""
+"""Faults of a whole machine: power loss, freeze and CPU starvation."""
 
 from __future__ import annotations
 
@@ -9,24 +9,24 @@ from fournines.drills.model.drill import Drill, Target
 
 DRILLS = (
     Drill("power-off-vip-holder",
-          "the machine that holds the service address loses its power while clients are working",
+          "the VIP holder loses power",
           power_off(Target.VIP_HOLDER), chain="node power loss"),
     Drill("power-off-database-writer",
-          "the machine whose database takes all writes loses its power",
+          "the database writer's node loses power",
           power_off(Target.DATABASE_WRITER), layer="database", chain="node power loss", lower_holds=False),
     Drill("power-off-other-controller",
-          "a controller that does not hold the service address loses its power",
+          "a controller other than the VIP holder loses power",
           power_off(Target.OTHER), chain="node power loss", lower_holds=False),
-    # No chain: the kernel of a frozen container goes on to acknowledge, which that of a frozen computer does
-    # not; what notices is other than after silence.
+    # No chain: the kernel still acknowledges packets for a frozen container, unlike for a frozen host, so
+    # other timers detect it.
     Drill("freeze-vip-holder",
-          "the machine that holds the service address hangs: it executes nothing and keeps its connections",
+          "the VIP holder freezes: it executes nothing and keeps its connections",
           freeze(Target.VIP_HOLDER)),
     Drill("throttle-vip-holder",
-          "the machine that holds the service address gets a twentieth of a processor: slow, and not silent",
+          "the VIP holder gets 5% of one CPU: it is slow but still responds",
           throttle(Target.VIP_HOLDER, 5)),
     Drill("power-off-two",
-          "the machine that holds the service address and another lose their power: of three the majority",
+          "the VIP holder and another controller lose power, a majority of three",
           power_off(Target.VIP_HOLDER), beside=power_off(Target.OTHER)),
     Drill("power-off-all", "all nodes except an arbitrator lose power at once",
           replace(power_off(Target.ALL), role="")),

@@ -1,5 +1,4 @@
-"""What only a cluster by Pacemaker can lose, or be told: itself on one node, its fencing, a volume or a side
-of it, a node for maintenance. Losses of nodes, links and other processes are in the other families."""
+"""Faults specific to Pacemaker clusters: the cluster stack, fencing, DRBD volumes and maintenance."""
 
 from __future__ import annotations
 
@@ -24,41 +23,41 @@ from fournines.layers.membership.watchdog import UNIT as SBD_UNIT
 from fournines.layers.messaging.artifacts import DATADIR as BROKER_VOLUME
 
 _PROCESSES = (
-    Process("corosync-on-vip-holder", "what tells the members of one another, where the address is,",
+    Process("corosync-on-vip-holder", "Corosync on the VIP holder",
             Target.VIP_HOLDER, COROSYNC_UNIT, "membership", FENCED_ALIVE, FENCED_ALIVE, vital=True),
-    Process("pacemaker-on-vip-holder", "what starts and stops resources, where the address is,",
+    Process("pacemaker-on-vip-holder", "Pacemaker on the VIP holder",
             Target.VIP_HOLDER, PACEMAKER_UNIT, "membership", FENCED_ALIVE, FENCED_ALIVE, vital=True),
 )
 DRILLS = (
     *(drill for process in _PROCESSES for drill in process.drills()),
-    # It cannot be stopped or restarted by itself. Its node resets itself, as if without power.
-    *(Drill(f"{verb}-sbd-on-vip-holder", f"what feeds the watchdog, where the address is, {happens}",
+    # sbd cannot be stopped or restarted alone. When it fails, the watchdog resets its node.
+    *(Drill(f"{verb}-sbd-on-vip-holder", f"sbd on the VIP holder {happens}",
             fault(Target.VIP_HOLDER, SBD_UNIT), layer="membership", service="sbd", chain="node power loss",
             lower_holds=False, mended=True)
       for verb, happens, fault in (("kill", "is killed", kill), ("hang", "hangs", hang))),
     Drill("kill-database-in-maintenance",
-          "the database is killed while an operator has told Pacemaker to leave everything alone",
+          "the database is killed while Pacemaker is in maintenance mode",
           kill(Target.DATABASE_WRITER, MARIADB_UNIT), beside=unmanage(Target.OTHER), layer="database",
           pattern=ACTIVE_PASSIVE, blocks=True),
-    Drill("standby-of-vip-holder", "an operator takes everything off the node that holds the service address",
+    Drill("standby-of-vip-holder", "an operator puts the VIP holder in standby",
           standby(Target.VIP_HOLDER), layer="membership"),
-    Drill("detach-disks-of-other-side", "the disks of the node that does not run the database are gone",
+    Drill("detach-disks-of-other-side", "the DRBD secondary loses its disks",
           detach(Target.OTHER), layer="storage"),
     Drill("hang-disk-of-database-writer",
-          "the disk of the database hangs: what is written to it neither ends nor fails",
+          "the database's disk hangs: writes block without an error",
           suspend(Target.DATABASE_WRITER, DATABASE_VOLUME), layer="database", pattern=ACTIVE_PASSIVE,
           chain="database disk hang"),
-    Drill("hang-disk-of-broker", "the disk of the broker hangs: what is written to it neither ends nor fails",
+    Drill("hang-disk-of-broker", "the broker's disk hangs: writes block without an error",
           suspend(Target.QUEUE_LEADER, BROKER_VOLUME), layer="messaging", pattern=ACTIVE_PASSIVE,
           chain="broker disk hang"),
-    # Of two nodes the other one is the only one that could fence. For longer than ten tries, after which
-    # Pacemaker gives up by default.
+    # With two nodes, only the other can fence. The fault outlasts ten attempts, after which Pacemaker gives
+    # up by default.
     Drill("power-off-with-fencing-unreachable",
-          "the active node loses its power, and the other cannot reach the device that would make sure of it",
+          "the active node loses power, and the other cannot reach its fence device",
           power_off(Target.VIP_HOLDER), beside=unreach_fencing(Target.OTHER), observe_s=60.0,
           layer="storage", blocks=True),
     Drill("power-off-with-wrong-fencing-password",
-          "the active node loses its power, and the device that would make sure of it refuses the other",
+          "the active node loses power, and its fence device rejects the other node's password",
           power_off(Target.VIP_HOLDER), beside=wrong_fencing_password(Target.OTHER), observe_s=60.0,
           layer="storage", blocks=True),
 )

@@ -1,5 +1,4 @@
-"""A process is killed, hangs, is stopped or restarted in good order, or is not reached any more; its node
-lives on."""
+"""A process is killed, hangs, is stopped or restarted, or becomes unreachable. Its node keeps running."""
 
 from __future__ import annotations
 
@@ -21,31 +20,33 @@ from fournines.layers.messaging.artifacts import BROKER_UNIT
 
 @dataclass(frozen=True, slots=True)
 class Process:
-    """One that can end in every way. ``name`` ends the names of its drills, ``what`` begins their summaries.
-    ``layer`` is in the cluster file, in that ``pattern`` if it has several, and ``service`` among those of it
-    that not every such cluster has. ``crash_chain`` and ``hang_chain`` are what the chains call its failures;
-    empty where they have none. ``watched``: systemd kills it when it hangs. ``vital``: its node is fenced
-    when it dies."""
+    """A unit that gets four drills. Fields without a description are those of ``Drill`` and ``Fault``."""
 
     name: str
+    """The end of its drills' names."""
     what: str
+    """The beginning of their summaries."""
     target: Target
     unit: str
     layer: str
     crash_chain: str = ""
+    """The timer chain for its crash. Empty for none."""
     hang_chain: str = ""
+    """The timer chain for its hang. Empty for none."""
     service: str = ""
     pattern: str = ""
     watched: bool = False
+    """systemd's watchdog kills it when it hangs."""
     vital: bool = False
+    """Its node is fenced when it dies."""
     role: str = CONTROLLER
 
     def drills(self) -> Iterator[Drill]:
-        """Of every way to end."""
+        """Its kill, hang, stop and restart drills."""
         yield self._drill("kill", "is killed", kill, self.crash_chain, mended=self.vital)
         yield self._drill("hang", "hangs", hang, self.hang_chain, mended=self.watched)
-        # Who leaves with a farewell is missed for less than who is killed: that is the most that may pass.
-        yield self._drill("stop", "is stopped, as for maintenance", stop, self.crash_chain, lower_holds=False)
+        # A graceful stop is noticed sooner than a crash, so only the crash's upper bound applies.
+        yield self._drill("stop", "is stopped gracefully", stop, self.crash_chain, lower_holds=False)
         yield self._drill("restart", "is restarted", restart)
 
     def _drill(self, verb: str, happens: str, fault: Callable[[Target, str], Fault], chain: str = "", *,
@@ -57,7 +58,7 @@ class Process:
 
 
 def _api(name: str, what: str, unit: str, service: str = "") -> Process:
-    """A service of OpenStack that is called: on every controller, or where Pacemaker runs all of them."""
+    """A unit of an OpenStack service, on every controller or on the one that Pacemaker chose."""
     return Process(name, f"{what} on one controller", Target.API, unit, "api", "API crash", "API hang",
                     service or name)
 
@@ -71,25 +72,25 @@ def _of_service(service: ApiService) -> Iterator[Process]:
 
 
 _PROCESSES = (
-    Process("database-writer", "the database that takes all writes", Target.DATABASE_WRITER, MARIADB_UNIT,
+    Process("database-writer", "the database writer", Target.DATABASE_WRITER, MARIADB_UNIT,
              "database", "database crash", "database hang"),
-    Process("haproxy-on-vip-holder", "the load balancer that everything goes through", Target.VIP_HOLDER,
+    Process("haproxy-on-vip-holder", "HAProxy on the VIP holder", Target.VIP_HOLDER,
              HAPROXY_UNIT, "loadbalancer", "load balancer crash", "load balancer hang"),
-    Process("keepalived-on-vip-holder", "what moves the service address, where the address is,",
+    Process("keepalived-on-vip-holder", "Keepalived on the VIP holder",
              Target.VIP_HOLDER, KEEPALIVED_UNIT, "loadbalancer", "keepalived crash", "keepalived hang",
              watched=True),
     Process("broker", "the broker that leads the publisher's queue", Target.QUEUE_LEADER, BROKER_UNIT,
              "messaging", "broker crash", "broker hang"),
     *dict.fromkeys(process for service in (*SERVICES, *VARIANTS) if service.port
                    for process in _of_service(service)),
-    Process("memcached-in-use", "the cache that everybody uses", Target.CACHE_IN_USE, MEMCACHED, "cache",
+    Process("memcached-in-use", "the active memcached", Target.CACHE_IN_USE, MEMCACHED, "cache",
              "memcached crash", "memcached hang"),
 )
 DRILLS = (
     *(drill for process in _PROCESSES for drill in process.drills()),
-    # A connection in vain is given up sooner than an answer in vain, so the hang's chain is the most. Where
-    # Pacemaker runs Keystone, nothing comes to its node's own addresses: it listens on the VIP.
-    Drill("swallow-keystone", "what comes to Keystone's port on one controller vanishes, as in a firewall",
+    # A connect times out sooner than a response, so the hang's chain is an upper bound. Under Pacemaker,
+    # Keystone listens on the VIP and gets nothing at the node's own addresses.
+    Drill("swallow-keystone", "packets to Keystone's port on one controller are dropped silently",
           swallow(Target.ONE, IDENTITY_PORT), layer="api", pattern=ACTIVE_ACTIVE, chain="API hang",
           lower_holds=False),
 )

@@ -1,4 +1,4 @@
-"""Maintenance goes from controller to controller: the next when the cluster is whole again."""
+"""Rolling restarts: one controller at a time, each after the cluster is healthy again."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from fournines.layers.database.artifacts import MARIADB_UNIT
 from fournines.layers.loadbalancer.artifacts import HAPROXY_UNIT
 from fournines.layers.messaging.artifacts import BROKER_UNIT
 
-TURN_S = 5.0   # of being looked at, before the next may come
+TURN_S = 5.0   # the least time between two restarts
 
 
 def _rolling(name: str, what: str, unit: str, layer: str) -> Drill:
-    return Drill(f"rolling-restart-of-{name}", f"{what} of every controller is restarted, in turns",
+    return Drill(f"rolling-restart-of-{name}", f"{what} of every controller is restarted in turn",
                  restart(Target.ONE, unit), observe_s=TURN_S, layer=layer, rolling=True)
 
 

@@ -1,2 +1,1 @@
-"""Checkers: from what was recorded to verdicts. Pure; each has a test that plants the mistake it must find.
-"""
+"""Pure functions from recorded data to verdicts. Each has a test with the error that it must find."""

@@ -1,7 +1,7 @@
-"""Did Pacemaker start and stop in the order that it was given, and nothing in maintenance? Pure.
+"""Checks that Pacemaker respected its ordering constraints, and did nothing in maintenance mode.
 
-Each node's controller tells when it begins an action there and when that has ended. One process writes both,
-so the order of its lines is certain, whatever the clocks say.
+Each node's pacemaker-controld logs the start and the end of every local action. One process writes both, so
+their order does not depend on clocks.
 """
 
 from __future__ import annotations
@@ -20,23 +20,26 @@ _UNDOES = {"start": "stop", "promote": "demote"}
 
 @dataclass(frozen=True, slots=True)
 class Action:
-    """``verb`` (start, stop, promote, demote) was begun, or with ``done`` has ended well; on our clock."""
+    """One log line about a resource action."""
 
     at_s: float
+    """On the runner's clock."""
     verb: str
+    """start, stop, promote or demote."""
     resource: str
     done: bool = False
+    """True for its successful end, False for its beginning."""
 
     def __str__(self) -> str:
         return f"{self.verb} of {self.resource}"
 
 
 Actions = Mapping[str, Sequence[Action]]
-"""node -> what was done there, in its order; only nodes whose journal could be read."""
+"""The actions of each node whose journal could be read, in order."""
 
 
 def in_order(actions: Actions, rules: Sequence[Precedence]) -> Verdict | None:
-    """None where nothing was done to both sides of any rule. Both run on one node, as all of ours do."""
+    """None if no constraint had actions on both of its resources. Those always run on the same node."""
     tried = [(node, rule) for node, of_node in actions.items() for rule in rules
              if {rule.first, rule.then} <= {action.resource for action in _about(rule, of_node)}]
     if not tried:
@@ -45,8 +48,8 @@ def in_order(actions: Actions, rules: Sequence[Precedence]) -> Verdict | None:
     if wrong:
         return Verdict(IN_ORDER, False, wrong[0], wrong)
     nodes = " and ".join(dict.fromkeys(node for node, _ in tried))
-    return Verdict(IN_ORDER, True, f"{len({rule for _, rule in tried})} of {len(rules)} orders came into "
-                                   f"play, on {nodes}")
+    return Verdict(IN_ORDER, True, f"{len({rule for _, rule in tried})} of {len(rules)} constraints were "
+                                   f"exercised, on {nodes}")
 
 
 def _about(rule: Precedence, actions: Sequence[Action]) -> list[Action]:
@@ -55,7 +58,7 @@ def _about(rule: Precedence, actions: Sequence[Action]) -> list[Action]:
 
 
 def _breaches(rule: Precedence, actions: Sequence[Action]) -> Iterator[str]:
-    """What is not told of a resource is not held against it, but who is stopped was running."""
+    """A resource without log lines violates nothing, but one that is stopped must have been running."""
     last: dict[str, Action] = {}
     for action in _about(rule, actions):
         first, then = last.get(rule.first), last.get(rule.then)
@@ -73,7 +76,7 @@ def _breaches(rule: Precedence, actions: Sequence[Action]) -> Iterator[str]:
 
 
 def untouched(actions: Actions, nodes: Collection[str], maintenance: Window) -> Verdict:
-    """``nodes`` are all that Pacemaker runs on."""
+    """``nodes`` are all of Pacemaker's nodes."""
     wrong = tuple(f"{node}: {action}, {action.at_s - maintenance.start_s:.1f} s after the fault"
                   for node, of_node in actions.items() for action in of_node
                   if not action.done and action.at_s in maintenance)

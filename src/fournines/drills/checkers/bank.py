@@ -1,7 +1,7 @@
-"""Is money made or lost? Accounts against the ledger of transfers, on every node by itself. Pure.
+"""Checks the account balances against the ledger of transfers, on each node.
 
-A transfer changes two accounts and the ledger in one transaction. So on each node the sum of all accounts is
-what it was at first, and each account is what the transfers in that node's ledger make of it.
+A transfer changes two accounts and the ledger in one transaction. So the total never changes, and each
+balance follows from that node's ledger.
 """
 
 from __future__ import annotations
@@ -15,21 +15,23 @@ from fournines.drills.model.verdict import Verdict
 
 @dataclass(frozen=True, slots=True)
 class Books:
-    """What one node has: the balances in the order of the accounts, and the transfers of its ledger."""
+    """The bank's tables on one node."""
 
     balances: Sequence[int]
+    """In the order of the accounts."""
     ledger: Sequence[str]
+    """The values of the transfers."""
 
 
 def balanced(books: Mapping[str, Books | None]) -> Verdict:
-    """``books``: node -> what it has, None where it could not be asked."""
-    question = "no money is made or lost"
+    """``books`` has None for a node that could not be read."""
+    question = "account balances match the ledger"
     read = {node: each for node, each in books.items() if each is not None}
     wrong = [text for node, each in read.items() if (text := _wrong(node, each))]
     if wrong:
         return Verdict(question, False, "; ".join(wrong))
     if not read:
-        return Verdict(question, None, "no node could be asked")
+        return Verdict(question, None, "no node could be read")
     if unread := [node for node in books if node not in read]:
         return Verdict(question, None, f"could not be read back: {', '.join(unread)}")
     count = max(len(each.ledger) for each in read.values())
@@ -52,5 +54,5 @@ def _wrong(node: str, books: Books) -> str:
     other = [number for number, (is_, should) in enumerate(zip(books.balances, expected, strict=True), 1)
              if is_ != should]
     if other:
-        return f"account {other[0]} of {node} is not what its ledger makes of it"
+        return f"account {other[0]} of {node} does not match its ledger"
     return ""

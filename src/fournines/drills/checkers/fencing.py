@@ -1,7 +1,7 @@
-"""Was a volume taken from a node only after that node had been fenced? Pure.
+"""Checks that a volume was taken from a node only after that node was fenced.
 
-Who holds a volume is told by the nodes' samples, when one was fenced by the journals of the others. A node
-that gives a volume up and says so needs no fencing.
+Ownership comes from the nodes' samples, and the time of fencing from the survivors' journals. A node that
+releases a volume needs no fencing.
 """
 
 from __future__ import annotations
@@ -18,16 +18,20 @@ QUESTION = "fencing precedes the takeover of a volume"
 
 @dataclass(frozen=True, slots=True)
 class Takeover:
-    """``heir`` had taken ``what`` by ``at_s``, and ``loser`` had not said that it gave it up."""
+    """A volume that changed owner without being released."""
 
     what: str
+    """A mount or a Primary role."""
     loser: str
+    """The previous owner."""
     heir: str
+    """The new owner."""
     at_s: float
+    """The latest time at which it took over."""
 
 
 def takeovers(what: str, samples: Mapping[str, Sequence[Sample]]) -> Iterator[Takeover]:
-    """Those from a node whose last word was that it holds it."""
+    """The takeovers from nodes whose last sample still showed the volume."""
     for heir, said in samples.items():
         for at_s in (later.hi_s for earlier, later in pairwise(said) if later.holds and not earlier.holds):
             for loser, of_loser in samples.items():
@@ -36,7 +40,7 @@ def takeovers(what: str, samples: Mapping[str, Sequence[Sample]]) -> Iterator[Ta
 
 
 def _kept_until(said: Sequence[Sample], at_s: float) -> bool:
-    """Not where the heir was only quicker to tell of a handover than the node that made it."""
+    """False for a normal handover that the new owner merely reported first."""
     before = [sample for sample in said if sample.lo_s <= at_s]
     after = next((sample for sample in said if sample.lo_s > at_s), None)
     handed_over = after is not None and not after.holds and after.lo_s - at_s <= SILENCE_S
@@ -45,8 +49,11 @@ def _kept_until(said: Sequence[Sample], at_s: float) -> bool:
 
 def fenced_first(volumes: Mapping[str, Mapping[str, Sequence[Sample]]],
                  off_s: Mapping[str, float]) -> Verdict | None:
-    """``volumes``: a mount or a Primary role -> what each node said of it, in order. ``off_s``: when others
-    knew of a node that it was fenced. None where nothing was taken from anybody."""
+    """None if there was no takeover.
+
+    ``volumes`` has each node's samples, in order, for each mount and Primary role. ``off_s`` is when each
+    node's fencing was confirmed.
+    """
     found = [each for what, samples in volumes.items() for each in takeovers(what, samples)]
     if not found:
         return None
@@ -58,7 +65,7 @@ def fenced_first(volumes: Mapping[str, Mapping[str, Sequence[Sample]]],
                                         f"{first.loser} was fenced")
     if first is None or unfenced:
         each = unfenced[0]
-        return Verdict(QUESTION, None, f"{each.heir} took {each.what} from {each.loser}, of whose fencing no "
-                                       "journal that could be read tells")
+        return Verdict(QUESTION, None, f"{each.heir} took {each.what} from {each.loser}, and no readable "
+                                       "journal shows that it was fenced")
     return Verdict(QUESTION, True, f"{first.heir} took {first.what} {margins_s[first]:.2f} s after "
                                    f"{first.loser} was fenced")

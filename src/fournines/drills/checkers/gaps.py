@@ -1,9 +1,10 @@
-"""How long did clients wait, and how many were refused? Pure.
+"""Measures how long a client path was not served.
 
-A probe is good when it was acknowledged within ``slow_s`` of when it was due. A gap is a run of probes that
-were not good, and does not end with a few good ones: a path that fails for every third client is not served.
-It lasted at least from when the first was due to when the last was, and at most from the end of the last good
-probe before to the first end of a good one that was due after it.
+A probe is good if it was acknowledged within ``slow_s`` of being due. A gap is a run of probes that were not
+good. A few good ones do not end it, because a path that fails every third request is not served.
+
+A gap's lower bound is the time between when its first and its last probe were due. Its upper bound runs from
+the end of the last good probe before it to the first end of a good probe after it.
 """
 
 from __future__ import annotations
@@ -17,51 +18,56 @@ from fournines.drills.model.operation import Operation, Outcome
 from fournines.drills.model.schedule import Timeline
 from fournines.drills.model.verdict import Verdict
 
-LEAST_BASELINE = 5          # probes before the fault, to call anything steady
-STEADY_SHARE = 0.95         # of them must have been good
-SERVED_AGAIN = 7            # good ones in a row end a gap: a failing one of three members leaves two or three
-UNASKED_PERIODS = 3.0       # a client that has not asked for so long has ended, or hangs
+LEAST_BASELINE = 5          # probes needed before the fault
+STEADY_SHARE = 0.95         # the share of those that must be good
+SERVED_AGAIN = 7            # consecutive good probes end a gap; one bad backend of three leaves 2 or 3
+UNASKED_PERIODS = 3.0       # a client that sends nothing for this long has ended or hangs
 
 
 @dataclass(frozen=True, slots=True)
 class Gap:
-    """From ``start_s``, when its first probe was due, until ``until_s``, when its last one was given up
-    (infinite where it never was). ``upper_s`` is infinite where nothing good came after, or before;
-    ``served_again_s`` is when the first good one after it ended."""
+    """A period in which a path was not served."""
 
     start_s: float
+    """When its first probe was due."""
     until_s: float
+    """When its last probe ended. Infinite if one never did."""
     lower_s: float
     upper_s: float
+    """Infinite if there was no good probe before or after it."""
     probes: int
     served_again_s: float = math.inf
+    """When the first good probe after it ended."""
 
 
 @dataclass(frozen=True, slots=True)
 class PathMeasure:
-    """One path, measured. ``gap`` is the longest while the fault was there, ``return_gap`` while the cluster
-    became whole again; None where there was none. ``resolution_s`` is what a gap cannot be shorter than and
-    still be told from noise. Counts are of both windows; ``slow`` were acknowledged, but late.
-    ``first_success_s`` is from the fault to the first good answer after ``gap``. ``others`` are the shorter
-    gaps of both windows. ``asked_to_the_end``: its client did."""
+    """The measurements of one path. The counts cover the fault and the recovery."""
 
     path: str
     probes: int
     gap: Gap | None
+    """The longest gap during the fault, if any."""
     return_gap: Gap | None
+    """The longest gap that began after the undo, if any."""
     resolution_s: float
+    """A shorter gap cannot be told from noise."""
     failed: int
     unknown: int
     slow: int
+    """Probes that were acknowledged late."""
     steady_before: bool
     slow_s: float
     first_success_s: float | None = None
+    """From the fault to the first good response after ``gap``."""
     others: tuple[Gap, ...] = ()
+    """The shorter gaps."""
     asked_to_the_end: bool = True
+    """Whether the client sent probes until the run ended."""
 
     @property
     def gaps(self) -> tuple[Gap, ...]:
-        """All of both windows."""
+        """All gaps of the fault and the recovery."""
         return (*(gap for gap in (self.gap, self.return_gap) if gap is not None), *self.others)
 
 
@@ -72,7 +78,7 @@ def good(operation: Operation, slow_s: float) -> bool:
 
 
 def gaps(operations: Sequence[Operation], slow_s: float) -> tuple[Gap, ...]:
-    """Every gap of one path, in order; ``operations`` are sorted here."""
+    """Every gap of one path, in order. ``operations`` need not be sorted."""
     found: list[Gap] = []
     runs = _runs(operations, slow_s)
     for number, (served, run) in enumerate(runs):
@@ -84,7 +90,7 @@ def gaps(operations: Sequence[Operation], slow_s: float) -> tuple[Gap, ...]:
 
 
 def _runs(operations: Sequence[Operation], slow_s: float) -> list[tuple[bool, list[Operation]]]:
-    """Served and not served by turns; a few good ones between two bad ones are not served."""
+    """Alternating runs of served and unserved probes. A few good probes between bad ones are unserved."""
     ordered = sorted(operations, key=lambda item: item.intended_s)
     runs = [(served, list(run)) for served, run in groupby(ordered, lambda item: good(item, slow_s))]
     found: list[tuple[bool, list[Operation]]] = []
@@ -111,20 +117,25 @@ def _gap(before: Sequence[Operation], bad: Sequence[Operation], after: Sequence[
 
 
 def of_fault(found: Iterable[Gap], timeline: Timeline) -> tuple[Gap, ...]:
-    """Those of the fault. What was under way when it came was hit by it too: a gap is the fault's when it
-    began before the undo and did not end before the fault. Those that ended before are noise."""
+    """The gaps that began before the undo and did not end before the fault.
+
+    That includes requests in flight at the injection.
+    """
     return tuple(gap for gap in found
                  if gap.until_s >= timeline.injected_s and gap.start_s < timeline.healed_s)
 
 
 def of_return(found: Iterable[Gap], timeline: Timeline) -> tuple[Gap, ...]:
-    """Those that began while the cluster became whole again."""
+    """The gaps that began after the undo."""
     return tuple(gap for gap in found if gap.start_s in timeline.healing)
 
 
 def measure(operations: Sequence[Operation], timeline: Timeline, slow_s: float) -> PathMeasure:
-    """Of one path. The baseline are the probes that should have ended before the fault; of the later ones,
-    those count that had not."""
+    """Measure one path.
+
+    The baseline is the probes that should have ended before the fault. The counts are of the probes that had
+    not ended by then.
+    """
     found = gaps(operations, slow_s)
     baseline = [item for item in operations
                 if timeline.began_s <= item.intended_s < timeline.injected_s - slow_s]
@@ -160,7 +171,7 @@ def _period_s(operations: Sequence[Operation]) -> float:
 
 
 def _steps_s(operations: Sequence[Operation]) -> list[float]:
-    """From when each was due to when the next was."""
+    """The intervals between the probes."""
     return [later - earlier for earlier, later in pairwise(sorted(item.intended_s for item in operations))]
 
 
@@ -175,28 +186,29 @@ def _steady(baseline: Sequence[Operation], slow_s: float) -> bool:
 
 
 def recovered_within(measured: PathMeasure, limit_s: float, blocked_until_s: float = -math.inf) -> Verdict:
-    """Whether no gap of the path was longer than ``limit_s``. Of a gap that began before ``blocked_until_s``
-    only what came after it counts: until that undo the fault was one in whose presence nothing may be
-    served."""
+    """Whether no gap was longer than ``limit_s``.
+
+    Time before ``blocked_until_s`` does not count, because until then the cluster must not serve.
+    """
     of = " of the undo" if math.isfinite(blocked_until_s) else ""
     question = f"{measured.path} recovers within {limit_s:g} s{of}"
     if doubt := _doubt(measured):
         return Verdict(question, None, doubt)
     seen = measured.gaps
     if not seen:
-        return Verdict(question, True, f"no gap; less than {measured.resolution_s:.2f} s would not be seen")
+        return Verdict(question, True, f"no gap, at a resolution of {measured.resolution_s:.2f} s")
     may_last_s = {gap: limit_s + max(0.0, blocked_until_s - gap.start_s) for gap in seen}
     worst = max(seen, key=lambda gap: (gap.lower_s - may_last_s[gap], gap.upper_s))
     if worst.lower_s > may_last_s[worst]:
         return Verdict(question, False, f"a gap of {_span(worst)}")
     widest = max(seen, key=lambda gap: gap.upper_s - may_last_s[gap])
     if widest.upper_s > may_last_s[widest]:
-        return Verdict(question, None, f"a gap of {_span(widest)}: the limit lies between")
+        return Verdict(question, None, f"a gap of {_span(widest)}: the target lies between these bounds")
     return Verdict(question, True, f"the longest gap was {_span(max(seen, key=lambda gap: gap.upper_s))}")
 
 
 def recovered_by_itself(measured: PathMeasure) -> Verdict:
-    """Whether every gap of the path ended, however long it was: nobody has helped."""
+    """Whether every gap ended without an operator, however long it was."""
     question = f"{measured.path} is served again by itself"
     if doubt := _doubt(measured):
         return Verdict(question, None, doubt)
@@ -208,12 +220,12 @@ def recovered_by_itself(measured: PathMeasure) -> Verdict:
 
 
 def _doubt(measured: PathMeasure) -> str:
-    """Why nothing follows from what was measured; empty where something does."""
+    """Why the measurement is inconclusive. Empty if it is not."""
     if not measured.steady_before:
         return "it was not serving steadily before the fault"
     if not measured.probes:
-        return "nobody asked after the fault"
-    return "" if measured.asked_to_the_end else "nobody asked any more before the run had ended"
+        return "no request was sent after the fault"
+    return "" if measured.asked_to_the_end else "the client stopped before the run ended"
 
 
 def _span(gap: Gap) -> str:

@@ -1,4 +1,4 @@
-"""Are images what was uploaded? Each acknowledged one downloaded again after the drill. Pure."""
+"""Checks that every acknowledged image can be downloaded intact after the drill."""
 
 from __future__ import annotations
 
@@ -18,9 +18,11 @@ from fournines.drills.model.verdict import Verdict
 
 def images_kept(path: str, operations: Sequence[Operation], stored: Mapping[str, StoredImage],
                 healed_s: float) -> Verdict:
-    """``stored``: value of an upload -> what it has left. The fault was taken away at ``healed_s``: what was
-    acknowledged before says nothing of uploads after it."""
-    question = f"{path}: every acknowledged image is there, once and whole"
+    """``stored`` has the final state of each upload, by value.
+
+    At least one upload after the undo at ``healed_s`` must succeed.
+    """
+    question = f"{path}: every acknowledged image is stored once and intact"
     acknowledged = [item for item in operations if item.outcome is Outcome.OK]
     wrong, unread, late = [], [], []
     for item in acknowledged:
@@ -43,9 +45,9 @@ def images_kept(path: str, operations: Sequence[Operation], stored: Mapping[str,
     afterwards = [item for item in operations if item.intended_s >= healed_s]
     if not any(item.outcome is Outcome.OK for item in afterwards):
         return Verdict(question, False if afterwards else None,
-                       "no upload after the fault was taken away was acknowledged" if afterwards
-                       else "nothing was uploaded after the fault was taken away")
+                       "no upload after the undo was acknowledged" if afterwards
+                       else "nothing was uploaded after the undo")
     if unread:
         return Verdict(question, None, f"{len(unread)} of {len(acknowledged)} could not be read back")
     return Verdict(question, True, f"{len(acknowledged)} of {len(operations)} uploads were acknowledged, and "
-                                   "all of them are", tuple(late[:SHOWN]))
+                                   "all are intact", tuple(late[:SHOWN]))

@@ -1,4 +1,4 @@
-"""Did two sides of a group ever both take themselves for its majority? From what each node said. Pure."""
+"""Checks that no two parts of a quorum group considered themselves the majority at the same time."""
 
 from __future__ import annotations
 
@@ -12,29 +12,34 @@ from fournines.drills.model.verdict import Verdict
 QUESTIONS = {DATABASE: "the database is never in two primary components",
              BROKERS: "the brokers never have two majorities",
              COROSYNC: "Corosync never has two partitions with quorum"}
-APART_S = 3.0   # for groups whose members count votes: lateness cannot make two of those, and a look may fail
+APART_S = 3.0   # for groups that count votes: delay cannot create two majorities, but a poll may fail
 
 
 @dataclass(frozen=True, slots=True)
 class View:
-    """At some moment in [lo_s, hi_s] the node said that it was in this view of a majority; empty: in
-    none. ``members`` are those of the view, where it told them."""
+    """One sample of a node's membership view, taken between ``lo_s`` and ``hi_s``."""
 
     lo_s: float
     hi_s: float
     view: str
+    """The view's name. Empty if the node is not in a majority."""
     members: frozenset[str] = frozenset()
+    """Empty if the node did not report them."""
 
 
 def one_majority(group: str, views: Mapping[str, Sequence[View]], apart_s: float) -> Verdict:
-    """Whether the group never had two. ``views``: node -> what it said. Two have no member in common: both
-    halves of a split count their views on from the same number, and one that was hung goes on in its old
-    view, of which the others were members. Where members were not told, two views count. Nodes notice a
-    change at different moments, so both must certainly have been held for longer than ``apart_s``: of the
-    database, what Galera may take to give a member up."""
+    """Whether the group never had two majorities. ``views`` has each node's samples.
+
+    Two majorities are views without a common member. Names do not tell: both halves of a split continue from
+    the same view number, and a node that hung keeps its old view, which included the others. Names are
+    compared only if the members are unknown.
+
+    Nodes notice a change at different times, so the overlap must exceed ``apart_s``. For the database, that
+    is Galera's eviction time.
+    """
     question = QUESTIONS[group]
     if not any(views.values()):
-        return Verdict(question, None, "no node said in which component it was")
+        return Verdict(question, None, "no node reported its membership")
     held = [holding for node, of_node in views.items()
             for holding in _stays(node, of_node, apart_s)]
     for one, other in combinations(held, 2):
@@ -42,7 +47,7 @@ def one_majority(group: str, views: Mapping[str, Sequence[View]], apart_s: float
         if _two(one, other) and together_s > apart_s:
             return Verdict(question, False, f"{one.node} was in {one.view} and {other.node} in {other.view} "
                                             f"for {together_s:.1f} s")
-    return Verdict(question, True, f"seen to within {apart_s:g} s")
+    return Verdict(question, True, f"at a resolution of {apart_s:g} s")
 
 
 @dataclass(frozen=True, slots=True)

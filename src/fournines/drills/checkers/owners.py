@@ -1,8 +1,8 @@
-"""Had an address two owners at any instant? A sweep over what every node saw of itself. Pure.
+"""Checks that an address or a volume never had two owners, from each node's own samples.
 
-A sample says whether the node held the address at a moment that is known only to lie in [lo_s, hi_s] on the
-common clock. Between two samples that both say so it is taken to have held it all along, if they are close
-enough, or the node was told of every change and there was none: a machine that is starved speaks rarely.
+A sample was taken between ``lo_s`` and ``hi_s`` on the runner's clock. A node counts as the owner between two
+samples that both show ownership, if they are close together. They may be further apart if the kernel reported
+no address change between them, because a starved node samples rarely.
 """
 
 from __future__ import annotations
@@ -15,20 +15,20 @@ from fournines.drills.model.operation import Operation, Outcome
 from fournines.drills.model.schedule import Window
 from fournines.drills.model.verdict import Verdict
 
-SILENCE_S = 1.0   # without a sample, a node's holdings are not known
-# Nor after this where it was told of every change: it may have stood still, and then it holds nothing.
+SILENCE_S = 1.0   # after this long without a sample, a node's state is unknown
+# The same limit if no change was reported. The node may have been frozen, and then it serves nothing.
 STARVED_S = 5.0
 
 
 @dataclass(frozen=True, slots=True)
 class Sample:
-    """At some moment in [lo_s, hi_s] the node held the address, or did not. ``quiet``: as it has all along
-    since its sample before."""
+    """Whether the node held the address at some time between ``lo_s`` and ``hi_s``."""
 
     lo_s: float
     hi_s: float
     holds: bool
     quiet: bool = False
+    """Nothing has changed since its previous sample."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,8 +63,10 @@ def holdings(node: str, samples: Sequence[Sample]) -> tuple[Holding, ...]:
 
 
 def _holding(node: str, run: Sequence[Sample]) -> Holding:
-    """From when the first sample was certainly taken to when the last may have been: where the clock is too
-    uncertain for one sample alone, this is empty (it ends before it starts) and proves nothing."""
+    """From the latest time of the first sample to the earliest time of the last.
+
+    If the clock is too uncertain, it ends before it starts and proves nothing.
+    """
     return Holding(node, run[0].hi_s, run[-1].lo_s)
 
 
@@ -83,7 +85,7 @@ def clashes(samples: Mapping[str, Sequence[Sample]]) -> tuple[Clash, ...]:
 
 
 def silences(samples: Sequence[Sample], window: Window) -> tuple[Window, ...]:
-    """The times in the window of which the samples tell nothing."""
+    """The periods in the window that the samples do not cover."""
     inside = sorted((item.lo_s, item.quiet) for item in samples if item.lo_s in window)
     moments = [(window.start_s, False), *inside, (window.end_s, False)]
     return tuple(Window(start_s, end_s) for (start_s, _), (end_s, quiet) in pairwise(moments)
@@ -91,7 +93,7 @@ def silences(samples: Sequence[Sample], window: Window) -> tuple[Window, ...]:
 
 
 def _patience_s(quiet: bool) -> float:
-    """How far a sample may be from that before it."""
+    """The longest interval since the previous sample that still counts as covered."""
     return STARVED_S if quiet else SILENCE_S
 
 
@@ -102,26 +104,28 @@ def was_held(samples: Mapping[str, Sequence[Sample]]) -> bool:
 
 def one_owner(address: str, samples: Mapping[str, Sequence[Sample]], window: Window,
               excused: Mapping[str, Window], off_s: Mapping[str, float] | None = None) -> Verdict:
-    """Whether never two nodes held the address. ``excused`` are nodes that could not speak for a time because
-    of the fault itself (it was off, and held nothing). ``off_s`` is when others knew of a node that it was
-    off, by fencing: from then on it held nothing until it spoke again, and before it took nothing that it did
-    not hold. Who is silent while all others say that they do not hold the address is nobody's rival."""
+    """Whether the address never had two owners.
+
+    ``excused`` has the periods in which the fault itself had a node off. ``off_s`` is when a node's fencing
+    was confirmed: it held nothing from then until its next sample, and acquired nothing before. A silent node
+    does not matter while all others report that they do not hold the address.
+    """
     question = f"never two owners of {address}"
     if not was_held(samples):
-        return Verdict(question, None, "nobody was seen to hold it")
+        return Verdict(question, None, "no node was seen to hold it")
     found = clashes(samples)
     if found:
         longest = max(found, key=lambda clash: clash.end_s - clash.start_s)
         return Verdict(question, False,
                        f"{longest.nodes[0]} and {longest.nodes[1]} both had it, at least for "
                        f"{longest.end_s - longest.start_s:.2f} s", tuple(map(str, found)))
-    dumb = [f"{node} for {silence.end_s - silence.start_s:.1f} s" for node, of_node in samples.items()
+    unseen = [f"{node} for {silence.end_s - silence.start_s:.1f} s" for node, of_node in samples.items()
             for silence in silences(of_node, window) if not _covers(excused.get(node), silence)
             and not _took_nothing(of_node, silence, (off_s or {}).get(node))
             and _had_a_rival(node, _on_in(silence, (off_s or {}).get(node)), samples, window)]
-    if dumb:
-        return Verdict(question, None, f"not seen: {', '.join(dumb)}")
-    return Verdict(question, True, f"seen to within {_resolution_s(samples):.2f} s")
+    if unseen:
+        return Verdict(question, None, f"no samples from {', '.join(unseen)}")
+    return Verdict(question, True, f"at a resolution of {_resolution_s(samples):.2f} s")
 
 
 def _covers(excuse: Window | None, silence: Window) -> bool:
@@ -131,8 +135,10 @@ def _covers(excuse: Window | None, silence: Window) -> bool:
 
 
 def _took_nothing(samples: Sequence[Sample], silence: Window, off_s: float | None) -> bool:
-    """Whether the node was fenced in this silence, and did not hold the address when that began: whom the
-    others fence has no quorum without them, and starts nothing."""
+    """Whether the node was fenced during this silence and did not hold the address before.
+
+    A node that is being fenced has no quorum, so it starts nothing.
+    """
     before = [item for item in samples if item.lo_s <= silence.start_s]
     return (off_s is not None and off_s in silence and bool(before)
             and not max(before, key=lambda item: item.lo_s).holds)
@@ -145,7 +151,7 @@ def _on_in(silence: Window, off_s: float | None) -> Window:
 
 def _had_a_rival(node: str, meanwhile: Window, samples: Mapping[str, Sequence[Sample]],
                  window: Window) -> bool:
-    """Whether one of the other nodes may have held the address then: it said so, or was silent too."""
+    """Whether another node may have held the address then, because it said so or was silent too."""
     for of_other in (of_node for other, of_node in samples.items() if other != node):
         before = max((item for item in of_other if item.lo_s < meanwhile.start_s),
                      key=lambda item: item.lo_s, default=None)
@@ -159,7 +165,7 @@ def _had_a_rival(node: str, meanwhile: Window, samples: Mapping[str, Sequence[Sa
 
 
 def _resolution_s(samples: Mapping[str, Sequence[Sample]]) -> float:
-    """The usual distance of two samples, and how uncertain their moment is."""
+    """The median sampling interval plus the clock's uncertainty."""
     steps = sorted(later.lo_s - earlier.lo_s for of_node in samples.values()
                    for earlier, later in pairwise(of_node))
     doubt_s = max((item.hi_s - item.lo_s for of_node in samples.values() for item in of_node), default=0.0)
@@ -167,14 +173,13 @@ def _resolution_s(samples: Mapping[str, Sequence[Sample]]) -> float:
 
 
 def one_answers(address: str, operations: Sequence[Operation]) -> Verdict:
-    """Whether never two stations answered the same ARP request for the address. That two nodes hold it may
-    harm nobody for a time; that two answer does."""
-    question = f"never two stations answer for {address}"
+    """Whether no ARP request for the address got replies from two MAC addresses."""
+    question = f"never two MAC addresses answer ARP for {address}"
     heard = [(item, item.result.split(",")) for item in operations if item.outcome is Outcome.OK]
-    doubles = [(item, stations) for item, stations in heard if len(stations) > 1]
+    doubles = [(item, responders) for item, responders in heard if len(responders) > 1]
     if doubles:
-        item, stations = doubles[0]
-        return Verdict(question, False, f"{' and '.join(stations)} both did, {len(doubles)} times of "
+        item, responders = doubles[0]
+        return Verdict(question, False, f"{' and '.join(responders)} both did, {len(doubles)} times of "
                                         f"{len(heard)}", (f"first at {item.intended_s:.2f} s",))
     if not heard:
         return Verdict(question, None, "no request was answered")

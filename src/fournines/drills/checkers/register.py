@@ -1,10 +1,10 @@
-"""Is a register a register? Every operation puts a unique value into it and gets the one that it replaced.
-Pure.
+"""Checks a register in which every operation stores a unique value and returns the previous one.
 
-Where exchange is atomic the acknowledged ones form a chain, each value replaced by exactly one: two that
-replaced the same value are a lost update. What is in doubt may or may not have a place in the chain. All
-rules are sound: what they find cannot have happened in any order that the times allow. What only an
-unacknowledged exchange would prove is not found.
+If exchanges are atomic, the acknowledged ones form a chain. Two that replaced the same value are a lost
+update. An operation with an unknown outcome may or may not be in the chain.
+
+The rules are sound: what they report is impossible in any order that the times allow. They miss errors that
+only an unacknowledged exchange would prove.
 """
 
 from __future__ import annotations
@@ -17,12 +17,14 @@ from fournines.drills.checkers.writes import SHOWN
 from fournines.drills.model.operation import Operation, Outcome
 from fournines.drills.model.verdict import Verdict
 
-NOTHING = ""   # what was there before the first value; of a cache, also what was forgotten
+NOTHING = ""   # the initial value, and a cache miss
 
 
 def register(path: str, operations: Sequence[Operation], *, may_forget: bool = False) -> Verdict:
-    """``may_forget``: it is a cache, whose ``get`` and ``set`` are two steps: old values are wrong, forgotten
-    ones are not, and two may read the same."""
+    """With ``may_forget`` it is a cache, whose ``get`` and ``set`` are separate steps.
+
+    Stale values are errors, but misses and repeated reads are not.
+    """
     question = f"{path} never shows an old value" if may_forget else f"{path} loses no update"
     done = sorted((item for item in operations if item.outcome is Outcome.OK and item.done_s is not None
                    and item.sent_s is not None), key=_done)
@@ -40,14 +42,14 @@ def register(path: str, operations: Sequence[Operation], *, may_forget: bool = F
 
 
 def _never_written(operations: Sequence[Operation], done: Sequence[Operation]) -> Iterator[str]:
-    """Values that nobody wrote, that were refused, or that were only sent after they had been seen."""
+    """Values that were never written, were refused, or were sent only after they had been read."""
     by_value = {item.value: item for item in operations}
     for item in done:
         if item.result == NOTHING:
             continue
         writer = by_value.get(item.result)
         if writer is None:
-            yield f"{item.value} saw {item.result}, which nobody wrote"
+            yield f"{item.value} saw {item.result}, which was never written"
         elif writer.outcome is Outcome.FAIL:
             yield f"{item.value} saw {item.result}, which was refused"
         elif (writer.sent_s or writer.intended_s) > (item.done_s or 0.0):
@@ -55,10 +57,11 @@ def _never_written(operations: Sequence[Operation], done: Sequence[Operation]) -
 
 
 def _overwritten(operations: Sequence[Operation], done: Sequence[Operation]) -> Iterator[str]:
-    """Values that were certainly replaced before the exchange that saw them began: another one was sent after
-    the value was acknowledged, and was acknowledged itself before."""
+    """Stale reads: another value was sent after this one was acknowledged, and was itself acknowledged before
+    the read began.
+    """
     ended_s = [_done(item) for item in done]
-    newest_sent_s: list[float] = []   # of those acknowledged up to here, when the latest was sent
+    newest_sent_s: list[float] = []   # the latest send time among those acknowledged so far
     for item in done:
         newest_sent_s.append(max(item.sent_s or 0.0, newest_sent_s[-1] if newest_sent_s else 0.0))
     written_s = {item.value: item.done_s for item in operations if item.outcome is Outcome.OK}

@@ -1,7 +1,7 @@
-"""Does a pool keep connections that are dead and do not say so? Pure.
+"""Checks that no pooled connection hangs.
 
-A connection that was ended tells whoever takes it next, at once; pools that check ask no more. One that
-neither answers nor ends costs its taker a time-out, long after the failure.
+A closed connection fails at once, which a pool's pre-ping handles. One that neither responds nor closes costs
+its next user a timeout, long after the failure.
 """
 
 from __future__ import annotations
@@ -11,13 +11,13 @@ from fournines.drills.model.verdict import Verdict
 
 
 def no_deaf_connection(path: str, pooled: Pooled | None) -> Verdict:
-    """``pooled`` is None where the clients did not come to trying their connections."""
-    question = f"{path}: no pooled connection is deaf"
+    """``pooled`` is None if the clients did not get to test their connections."""
+    question = f"{path}: no pooled connection hangs"
     if pooled is None:
         return Verdict(question, None, "the connections were not tried")
     count = pooled.works + pooled.broken + pooled.silent
     if pooled.silent:
-        return Verdict(question, False, f"{pooled.silent} of {count} neither answer nor end")
+        return Verdict(question, False, f"{pooled.silent} of {count} neither respond nor close")
     if not count:
         return Verdict(question, None, "the pool was empty, so there was nothing to try")
-    return Verdict(question, True, f"of {count}, {pooled.works} work and {pooled.broken} say that they ended")
+    return Verdict(question, True, f"of {count}, {pooled.works} work and {pooled.broken} are closed")

@@ -1,6 +1,4 @@
-"""Were acknowledged writes kept? The set checker: what was acknowledged against what is there at the end.
-Pure.
-"""
+"""The set checker: compares the acknowledged writes with what is stored at the end."""
 
 from __future__ import annotations
 
@@ -16,26 +14,33 @@ SHOWN = 5   # values named in a verdict's evidence
 
 @dataclass(frozen=True, slots=True)
 class Writes:
-    """The sets of one store. ``lost`` were acknowledged and are nowhere; ``missing`` maps a reader to what it
-    lacks and others have; ``unexpected`` nobody wrote; ``refused`` were certainly refused and are there all
-    the same; ``recovered`` were not acknowledged and are there, which is allowed; ``repeated`` are there more
-    than once. ``unread`` are the readers that gave no answer. ``read`` is false when none did."""
+    """The comparison for one store."""
 
     attempted: int
     acknowledged: int
     lost: tuple[str, ...] = ()
+    """Acknowledged, but on no reader."""
     missing: Mapping[str, tuple[str, ...]] | None = None
+    """For each reader, the values that only other readers have."""
     unexpected: tuple[str, ...] = ()
+    """Stored, but never written."""
     refused: tuple[str, ...] = ()
+    """Stored, although the write certainly failed."""
     recovered: int = 0
+    """The number stored without an acknowledgement, which is allowed."""
     repeated: tuple[str, ...] = ()
+    """Stored more than once."""
     unread: tuple[str, ...] = ()
+    """The readers that did not respond."""
     read: bool = True
+    """False if no reader responded."""
 
 
 def compare(operations: Sequence[Operation], found: Mapping[str, Sequence[str] | None]) -> Writes:
-    """``found`` maps each reader (a node, or a consumer) to every value that it sees, None where it could not
-    be asked. Reading has to come after healing."""
+    """``found`` has each reader's values after recovery, or None if it could not be read.
+
+    A reader is a node, a consumer or a volume.
+    """
     attempted = {item.value for item in operations}
     acknowledged = {item.value for item in operations if item.outcome is Outcome.OK}
     certainly_not = {item.value for item in operations if item.outcome is Outcome.FAIL} - acknowledged
@@ -55,8 +60,11 @@ def compare(operations: Sequence[Operation], found: Mapping[str, Sequence[str] |
 
 
 def kept(store: str, writes: Writes, *, repeats_allowed: bool = False, complete: bool = True) -> Verdict:
-    """Whether the store did what it acknowledged, and nothing else. ``complete`` is false where there may be
-    more to read than was read (a queue not drained). ``repeats_allowed``: delivery is at least once."""
+    """Whether the store has everything that it acknowledged, and nothing else.
+
+    ``complete`` is False if there may be more to read, as in a queue that was not drained.
+    ``repeats_allowed`` is for at-least-once delivery.
+    """
     question = f"{store} keeps what it acknowledged"
     wrong: dict[str, Sequence[str]] = {"unexpected": writes.unexpected,
                                        "refused and yet there": writes.refused}
@@ -78,7 +86,7 @@ def kept(store: str, writes: Writes, *, repeats_allowed: bool = False, complete:
         unread = ", ".join(writes.unread) or "all"
         return Verdict(question, None, f"{counted}; could not be read back: {unread}")
     if not complete:
-        return Verdict(question, None, f"{counted}; it was not seen empty, so more may have come")
+        return Verdict(question, None, f"{counted}; the queue was not drained, so more may arrive")
     besides = f"; so are {writes.recovered} that got no answer" if writes.recovered else ""
     besides += f"; {len(writes.repeated)} came more than once" if writes.repeated else ""
     return Verdict(question, True, f"{counted}, and all of them are there{besides}")

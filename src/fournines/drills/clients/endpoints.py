@@ -1,4 +1,4 @@
-"""Where the clients of a cluster go: the VIP, the ports behind it, and the accounts kept for drills."""
+"""The clients' settings for a cluster: the VIP, its ports, and the drills' accounts."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ from fournines.layers.oslo import BROKER_PORT
 
 
 def is_one(cluster: Cluster, layer: str) -> bool:
-    """Whether the layer runs on one node at a time."""
+    """Whether the layer is active-passive."""
     return cluster.pattern(layer) == ACTIVE_PASSIVE
 
 
@@ -41,14 +41,14 @@ def is_cloud(cluster: Cluster) -> bool:
 
 
 def address_of(cluster: Cluster, layer: str) -> str:
-    """Where its clients go: one that runs on one node at a time has its address there."""
+    """The address of the database or the broker. An active-passive layer may have its own VIP."""
     spec = cluster.spec(DatabaseSpec) if layer == "database" else cluster.spec(MessagingSpec)
     own = spec.vip if spec is not None and is_one(cluster, layer) else ""
     return str((cluster.vips[own] if own else cluster.service_vip).address)
 
 
 def _urls(cluster: Cluster) -> dict[str, str]:
-    """Service that is called -> its URL, without the version."""
+    """The URL of each service with an API, without the version."""
     return {service.name: f"http://{api_vip(cluster).address}:{service.port}" for service in chosen(cluster)
             if service.port}
 
@@ -56,8 +56,11 @@ def _urls(cluster: Cluster) -> dict[str, str]:
 def clients_of(cluster: Cluster, timers: Timers,
                secrets: Mapping[str, str], *, arp: bool = False,
                low_rates: bool = False) -> Callable[[str], ClientSettings]:
-    """The settings for a run's name: one path for everything that the cluster's layers serve. ``arp``: the
-    clients are in the network of the VIP, and may ask who answers there."""
+    """A function from a run's name to its settings, with a path for everything that the cluster serves.
+
+    ``arp``: the clients are on the VIP's network. ``low_rates``: send fewer requests, for a lab with a whole
+    cloud.
+    """
     host = str(cluster.service_vip.address)
 
     def settings(run: str) -> ClientSettings:
@@ -77,7 +80,7 @@ def clients_of(cluster: Cluster, timers: Timers,
             keystone = KeystoneSettings(urls["keystone"], DRILL_USER, secrets[DRILL_SECRET], DRILL_PROJECT,
                                         DOMAIN)
         cache_port = CACHE_PORT if "cache" in cluster.layers else 0
-        # What Pacemaker runs has an address of its own: what the balancer serves is asked for on its.
+        # Active-passive APIs have their own VIP, so the service VIP is probed at the cache's port.
         tcp_port = IDENTITY_PORT if api is not None and not is_active_passive(cluster) else cache_port
         # The clients derive Glance's listing from its URL, which they also need for uploads.
         listed = {path: service for service in chosen(cluster) if service.listing and service.name in urls

@@ -4,11 +4,11 @@
     {"event": "ok" | "fail" | "unknown", ..., "t_sent", "t_done", "error", "result"?}
     {"event": "received", "path", "value", "t_done"}        a consumer got it, or it was read from the volume
     {"event": "drained", "path", "empty"}                   whether its queue or volume was read to the end
-    {"event": "image", "path", "value", "copies", "state"}  what an upload has left, read when all was over
-    {"event": "pooled", "path", "works", "broken", "silent"}    the idle connections of its pool in the end
+    {"event": "image", "path", "value", "copies", "state"}  an uploaded image at the end of the run
+    {"event": "pooled", "path", "works", "broken", "silent"}    its idle connections at the end
 
-A line is one write: whoever is killed leaves whole lines and at most one torn end. An ``invoke`` that nothing
-follows is an operation whose outcome is not known.
+Each line is one write, so a killed writer leaves at most one incomplete line. An ``invoke`` without an end is
+an operation with an unknown outcome.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ def completed(operation: Operation) -> Event:
 
 
 class HistoryWriter:
-    """Appends events to a file, each with one write and nothing buffered."""
+    """Appends events to a file, each with one unbuffered write."""
 
     def __init__(self, path: Path) -> None:
         self._descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
@@ -48,7 +48,7 @@ class HistoryWriter:
         self.write_line(json.dumps(event, separators=(",", ":")).encode())
 
     def write_line(self, line: bytes) -> None:
-        """An event that is JSON already, without its line end."""
+        """An event that is already JSON, without its newline."""
         os.write(self._descriptor, line + b"\n")
 
     def close(self) -> None:
@@ -64,13 +64,13 @@ class HistoryWriter:
 
 
 def read(path: Path) -> History:
-    """The history in a file. Raises ValueError where a line in the middle is not an event."""
+    """The history in a file. Raises ValueError if a complete line is not an event."""
     return from_events(_events(path.read_bytes()))
 
 
 def _events(data: bytes) -> Iterator[Event]:
     lines = data.split(b"\n")
-    for number, line in enumerate(lines[:-1], 1):   # what follows the last line end is torn, or nothing
+    for number, line in enumerate(lines[:-1], 1):   # the rest is empty or an incomplete line
         try:
             event = json.loads(line)
         except ValueError:
@@ -81,7 +81,7 @@ def _events(data: bytes) -> Iterator[Event]:
 
 
 def from_events(events: Iterable[Event]) -> History:
-    """Pairs beginnings with ends."""
+    """Match each ``invoke`` with its end."""
     operations: dict[tuple[str, int], Operation] = {}
     received: dict[str, list[str]] = {}
     drained: dict[str, bool] = {}
@@ -103,7 +103,7 @@ def from_events(events: Iterable[Event]) -> History:
                 counts = (int(_number(event[name])) for name in ("works", "broken", "silent"))
                 pooled[str(event["path"])] = Pooled(*counts)
             case _:
-                continue   # what the clients say about themselves
+                continue   # status events of the client process
     in_order = sorted(operations.values(), key=lambda item: (item.intended_s, item.path))
     return History(tuple(in_order), {path: tuple(values) for path, values in received.items()}, drained,
                    pooled, images)

@@ -1,8 +1,8 @@
-"""What an error proves: the tables that turn errors of clients into outcomes. Pure, and tested line by line.
+"""Tables that map client errors to outcomes.
 
-Only an error that proves that nothing happened is FAIL. Whatever came after the request was sent, and every
-error at COMMIT, is UNKNOWN: of 276 inserts that a cut-off Galera node refused, 2 were in the table
-afterwards. So is a nack: a broker whose disk failed under it handed a message to its consumer, and nacked it.
+An error is FAIL only if it proves that the request had no effect. Any error after sending, and any error at
+COMMIT, is UNKNOWN: of 276 inserts that a partitioned Galera node refused, 2 were in the table afterwards. So
+is a nack: a broker whose disk had failed delivered a message and also nacked it.
 """
 
 from __future__ import annotations
@@ -21,17 +21,19 @@ class SqlPhase(StrEnum):
 
 
 def of_sql(phase: SqlPhase) -> Outcome:
-    """Of an INSERT in a transaction of its own. Before COMMIT is sent nothing can become durable, whatever
-    the error; afterwards nothing that the client hears but success says what became of it."""
+    """For one transaction.
+
+    Before COMMIT is sent, nothing can become durable. After that, no error is conclusive.
+    """
     return Outcome.UNKNOWN if phase is SqlPhase.COMMIT else Outcome.FAIL
 
 
 class AmqpError(StrEnum):
-    """What can come instead of a confirm."""
+    """What a publisher can get instead of a confirm."""
 
     NOT_CONNECTED = "not connected"
     NACKED = "nacked"
-    RETURNED = "returned"               # mandatory, and no queue to put it in
+    RETURNED = "returned"               # unroutable
     NO_CONFIRM = "no confirm in time"
     LOST = "connection lost"
 
@@ -46,12 +48,12 @@ _AMQP = {
 
 
 def of_amqp(error: AmqpError) -> Outcome:
-    """Of a persistent, mandatory message published with confirms."""
+    """For a persistent, mandatory message published with confirms."""
     return _AMQP[error]
 
 
 class HttpError(StrEnum):
-    """Where a request without an answer got stuck."""
+    """Why a request got no response."""
 
     NOT_CONNECTED = "not connected"
     NO_ANSWER = "no answer in time"
@@ -66,24 +68,25 @@ _HTTP = {
 
 
 def of_http_error(error: HttpError) -> Outcome:
-    """Of a request that got no answer."""
+    """For a request without a response."""
     return _HTTP[error]
 
 
 def of_http_status(status: int, wanted: int) -> Outcome:
-    """503 is what HAProxy says when it has passed the request to nobody; 4xx is a refusal. 500, 502 and 504
-    can come after the request has done its work."""
+    """HAProxy sends 503 if it passed the request to no backend, and 4xx is a refusal. 500, 502 and 504 can
+    follow a request that had its effect.
+    """
     if status == wanted:
         return Outcome.OK
     return Outcome.FAIL if status == 503 or 400 <= status < 500 else Outcome.UNKNOWN
 
 
 class CacheError(StrEnum):
-    """What can come instead of the answers to ``get`` and ``set``."""
+    """What a client can get instead of the replies to ``get`` and ``set``."""
 
     NOT_CONNECTED = "not connected"
-    NOT_STORED = "not stored"      # the server says so
-    NO_ANSWER = "no answer"        # the connection broke, or nothing came in time
+    NOT_STORED = "not stored"      # the server's reply
+    NO_ANSWER = "no answer"        # a broken connection or a timeout
 
 
 _CACHE = {
@@ -94,5 +97,5 @@ _CACHE = {
 
 
 def of_cache(error: CacheError) -> Outcome:
-    """Of a ``set``."""
+    """For a ``set``."""
     return _CACHE[error]

@@ -1,10 +1,11 @@
-"""The clients of a drill, a process of their own: ``python -m fournines.drills.clients``.
+"""The main loop of the client process, ``python -m fournines.drills.clients``.
 
-Its first line of input is the settings as JSON (with the passwords: they never are arguments), a line
-``stop`` ends it in good order, the end of the input at once. Its output is the events of ``history.py``, one
-per line, and {"event": "ready"}, {"event": "waiting", "path", "error"}, {"event": "finished"} about itself.
-It runs where the clients of the cloud are: in a lab inside the fabric's network namespace, with real hosts on
-the operator's machine.
+Its first input line is the settings as JSON, which keeps passwords out of its arguments. A line ``start
+PATH`` starts a task, and ``stop`` ends the process gracefully. The end of its input ends it at once. It
+prints the events of ``history.py``, and the status events {"event": "ready"}, {"event": "waiting", "path",
+"error"} and {"event": "finished"}.
+
+It runs in a lab's client network namespace or, for real hosts, on the operator's machine.
 """
 
 from __future__ import annotations
@@ -28,28 +29,28 @@ from fournines.drills.model.schedule import Grid, spread
 from fournines.drills.model.settings import ClientSettings, from_data
 
 START_RETRY_S = 1.0
-AHEAD_OF_THE_CLUSTER = -15   # niceness: an instrument that waits for a processor measures itself
-OUTPUT_BUFFER = 1 << 20      # half a minute of events: a runner that is late must not hold the clients up
-LAST_PROBES_S = 15.0      # how long the last ones may take; longer than every client's timeouts together
+AHEAD_OF_THE_CLUSTER = -15   # niceness: a starved client would measure its own delay
+OUTPUT_BUFFER = 1 << 20      # 30 s of events, so that a slow runner does not block the clients
+LAST_PROBES_S = 15.0      # for the last probes; longer than any client's timeouts together
 FINISH_TIMEOUT_S = 240.0
 NO_TASKS: Mapping[Workload, asyncio.Event] = {}
 
 
 def emit(event: Mapping[str, object]) -> None:
-    """One line, one write: whoever is killed leaves whole lines."""
+    """Print one event with one write, so that a killed process leaves complete lines."""
     data = json.dumps(event, separators=(",", ":")).encode() + b"\n"
     while data:
         data = data[os.write(1, data):]
 
 
 async def start(workload: Workload, record: Emit | None = None) -> None:
-    """Until it succeeds: the drill waits for all paths to serve, and says which it is waiting for."""
+    """Retry until the workload starts, and report each error. ``record`` replaces ``emit``."""
     while True:
         try:
             async with asyncio.timeout(LAST_PROBES_S):
                 await workload.start()
             return
-        except Exception as problem:   # whatever it is: not serving yet
+        except Exception as problem:   # any error means that it is not served yet
             error = f"{type(problem).__name__}: {problem}"
             (record or emit)({"event": "waiting", "path": workload.path, "error": error})
         await asyncio.sleep(START_RETRY_S)
@@ -68,7 +69,7 @@ async def probe(workload: Workload, number: int, value: str, intended_s: float,
         if task is not None and task.cancelling():
             raise
         answer = Reply(Outcome.UNKNOWN, None, "cancelled by the client library")
-    except Exception as problem:   # a bug must be seen, and not look like an outage
+    except Exception as problem:   # a bug must not look like an outage
         answer = Reply(Outcome.UNKNOWN, None, f"unexpected {type(problem).__name__}")
     record(completed(Operation(workload.path, workload.op, number, value, intended_s, answer.sent_s,
                                time.monotonic(), answer.outcome, answer.error, answer.result)))
@@ -76,7 +77,7 @@ async def probe(workload: Workload, number: int, value: str, intended_s: float,
 
 async def keep_asking(workload: Workload, grid: Grid, prefix: str, stop: asyncio.Event,
                       record: Emit | None = None) -> None:
-    """A probe at each of its times, whatever became of those before; then wait for the last ones."""
+    """Send each probe when it is due, even if earlier ones are pending. Then wait for the last ones."""
     under_way: set[asyncio.Task[None]] = set()
     number = 0
     while not stop.is_set():
@@ -126,29 +127,32 @@ async def drive(paths: Sequence[Workload], stop: asyncio.Event,
 
 
 async def and_leave(running: Coroutine[None, None, None]) -> NoReturn:
-    """End the process with it, whatever ends it, and wait for nobody: neither for threads of probes that hang
-    in a dead connection, nor for a library's task that goes on connecting and takes no cancelling."""
+    """Run the coroutine, then exit at once.
+
+    A normal exit would wait for probe threads that hang on dead connections, and for library tasks that
+    ignore cancellation.
+    """
     code = 1
     try:
         await running
         code = 0
     except BrokenPipeError:
-        pass   # the drill was killed: there is nobody to tell, and nothing to be told
-    except Exception:   # a bug must be seen
+        pass   # the runner was killed
+    except Exception:
         traceback.print_exc()
     finally:
         os._exit(code)
 
 
-def _go_ahead() -> None:
-    with contextlib.suppress(OSError):   # not root: then on a computer of its own, as clients are
+def _raise_priority() -> None:
+    with contextlib.suppress(OSError):   # not root, so not in a lab either
         os.setpriority(os.PRIO_PROCESS, 0, AHEAD_OF_THE_CLUSTER)
-        # A session has a niceness of its own among the others, see sched(7) on autogroups.
+        # A session has its own niceness; see autogroups in sched(7).
         Path("/proc/self/autogroup").write_text(str(AHEAD_OF_THE_CLUSTER))
 
 
 async def listen() -> tuple[ClientSettings, asyncio.StreamReader]:
-    """The settings, and the reader of what follows them."""
+    """The settings, and a reader for the rest of the input."""
     reader = asyncio.StreamReader()
     loop = asyncio.get_running_loop()
     await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)
@@ -157,7 +161,7 @@ async def listen() -> tuple[ClientSettings, asyncio.StreamReader]:
 
 async def obey(reader: asyncio.StreamReader, stop: asyncio.Event,
                triggers: Mapping[Workload, asyncio.Event] = NO_TASKS) -> None:
-    """Stop when told to. The end of the input is that of the drill, perhaps killed: nobody wants anything."""
+    """Follow the runner's commands. The end of the input means that the runner is gone."""
     while line := await reader.readline():
         if line.strip() == b"stop":
             stop.set()
@@ -168,10 +172,10 @@ async def obey(reader: asyncio.StreamReader, stop: asyncio.Event,
 
 
 async def main() -> None:
-    """Everything, from the first line of input to the last of output."""
+    """Read the settings and run the workloads."""
     settings, reader = await listen()
     if settings.ahead:
-        _go_ahead()
+        _raise_priority()
     stop = asyncio.Event()
     triggers = {task: asyncio.Event() for task in tasks(settings)}
     obeying = asyncio.create_task(obey(reader, stop, triggers))

@@ -1,4 +1,4 @@
-"""Crowd: the process of the clients, seen from the runner: started, recorded, stopped."""
+"""Starts, records and stops the client process, on the runner's side."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ RECENT_S = 20.0   # a path that is still starting reports an error more often th
 
 
 class Crowd:
-    """What the clients say goes to ``record`` line by line, as they say it."""
+    """The running client process. Its events are appended to ``record`` as they arrive."""
 
     def __init__(self, process: Process, record: HistoryWriter, log: Path) -> None:
         if process.stdin is None or process.stdout is None:
@@ -39,12 +39,12 @@ class Crowd:
         self._failed_s: dict[str, float] = {}
         self._started_tasks: set[str] = set()
         self._running_tasks: set[str] = set()
-        self._listening = asyncio.create_task(self._listen(), name="what the clients say")
+        self._listening = asyncio.create_task(self._listen(), name="client events")
 
     async def _listen(self) -> None:
         while line := await self._stdout.readline():
             if not line.endswith(b"\n"):
-                return   # torn: they were killed
+                return   # incomplete: the process was killed
             self.hear(json.loads(line))
 
     def hear(self, event: Event) -> None:
@@ -93,7 +93,7 @@ class Crowd:
             await asyncio.sleep(POLL_S)
 
     async def ready(self, timeout_s: float = READY_TIMEOUT_S) -> None:
-        """Every path has been served once. Raises ``DrillError`` with what each path still says."""
+        """Wait until every path has started. Raises ``DrillError`` with the errors of those that have not."""
         events = (self._ready, *self._others_ready)
 
         async def all_set() -> None:
@@ -109,12 +109,12 @@ class Crowd:
         if not all(event.is_set() for event in events):
             said = "; ".join(f"{path}: {error}" for path, error in self._waiting.items()
                              if self._failed_s[path] > time.monotonic() - RECENT_S)
-            said = said or self._last_words()
-            raise DrillError(f"the clients are not served: {said}",
-                             hint="a drill needs a cluster that serves: see 'fournines verify'")
+            said = said or self._log_tail()
+            raise DrillError(f"the clients cannot start: {said}",
+                             hint="a drill needs a working cluster: see 'fournines verify'")
 
     async def stop(self) -> bool:
-        """Let the last requests end and the queues be drained. False where that did not come to its end."""
+        """Let pending requests end and queues drain. False if that did not complete."""
         with contextlib.suppress(OSError):
             self._stdin.write(b"stop\n")
             await self._stdin.drain()
@@ -123,11 +123,11 @@ class Crowd:
                 await self._listening
         return self._finished.is_set()
 
-    def _last_words(self) -> str:
-        return self._log.read_text(errors="replace").strip()[-500:] or "they ended without a word"
+    def _log_tail(self) -> str:
+        return self._log.read_text(errors="replace").strip()[-500:] or "their process printed no error"
 
     async def close(self) -> None:
-        """End the process, whatever it is doing."""
+        """End the process, by force if necessary."""
         self._stdin.close()
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(KILL_GRACE_S):
@@ -143,7 +143,7 @@ class Crowd:
 @asynccontextmanager
 async def crowd(prefix: Sequence[str], settings: ClientSettings, record: HistoryWriter,
                 log: Path) -> AsyncIterator[Crowd]:
-    """The clients, for as long as the context lasts. In a session of their own: Ctrl-C is for the runner."""
+    """Run the client process in this context. It has its own session, so that only the runner gets Ctrl-C."""
     command = [*prefix, sys.executable, "-m", "fournines.drills.clients"]
     with log.open("wb") as errors:
         try:

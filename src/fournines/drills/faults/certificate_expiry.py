@@ -1,8 +1,8 @@
-"""Expiry: what gives a process an expired certificate, as one gets by waiting for too long.
+"""Scripts that give a process an expired certificate.
 
-It is of the same key and the same names as the real one. Its signature is that of an authority made up for
-it, for the key of the real one was forgotten when it had signed. NSS, with which both sides of Corosync's
-quorum device look at certificates, looks at the time first, and says that it has expired.
+It has the key and the names of the real one. A throwaway CA signs it, because the real CA's key is discarded
+after signing. Both sides of Corosync's quorum device use NSS, which checks the dates first and reports
+expiry.
 """
 
 from __future__ import annotations
@@ -21,9 +21,10 @@ certutil -C -d sql:. -c authority -i request -a -o expired -w -2 -v 1
 certutil -D -d "sql:$1" -f "$1/pwdfile.txt" -n "$own"
 certutil -A -d "sql:$1" -f "$1/pwdfile.txt" -n "$own" -t ,, -a -i expired
 rm -rf -- "$1/new"'''
-"""A script of sh(1). Its arguments are a folder to be made, and the NSS database that it becomes a copy of,
-with the expired certificate in place of its own. The key does not leave the node, where nobody else may read
-it than before."""
+"""A shell script that copies the NSS database $2 to the new directory $1 and replaces the certificate there.
+
+The key stays on the node, with unchanged permissions.
+"""
 
 EXPIRED, CUT_OFF = "Certificate has expired", "Unhandled error when reading from"
 LOOK = f'''pid=$(systemctl show --property=MainPID --value -- "$1") database=sql:$2
@@ -32,6 +33,6 @@ seen -V -u C -n "$(seen -L | sed -n 's/ *u,u,u *$//p')"
 journalctl --quiet --output=cat --grep="{CUT_OFF}" \\
   "_SYSTEMD_INVOCATION_ID=$(systemctl show --property=InvocationID --value -- "$1")"
 true'''
-"""What NSS says of the certificate that a running unit finds in the database, and each time since its start
-that the other side has broken off. An arbitrator does so to a member; a member only warns of an arbitrator.
+"""Prints NSS's verdict on the running unit's certificate, and each disconnection by the peer since the unit
+started. An arbitrator disconnects such a member; a member only warns about such an arbitrator.
 """

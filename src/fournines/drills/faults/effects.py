@@ -1,6 +1,6 @@
-"""Has the fault taken effect? Judged from what the node, or the machine's driver, says. Pure.
+"""Decides from the replies of a node or its driver whether a fault took effect.
 
-What cannot be shown is not taken for granted: the verdict of the drill is then unknown.
+If the effect cannot be confirmed, the drill's verdict is unknown.
 """
 
 from __future__ import annotations
@@ -25,44 +25,49 @@ TOLD_BY_A_TEXT = frozenset({Effect.IS_MISCONFIGURED, Effect.HAS_EXPIRED, Effect.
 
 @dataclass(frozen=True, slots=True)
 class Sight:
-    """Whether something was shown, and how or why not: a part of a sentence."""
+    """An observation of a fault's effect."""
 
     shown: bool
+    """Whether the effect was confirmed."""
     because: str
+    """What was observed, as a clause."""
 
     def then(self, later: Sight) -> Sight:
-        """Both, one after the other."""
+        """This observation followed by another."""
         return Sight(self.shown and later.shown, f"{self.because}; then {later.because}")
 
 
 @dataclass(frozen=True, slots=True)
 class Running:
-    """A unit as its node sees it. ``processes`` maps (pid, start time) to the letter of its state."""
+    """The state of a systemd unit."""
 
     unit: str
     active: str
     processes: Mapping[tuple[str, int], str] = field(default_factory=dict)
+    """The state letter of each process, by PID and start time."""
 
     @property
     def serves(self) -> bool:
-        """Active, with processes of which none stands still."""
+        """Whether it is active and has processes, none of them stopped."""
         return self.active == "active" and bool(self.processes) and not self.stopped
 
     @property
     def stopped(self) -> tuple[str, ...]:
-        """The pids of those that stand still."""
+        """The PIDs of the stopped processes."""
         return tuple(pid for (pid, _), state in self.processes.items() if state == "T")
 
 
 def running(unit: str, replies: Sequence[Reply], program: str = "") -> Running | str:
-    """From the replies to ``UnitFacts`` and ``UnitProcesses``, with ``program`` of its processes of that name
-    only; a text says why they do not tell."""
+    """Parse the replies to ``UnitFacts`` and ``UnitProcesses``, or return why that is not possible.
+
+    With ``program``, only processes of that name count.
+    """
     for reply in replies:
         if isinstance(reply, Failed):
             return reply.reason
     facts, listed = replies
     if not isinstance(facts, dict) or not isinstance(listed, dict):
-        return "the node did not say how the unit is"
+        return "the node did not report the unit's state"
     mine = facts.get(unit)
     active = str(mine["active"]) if isinstance(mine, dict) else "unknown"
     processes = {(pid, int(str(each["started"]))): str(each["state"])
@@ -72,21 +77,21 @@ def running(unit: str, replies: Sequence[Reply], program: str = "") -> Running |
 
 
 def of_unit(effect: Effect, before: Running, now: Running) -> Sight:
-    """Whether the processes that ran ``before`` became what the fault makes of them."""
+    """Whether the processes that ran ``before`` show the effect."""
     same = before.processes.keys() & now.processes.keys()
     if effect is Effect.PROCESSES_GONE:
         return Sight(not same, f"{len(same)} of the {len(before.processes)} processes of {now.unit} that ran "
                                "before are still there" if same else
                      f"all {len(before.processes)} processes of {now.unit} that ran before are gone")
     if effect is Effect.IS_INACTIVE:
-        if now.processes and not same:   # its socket, or Pacemaker
-            return Sight(True, f"{now.unit} was stopped, and somebody has started it anew since")
+        if now.processes and not same:   # socket activation, or Pacemaker
+            return Sight(True, f"{now.unit} was stopped, and has been started again")
         return Sight(now.active in ("inactive", "failed") and not now.processes,
-                     f"systemd calls {now.unit} {now.active}, with {len(now.processes)} processes")
+                     f"{now.unit} is {now.active}, with {len(now.processes)} processes")
     standing, count = len(now.stopped), len(now.processes)
     if not same:
-        return Sight(False, f"no process of {now.unit} that ran before is there any more")
-    return Sight(standing == count, f"{standing} of {count} processes of {now.unit} stand still (state T)")
+        return Sight(False, f"none of the earlier processes of {now.unit} is left")
+    return Sight(standing == count, f"{standing} of {count} processes of {now.unit} are stopped (state T)")
 
 
 def of_packets(reply: Reply) -> Sight:
@@ -95,15 +100,15 @@ def of_packets(reply: Reply) -> Sight:
         return Sight(False, f"the drill's rule is not there: {reply.reason}")
     packets = _packets(reply)
     if packets is None:
-        return Sight(False, "the node did not say what the drill's rule has dropped")
+        return Sight(False, "the node did not report the counter of the drill's rule")
     return Sight(packets > 0, f"the drill's rule has dropped {packets} packets")
 
 
 def of_text(effect: Effect, reply: Reply, deed: Intervention, now_s: float) -> Sight:
-    """From what one command on the node prints, see ``on_node.look``; ``now_s`` is our time of day."""
+    """Parse the output of the command from ``node_requests.look``. ``now_s`` is the local time of day."""
     if isinstance(reply, Failed) or not isinstance(reply, dict):
         why = reply.reason if isinstance(reply, Failed) else "no answer"
-        return Sight(False, f"{deed.target} does not say whether it {effect.value}: {why}")
+        return Sight(False, f"cannot tell whether {deed.target} {effect.value}: {why}")
     text = str(reply["stdout"])
     match effect:
         case Effect.IS_MISCONFIGURED:
@@ -113,14 +118,14 @@ def of_text(effect: Effect, reply: Reply, deed: Intervention, now_s: float) -> S
         case Effect.HAS_EXPIRED:
             has_expired = EXPIRED in text
             return Sight(has_expired, f"the certificate of {deed.unit} has {'' if has_expired else 'not '}"
-                                      f"expired; the other side has broken off {text.count(CUT_OFF)} times")
+                                      f"expired; the peer has disconnected {text.count(CUT_OFF)} times")
         case Effect.IS_THROTTLED:
             times = max(map(int, re.findall(r"nr_throttled (\d+)", text)), default=0)
-            return Sight(times > 0, f"{deed.unit} had to wait for its share {times} times")
+            return Sight(times > 0, f"{deed.unit} was throttled {times} times")
         case Effect.PACKETS_DELAYED:
             sent = re.findall(r"netem .*?Sent \d+ bytes (\d+) pkt", text, re.DOTALL)
             count = sum(map(int, sent))
-            return Sight(count > 0, f"{count} packets went through the queue that delays them")
+            return Sight(count > 0, f"{count} packets were delayed")
         case Effect.IS_FULL:
             percent = int((re.findall(r"(\d+)%", text) or ["0"])[-1])
             return Sight(percent >= FULL_PERCENT, f"the file system of {deed.setting} is {percent} % full")
@@ -128,7 +133,7 @@ def of_text(effect: Effect, reply: Reply, deed: Intervention, now_s: float) -> S
             off_s = float(text or 0) - now_s
             return Sight(abs(off_s) > deed.amount / 2, f"its clock is {off_s:.0f} s away from ours")
         case Effect.IS_STANDBY:
-            return Sight(text.strip() == "on", f"Pacemaker has its standby {text.strip() or 'nowhere'}")
+            return Sight(text.strip() == "on", f"its standby attribute is {text.strip() or 'unset'}")
         case Effect.IS_UNMANAGED:
             return Sight(text.strip() == "true", f"Pacemaker has maintenance-mode {text.strip() or 'unset'}")
         case Effect.IS_DISKLESS:
@@ -138,10 +143,10 @@ def of_text(effect: Effect, reply: Reply, deed: Intervention, now_s: float) -> S
                          f"{gone} of its {len(sides)} volumes have no disk")
         case Effect.IS_SUSPENDED:
             hangs = text.strip() == "suspended"
-            return Sight(hangs, f"a write to {deed.setting} {'does not end' if hangs else 'has ended'}")
+            return Sight(hangs, f"a write to {deed.setting} {'blocks' if hangs else 'completed'}")
         case Effect.NO_ROUTE:
             left = [address for address in deed.addresses if address not in text.split()]
-            return Sight(not left, f"it still has a way to {' and '.join(left)}" if left
+            return Sight(not left, f"it still has a route to {' and '.join(left)}" if left
                          else f"it has no route to {' and '.join(deed.addresses)}")
         case Effect.WRONG_PASSWORDS:
             files = text.split()
@@ -149,8 +154,8 @@ def of_text(effect: Effect, reply: Reply, deed: Intervention, now_s: float) -> S
                          f"{files.count('wrong')} of its {len(files)} passwords for fencing are wrong")
         case Effect.HAS_ALARM:
             raised = text.strip() == "true"
-            return Sight(raised, f"its broker says that it has {'a' if raised else 'no'} memory alarm")
-    raise ValueError(f"{effect} is not told by a text")
+            return Sight(raised, f"its broker reports {'a' if raised else 'no'} memory alarm")
+    raise ValueError(f"{effect} is not read from a command's output")
 
 
 def _packets(reply: JsonValue) -> int | None:
@@ -163,19 +168,19 @@ def _packets(reply: JsonValue) -> int | None:
 
 
 def of_machine(effect: Effect, power: str) -> Sight:
-    """What the driver says."""
-    # A machine that another has fenced meanwhile is in its firmware: what ran on it is gone all the same.
+    """From the power state that the driver reports."""
+    # A machine that was fenced meanwhile is "starting". Its earlier processes are gone all the same.
     wanted = {Effect.IS_OFF: ("off", "starting"), Effect.IS_FROZEN: ("frozen",)}[effect]
-    return Sight(power in wanted, f"its driver says that it is {power}")
+    return Sight(power in wanted, f"the lab reports that it is {power}")
 
 
 def of_share(times: int) -> Sight:
-    """What the driver says; 0 where the machine has all of the processor."""
-    return Sight(times > 0, f"its driver says that it has had to wait for its share {times} times")
+    """``times`` is how often the machine was throttled, by the driver's count."""
+    return Sight(times > 0, f"the lab reports that it was throttled {times} times")
 
 
 def of_cables(links: Mapping[str, bool]) -> Sight:
-    """``links`` maps each network that was cut to whether there still is a link."""
+    """``links`` tells for each network that was cut whether its link is still up."""
     left = [network for network, link in links.items() if link]
     if left or not links:
         return Sight(False, f"its link to {' and '.join(left) or 'any network'} is still up")

@@ -1,4 +1,4 @@
-"""Intervention: one act on one node, with all that it takes, as data to be written down and read back."""
+"""An injection or an undo on one node, with all its parameters, as data that can be stored."""
 
 from __future__ import annotations
 
@@ -14,29 +14,33 @@ from fournines.layers.images.spec import ImagesSpec
 from fournines.layers.membership.fencing import SECRETS, devices, secrets
 from fournines.layers.membership.spec import MembershipSpec
 
+_WORDS = {Act.SWALLOW: "blackhole", Act.HURRY: "remove delay", Act.UNREACH: "block route to",
+          Act.REACH: "restore route to", Act.FALSIFY: "set wrong passwords in",
+          Act.RECTIFY: "restore passwords in"}
+
 
 @dataclass(frozen=True, slots=True)
 class Intervention:
-    """``unit``: whose processes. ``networks``: whose cables. ``peers``: addresses whose packets, in
-    ``direction``. ``amount``, ``setting`` and ``program`` as the fault has them; ``addresses`` are the
-    target's own on the networks. ``timer`` names the unit on the node that does this by itself if nobody
-    comes, empty where there is none."""
+    """One act on one node. Fields without a description are those of the ``Fault``."""
 
     act: Act
     target: str
     unit: str = ""
     networks: tuple[str, ...] = ()
     peers: tuple[str, ...] = ()
+    """The addresses whose packets are dropped."""
     direction: Direction | None = None
     timer: str = ""
+    """The transient unit that performs this undo if the runner does not. Empty for none."""
     amount: int = 0
     setting: str = ""
     addresses: tuple[str, ...] = ()
+    """The target's addresses on the affected networks, or those of the fence devices."""
     program: str = ""
 
     def __str__(self) -> str:
         """``hang mariadb.service``, ``cut management``, ``power off``."""
-        return " ".join((self.act.value.replace("_", " "), *self._object()))
+        return " ".join((_WORDS.get(self.act, self.act.value.replace("_", " ")), *self._object()))
 
     def _object(self) -> tuple[str, ...]:
         if self.act in (Act.UNREACH, Act.REACH):
@@ -46,16 +50,16 @@ class Intervention:
         if self.unit:
             return (f"{self.unit}{f' ({self.setting})' if self.setting else ''}",)
         if self.amount and self.addresses:
-            return (f"(by {self.amount} ms what leaves from {', '.join(self.addresses)})",)
+            return (f"(by {self.amount} ms, packets from {', '.join(self.addresses)})",)
         if self.direction is not None and self.amount:
-            return (f"({self.amount} % of what passes between it and {', '.join(self.peers)})",)
+            return (f"({self.amount} % of the packets to and from {', '.join(self.peers)})",)
         if self.act in (Act.THROTTLE, Act.UNTHROTTLE):
-            return (f"(to {self.amount} % of one processor)",) if self.act is Act.THROTTLE else ()
+            return (f"(to {self.amount} % of one CPU)",) if self.act is Act.THROTTLE else ()
         if self.setting or self.amount:
             return (self.setting or f"(by {self.amount} s)",)
         if self.direction is not None:
-            which = "what it hears" if self.direction is Direction.HEARD else "what it hears and says"
-            return (f"({which} of {', '.join(self.peers)})",)
+            which = "from" if self.direction is Direction.HEARD else "to and from"
+            return (f"(packets {which} {', '.join(self.peers)})",)
         return (" and ".join(self.networks),) if self.networks else ()
 
     def as_data(self) -> dict[str, object]:
@@ -64,18 +68,18 @@ class Intervention:
 
 
 def from_data(data: Mapping[str, object]) -> Intervention:
-    """What ``as_data`` made. Raises ValueError, KeyError or TypeError where it is something else."""
+    """The inverse of ``as_data``. Raises ValueError, KeyError or TypeError for other data."""
     direction = data.get("direction")
     return Intervention(Act(str(data["act"])), str(data["target"]), str(data.get("unit", "")),
                         _texts(data.get("networks", ())), _texts(data.get("peers", ())),
                         None if direction is None else Direction(str(direction)), str(data.get("timer", "")),
-                        _whole(data.get("amount", 0)), str(data.get("setting", "")),
+                        _integer(data.get("amount", 0)), str(data.get("setting", "")),
                         _texts(data.get("addresses", ())), str(data.get("program", "")))
 
 
-def _whole(value: object) -> int:
+def _integer(value: object) -> int:
     if not isinstance(value, int):
-        raise TypeError(f"{value!r} is not a whole number")
+        raise TypeError(f"{value!r} is not an integer")
     return value
 
 
@@ -86,10 +90,10 @@ def _texts(value: object) -> tuple[str, ...]:
 
 
 def injection(fault: Fault, cluster: Cluster, target: str) -> Intervention:
-    """The fault on this node. Raises ``Refused`` where the cluster has not what it breaks."""
+    """The fault on this node. Raises ``Refused`` if the cluster lacks what it affects."""
     missing = [name for name in fault.networks if name not in cluster.networks]
     if missing:
-        raise Refused(f"the cluster has no network {' and '.join(missing)}, so there is nothing to break",
+        raise Refused(f"the cluster has no network {' and '.join(missing)}, which this drill needs",
                       hint=f"it has: {', '.join(cluster.networks)}")
     addresses = cluster.node(target).addresses
     networks = tuple(name for name in (fault.networks or tuple(cluster.networks)) if name in addresses)
@@ -108,7 +112,7 @@ def injection(fault: Fault, cluster: Cluster, target: str) -> Intervention:
         return Intervention(fault.inject, target, addresses=fencing_addresses(cluster))
     if fault.inject is Act.FALSIFY:
         if not (cluster.spec(MembershipSpec) and secrets(cluster)):
-            raise Refused("the cluster has no fencing device with a password, so there is none to be wrong")
+            raise Refused("the cluster has no fencing device with a password, which this drill needs")
         return Intervention(fault.inject, target, setting=SECRETS)
     if fault.inject is Act.RAISE_ALARM:
         return Intervention(fault.inject, target, fault.unit,
@@ -120,12 +124,12 @@ def injection(fault: Fault, cluster: Cluster, target: str) -> Intervention:
 
 
 def fencing_addresses(cluster: Cluster) -> tuple[str, ...]:
-    """Of the cluster's fencing devices. Raises ``Refused`` where none has an address."""
+    """The addresses of the cluster's fence devices. Raises ``Refused`` if none has one."""
     parameters = [device.parameters for device in devices(cluster)] if cluster.spec(MembershipSpec) else []
     found = {value for each in parameters for name in ("ip", "ipaddr") if (value := each.get(name))}
     usable = tuple(sorted(value for value in found if _is_address(value)))
     if not usable:
-        raise Refused("the cluster has no fencing device with an address, so there is no way to cut off")
+        raise Refused("the cluster has no fencing device with an address, which this drill needs")
     return usable
 
 
@@ -136,5 +140,5 @@ def _is_address(text: str) -> bool:
 
 
 def undoing(fault: Fault, injected: Intervention, timer: str) -> Intervention:
-    """What takes ``injected`` away again."""
+    """The undo of ``injected``."""
     return replace(injected, act=fault.undo, timer=timer)

@@ -1,4 +1,4 @@
-"""Every kind of fault, each complete: what is done, what takes it away, what it needs, how it is seen."""
+"""The kinds of fault. Each has its injection, undo, capability and observable effect."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from fournines.drills.model.drill import Act, Capability, Direction, Effect, Fau
 
 
 def power_off(target: Target) -> Fault:
-    """The machine loses its power."""
+    """The machine loses power."""
     return Fault(Act.POWER_OFF, Act.POWER_ON, target, frozenset({Capability.POWER}), Effect.IS_OFF)
 
 
@@ -16,88 +16,87 @@ def freeze(target: Target) -> Fault:
 
 
 def throttle(target: Target, percent: int) -> Fault:
-    """The machine gets this share of one processor and no more: it is slow, and not silent."""
+    """The machine gets this share of one CPU. It is slow but still responds."""
     return Fault(Act.THROTTLE, Act.UNTHROTTLE, target, frozenset({Capability.THROTTLE}), Effect.IS_SLOW,
                  amount=percent)
 
 
 def cut(target: Target, *networks: str) -> Fault:
-    """The cables to these networks are pulled; without a name, all of them."""
+    """The links to these networks go down. Without a name, all links do."""
     return Fault(Act.CUT, Act.PLUG_IN, target, frozenset({Capability.CABLES}), Effect.HAS_NO_LINK,
                  networks=networks)
 
 
 def kill(target: Target, unit: str, program: str = "") -> Fault:
-    """Every process of the unit is killed, or those of that name; systemd may start it again. The undo is for
-    where it does not."""
+    """SIGKILL to the unit's processes, or those named ``program``. The undo starts it if systemd has not."""
     return Fault(Act.KILL, Act.START, target, frozenset({Capability.PROCESSES}), Effect.PROCESSES_GONE, unit,
                  program=program)
 
 
 def hang(target: Target, unit: str, program: str = "") -> Fault:
-    """The same stand still: the kernel still accepts for them, and nobody answers."""
+    """SIGSTOP to the same processes. The kernel still accepts connections, which get no response."""
     return Fault(Act.HANG, Act.CONTINUE, target, frozenset({Capability.PROCESSES}), Effect.PROCESSES_STOPPED,
                  unit, program=program)
 
 
 def stop(target: Target, unit: str) -> Fault:
-    """The unit is stopped in good order, as for maintenance."""
+    """The unit is stopped gracefully, as for maintenance."""
     return Fault(Act.STOP, Act.START, target, frozenset({Capability.PROCESSES}), Effect.IS_INACTIVE, unit)
 
 
 def restart(target: Target, unit: str) -> Fault:
-    """The unit is restarted in good order."""
+    """The unit is restarted gracefully."""
     return Fault(Act.RESTART, Act.START, target, frozenset({Capability.PROCESSES}), Effect.PROCESSES_GONE,
                  unit)
 
 
 def drop(target: Target, direction: Direction, *networks: str) -> Fault:
-    """On these networks (all, without a name) packets between the target and the other controllers are
-    dropped: every link stays up, and clients reach everybody."""
+    """Packets between the target and the other controllers are dropped on these networks, or on all.
+
+    Links stay up, and clients reach every node.
+    """
     return Fault(Act.DROP, Act.ACCEPT, target, frozenset({Capability.PACKETS}), Effect.PACKETS_DROPPED,
                  networks=networks, direction=direction)
 
 
 def drop_of_one(target: Target, *networks: str) -> Fault:
-    """No packet passes between the target and one other controller; both hear everybody else."""
+    """No packet passes between the target and one other controller. Both reach all others."""
     return Fault(Act.DROP, Act.ACCEPT, target, frozenset({Capability.PACKETS}), Effect.PACKETS_DROPPED,
                  networks=networks, direction=Direction.BOTH, peers=1)
 
 
 def lose(target: Target, percent: int, *networks: str) -> Fault:
-    """This share of the packets between the target and the other controllers is lost by chance, both ways.
-    """
+    """This share of the packets between the target and the other controllers is lost, in both directions."""
     return Fault(Act.LOSE, Act.ACCEPT, target, frozenset({Capability.PACKETS}), Effect.PACKETS_DROPPED,
                  networks=networks, direction=Direction.BOTH, amount=percent)
 
 
 def swallow(target: Target, port: int) -> Fault:
-    """What comes to a TCP port of the target's own addresses vanishes, established connections included: no
-    kernel refuses it, and nobody answers."""
+    """Packets to a TCP port of the target are dropped silently, also those of established connections."""
     return Fault(Act.SWALLOW, Act.ACCEPT, target, frozenset({Capability.PACKETS}), Effect.PACKETS_DROPPED,
                  setting=f"tcp dport {port}")
 
 
 def delay(target: Target, milliseconds: int, *networks: str) -> Fault:
-    """Whatever the target sends on these networks arrives so much later."""
+    """Packets that the target sends on these networks are delayed."""
     return Fault(Act.DELAY, Act.HURRY, target, frozenset({Capability.DELAYS}), Effect.PACKETS_DELAYED,
                  networks=networks, amount=milliseconds)
 
 
 def starve(target: Target, unit: str, percent: int) -> Fault:
-    """The unit gets this share of one processor and no more."""
+    """The unit gets this share of one CPU."""
     return Fault(Act.LIMIT, Act.RELEASE, target, frozenset({Capability.LIMITS}), Effect.IS_THROTTLED, unit,
                  setting=f"CPUQuota={percent}%")
 
 
 def no_memory(target: Target, unit: str, megabytes: int) -> Fault:
-    """The unit may have so little memory that the kernel kills it."""
+    """The unit's memory limit is so low that the kernel kills it."""
     return Fault(Act.LIMIT, Act.RELEASE, target, frozenset({Capability.LIMITS}), Effect.PROCESSES_GONE,
                  unit, setting=f"MemoryMax={megabytes}M")
 
 
 def memory_alarm(target: Target, unit: str) -> Fault:
-    """The broker, which is that unit, has more memory than it may, and holds publishers back."""
+    """The broker in that unit raises its memory alarm and blocks publishers."""
     return Fault(Act.RAISE_ALARM, Act.CLEAR_ALARM, target, frozenset({Capability.PROCESSES}),
                  Effect.HAS_ALARM, unit)
 
@@ -120,8 +119,11 @@ def read_only(target: Target, unit: str, directory: str) -> Fault:
 
 
 def fill(target: Target, directory: str) -> Fault:
-    """The file system of the directory has no byte left. It must hold nothing but data, so that nothing but
-    the service is hit. ``{brick}`` stands for where a node keeps its copy of the images."""
+    """The directory's file system is filled.
+
+    It must be dedicated to data, so that only one service is affected. ``{brick}`` stands for the node's
+    GlusterFS brick.
+    """
     return Fault(Act.FILL, Act.EMPTY, target, frozenset({Capability.DISKS}), Effect.IS_FULL,
                  setting=directory)
 
@@ -133,31 +135,31 @@ def set_clock(target: Target, seconds: int) -> Fault:
 
 
 def standby(target: Target) -> Fault:
-    """An operator takes everything off the node."""
+    """An operator puts the node in standby."""
     return Fault(Act.STANDBY, Act.ONLINE, target, frozenset({Capability.CLUSTER}), Effect.IS_STANDBY)
 
 
 def unmanage(target: Target) -> Fault:
-    """From that node, an operator tells Pacemaker to leave the whole cluster alone."""
+    """An operator on that node puts the cluster in maintenance mode."""
     return Fault(Act.UNMANAGE, Act.MANAGE, target, frozenset({Capability.CLUSTER}), Effect.IS_UNMANAGED)
 
 
 def detach(target: Target) -> Fault:
-    """The disks below the node's side of every volume are gone."""
+    """The backing disks of all DRBD volumes on the node are detached."""
     return Fault(Act.DETACH, Act.ATTACH, target, frozenset({Capability.CLUSTER}), Effect.IS_DISKLESS)
 
 
 def suspend(target: Target, directory: str) -> Fault:
-    """The disk of the volume that is mounted there hangs: writes to it neither end nor fail."""
+    """The volume that is mounted there hangs: writes block without an error."""
     return Fault(Act.SUSPEND, Act.RESUME, target, frozenset({Capability.CLUSTER}), Effect.IS_SUSPENDED,
                  setting=directory)
 
 
 def unreach_fencing(target: Target) -> Fault:
-    """The node's way to every fencing device is gone; nothing else is."""
+    """The node loses its route to every fence device, and nothing else."""
     return Fault(Act.UNREACH, Act.REACH, target, frozenset({Capability.ROUTES}), Effect.NO_ROUTE)
 
 
 def wrong_fencing_password(target: Target) -> Fault:
-    """The node reaches every fencing device, and each refuses it."""
+    """Every fence device rejects the node's password."""
     return Fault(Act.FALSIFY, Act.RECTIFY, target, frozenset({Capability.SETTINGS}), Effect.WRONG_PASSWORDS)

@@ -1,5 +1,8 @@
-"""A broker's memory alarm, without taking any memory: its limit is lowered while it runs. Like a leak, that
-ends with the broker. Erlang for ``asked``; see rabbitmqctl(8), ``set_vm_memory_high_watermark``."""
+"""Raises a broker's memory alarm by lowering its limit at run time.
+
+No memory is used. As with a leak, a restart of the broker ends it. See ``set_vm_memory_high_watermark`` in
+rabbitmqctl(8).
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,9 @@ _FED = 'expressions=$1; shift; printf "%s\\n" "$expressions" | "$@"'
 
 
 def asked(address: str, expressions: str) -> tuple[str, ...]:
-    """One command, as a timer needs it, that has the broker at this address evaluate them. ``rabbitmqctl``
-    would take seconds of the processors that are being measured."""
+    """One command, as the undo timer needs, that evaluates Erlang expressions in the broker at this address.
+
+    ``rabbitmqctl`` would use seconds of CPU during the measurement.
+    """
     question = asking(address)
     return ("runuser", f"--user={question.user}", "--", "sh", "-c", _FED, "sh", expressions, *question.argv)

@@ -1,7 +1,6 @@
-"""What is asked of a node to break something in it, to look whether it is broken, and to mend it. Pure.
+"""The requests that inject a fault inside a node, observe it, and undo it.
 
-The undo of such a fault is armed on the node first, as a transient timer of systemd: whatever becomes of the
-computer that runs the drill, the fault ends.
+The undo is first armed on the node as a transient systemd timer, so the fault ends even if the runner dies.
 """
 
 from __future__ import annotations
@@ -17,34 +16,34 @@ from fournines.drills.model.drill import Act, Direction, Effect
 TABLE = "fournines_drill"
 COUNTER = "dropped"
 TIMER_PREFIX = "fournines-drill-"
-LATE_S = 30.0           # how much later than the drill itself the timer heals
+LATE_S = 30.0           # the timer fires this long after the planned undo
 TIMER_ACCURACY = "AccuracySec=1s"
 FILLER, PROBE = ".fournines-drill-filler", ".fournines-drill-probe"
 FILL_TIMEOUT_S = 60.0
 START_TIMEOUT_S = 120.0
-CLUSTER_TIMEOUT_S = 60.0   # tools of Pacemaker's and DRBD's on a busy node
+CLUSTER_TIMEOUT_S = 60.0   # Pacemaker's and DRBD's tools on a busy node
 TIME_UNIT = "chrony.service"
-UNLIMITED = {"MemoryMax": "infinity"}   # CPUQuota is taken away by an empty value
-# Scripts of sh(1): what a node does by itself has to be one command. Their arguments never are part of them.
-# A unit that was killed too often is not started before it is forgiven. One that systemd does not start at
-# boot is Pacemaker's, which may have it elsewhere by now. What requires a unit was stopped with it, as
-# Pacemaker is with Corosync; sbd is started by nobody but those.
+UNLIMITED = {"MemoryMax": "infinity"}   # an empty value removes CPUQuota
+# These are shell scripts, because the timer runs one command. Values are always passed as arguments. systemd
+# does not start a unit that was killed too often until reset-failed. A unit that is not enabled belongs to
+# Pacemaker, which may have moved it. Units that require this one were stopped with it, as Pacemaker is with
+# Corosync. sbd is started only as their dependency.
 _START = ('systemctl reset-failed -- "$1" 2>/dev/null; done=0; '
           'for unit in "$1" $(systemctl show --property=RequiredBy --value -- "$1"); do '
           '[ "$(systemctl show --property=RefuseManualStart --value -- "$unit")" = yes ] || '
           '! systemctl is-enabled --quiet -- "$unit" || systemctl start -- "$unit" || done=$?; done; '
           'exit $done')
-# Of that name and in the unit's control group: on a lab's computer, or beside containers, others have it too.
+# Match the control group too: the lab host and other containers have processes of the same name.
 _SIGNAL_PROGRAM = ('found=1; for process in /proc/[0-9]*; do '
                    '{ read -r name < "$process/comm"; } 2>/dev/null && [ "$name" = "$3" ] && '
                    'grep -qsF "/$2" "$process/cgroup" && kill -s "$1" "${process#/proc/}" && found=0; '
                    'done; exit $found')
-# Without limit at once, and then with the one that it had: systemd keeps what was set in a file of its own.
+# Lift the limit at once, then restore the original by removing systemd's runtime drop-in.
 _RELEASE = ('systemctl set-property --runtime -- "$1" "$2" && '
             'rm -f -- "/run/systemd/system.control/$1.d/50-${2%%=*}.conf" && systemctl daemon-reload && '
             '{ systemctl reset-failed -- "$1"; ! systemctl is-enabled --quiet -- "$1" || '
-            'systemctl start --no-block -- "$1"; }')   # it may have been killed too often meanwhile
-# Where neither file is there it was done, or never broken; with the second it is under way, or was cut off.
+            'systemctl start --no-block -- "$1"; }')   # it may have hit its start limit
+# With neither file, there is nothing to undo. The second marks an undo that is running or was interrupted.
 _RESTORE = ('[ -e "$1" ] || [ -e "$1.undone" ] || { rm -rf -- "${1%.conf}"; exit 0; }; '
             'mv -f -- "$1" "$1.undone" 2>/dev/null; rm -rf -- "${1%.conf}"; '
             'systemctl daemon-reload && systemctl reset-failed -- "$2"; '
@@ -55,24 +54,23 @@ _DELAY = (f'tc qdisc add dev "{_INTERFACE}" root netem delay "$2" || '
           '{ echo "needs a capability: no netem in the kernel of this node" >&2; exit 1; }')
 _HURRY = ('for a; do set -- "$a"; '
           f'tc qdisc del dev "{_INTERFACE}" root netem 2>/dev/null; done; true')
-# A whole file system that is mounted for the service: below /var/lib, or at its very directory unless that is
-# the root or lies in it. That of /var has the logs and Pacemaker's state too, and a directory that is bound
-# there shares its own with whatever is beside it.
-# The end is written: the service goes on writing, and who reserves a byte more than there is may get none.
+# Only a file system that is dedicated to the service is filled: one mounted below /var/lib, or at the
+# directory itself unless that is / or directly below it. /var also holds logs and Pacemaker's state, and a
+# bind mount shares its file system with other data. The last bytes are written, not reserved: the service
+# keeps writing, and fallocate may reserve nothing if it asks for too much.
 _LAST_BYTES = 32 << 20
 _FILL = ('case "$1:$(findmnt -n -r -o FSROOT,TARGET -T "$1")" in *":/ /var/lib/"?*|/?*/?*":/ $1") ;; *) '
-         'echo "needs a capability: $1 is on no file system of its own, and no other is filled" >&2; '
+         'echo "needs a capability: $1 is not on a dedicated file system, so it is not filled" >&2; '
          'exit 1;; esac; '
          f'fallocate -l "$(($(df --output=avail -B1 -- "$1" | tail -n 1) - {_LAST_BYTES}))" '
          f'-- "$1/{FILLER}" 2> /dev/null; cat /dev/zero >> "$1/{FILLER}" 2> /dev/null; [ -s "$1/{FILLER}" ]')
 _CORRECT_CLOCK = 'systemctl start -- "$1" && sleep 2 && chronyc makestep'
 _THROTTLED = ('cat "/sys/fs/cgroup/system.slice/$1/cpu.stat" "/sys/fs/cgroup/cpu/system.slice/$1/cpu.stat" '
               '"/sys/fs/cgroup/cpu,cpuacct/system.slice/$1/cpu.stat" 2>/dev/null | grep nr_throttled')
-# Of an address that is on a network of the node's own, a route to itself alone comes first; one that the node
-# has already is behind it until then.
+# A host route wins over the node's network route. prepend also puts it before an existing host route.
 _UNREACH = 'for a; do ip route prepend unreachable "$a/32"; done'
 _REACH = 'for a; do ip route del unreachable "$a/32" 2>/dev/null; done; true'
-# Mounted over each, so that no secret is copied or changed, and a boot ends it.
+# A bind mount copies and changes no secret, and a reboot removes it.
 _WRONG = "/run/fournines-drill-password"
 _FALSIFY = f'set -e; echo wrong > {_WRONG}; for file in "$1"/*; do mount --bind {_WRONG} "$file"; done'
 _RECTIFY = ('for file in "$1"/*; do ! mountpoint -q -- "$file" || umount --lazy -- "$file" || exit; done; '
@@ -80,19 +78,19 @@ _RECTIFY = ('for file in "$1"/*; do ! mountpoint -q -- "$file" || umount --lazy 
 _FALSIFIED = 'for file in "$1"/*; do mountpoint -q -- "$file" && echo wrong || echo right; done'
 _MAINTENANCE = ("crm_attribute", "--name", "maintenance-mode")
 _DETACH = ("drbdadm", "detach", "--force", "all")
-_ATTACH = ("drbdadm", "adjust", "all")   # attaches what is detached, and leaves the rest
-# Where nothing is mounted the directory is on the root's file system, without which nobody could undo it.
+_ATTACH = ("drbdadm", "adjust", "all")   # attaches only what is detached
+# Without a mount this would freeze the root file system, and then the undo could not run.
 _SUSPEND = ('mountpoint -q -- "$1" || { echo "no volume is mounted at $1" >&2; exit 1; }; '
             'fsfreeze --freeze "$1"')
-# Who writes to what is suspended cannot be ended before that is over. Then it leaves nothing.
+# A writer to a frozen file system cannot be killed, so the probe removes its own file after the thaw.
 _IS_SUSPENDED = (f'(: > "$1/{PROBE}"; rm -f -- "$1/{PROBE}") < /dev/null > /dev/null 2>&1 & sleep 1; '
                  'if kill -0 $! 2> /dev/null; then echo suspended; fi')
 FORGIVE = Run(("crm_resource", "--cleanup"), timeout_s=CLUSTER_TIMEOUT_S)
-_EMPTY_TABLE = f"add table inet {TABLE}; delete table inet {TABLE}"   # also where there was none
+_EMPTY_TABLE = f"add table inet {TABLE}; delete table inet {TABLE}"   # works even if there is no such table
 
 
 def requests(deed: Intervention) -> tuple[Request, ...]:
-    """Those that carry it out. What mends does no harm where nothing is broken."""
+    """The requests that perform an injection or an undo. An undo is harmless if there is no fault."""
     match deed.act:
         case Act.KILL | Act.HANG:
             return (_signal("KILL" if deed.act is Act.KILL else "STOP", deed.unit, deed.program),)
@@ -101,7 +99,7 @@ def requests(deed: Intervention) -> tuple[Request, ...]:
         case Act.START:
             return (Run(by_itself(deed), timeout_s=START_TIMEOUT_S),)
         case Act.CONTINUE | Act.CLEAR_ALARM:
-            return (Run(by_itself(deed), check=False),)   # fails where the process has been ended
+            return (Run(by_itself(deed), check=False),)   # fails if the process has ended
         case Act.RAISE_ALARM:
             return (Run(memory_limit.asked(deed.addresses[0], memory_limit.RAISE)),)
         case Act.DROP | Act.LOSE | Act.SWALLOW:
@@ -127,10 +125,10 @@ def requests(deed: Intervention) -> tuple[Request, ...]:
             return (Run((*_MAINTENANCE, "--update", "true"), timeout_s=CLUSTER_TIMEOUT_S),)
         case Act.DETACH:
             return (Run(_DETACH, timeout_s=CLUSTER_TIMEOUT_S),)
-        case Act.SUSPEND:   # after all that is in memory was written
+        case Act.SUSPEND:   # it flushes dirty pages first
             return (Run(("sh", "-c", _SUSPEND, "sh", deed.setting), timeout_s=FILL_TIMEOUT_S),)
         case Act.RESUME:
-            return (Run(by_itself(deed), check=False),)   # fails where nothing is suspended
+            return (Run(by_itself(deed), check=False),)   # fails if nothing is frozen
         case Act.UNREACH:
             return (Run(("sh", "-c", _UNREACH, "sh", *deed.addresses)),)
         case Act.FALSIFY:
@@ -143,7 +141,7 @@ def requests(deed: Intervention) -> tuple[Request, ...]:
 
 
 def by_itself(undo: Intervention) -> tuple[str, ...]:
-    """The one command with which the node undoes it when nobody else does."""
+    """The undo as one command, for the node's timer."""
     match undo.act:
         case Act.CONTINUE:
             return _signal("CONT", undo.unit).argv
@@ -176,41 +174,44 @@ def by_itself(undo: Intervention) -> tuple[str, ...]:
             return memory_limit.asked(undo.addresses[0], memory_limit.CLEAR)
         case Act.CORRECT_CLOCK:
             return ("sh", "-c", _CORRECT_CLOCK, "sh", TIME_UNIT)
-    raise ValueError(f"{undo.act} takes nothing away on a node")
+    raise ValueError(f"{undo.act} is not an undo on a node")
 
 
 def _restarted_with(unit: str, lines: str) -> tuple[Request, ...]:
-    """Whether it starts with that, the drill finds out: nobody waits for it."""
+    """Does not wait for the start, which may fail. The drill observes the result."""
     return (WriteFile(drop_in(unit), f"[Service]\n{lines}\n".encode()), Unit("daemon-reload"),
             Run(("systemctl", "restart", "--no-block", "--", unit)))
 
 
 def drop_in(unit: str) -> str:
-    """Gone with the next boot, whatever becomes of the drill; what belongs to it is in a folder beside it."""
+    """The drill's drop-in, below /run so that a reboot removes it. Its files are in a directory beside it."""
     return f"/run/systemd/system/{unit}.d/90-fournines-drill.conf"
 
 
 def making_s(deed: Intervention) -> float:
-    """How long it may take until the fault is there: an orderly stop takes its time."""
+    """How long the injection may take. A graceful stop can be slow."""
     return sum(request.timeout_s for request in requests(deed) if isinstance(request, Unit))
 
 
 def arm(undo: Intervention, after_s: float) -> Request:
-    """Start the timer that undoes after ``after_s``. systemd would put its own variables into a command."""
+    """Start the timer that undoes the fault after ``after_s``.
+
+    ``$`` is escaped, or systemd would expand it.
+    """
     return Run(("systemd-run", f"--unit={undo.timer}", f"--on-active={after_s:.0f}s",
                 f"--timer-property={TIMER_ACCURACY}", "--collect",
-                "--description=takes a fault of fournines drill away", "--",
+                "--description=Undo a fault of fournines drill", "--",
                 *(word.replace("$", "$$") for word in by_itself(undo))))
 
 
 def disarm(undo: Intervention) -> tuple[Request, ...]:
-    """End the timer, also where it is over or never was; then tell whether it is there."""
+    """Stop the timer if it exists, then report its state."""
     timer = f"{undo.timer}.timer"
     return (Run(("systemctl", "stop", timer), check=False), UnitFacts((timer,)))
 
 
 def look(effect: Effect, deed: Intervention) -> tuple[Request, ...]:
-    """What shows whether the fault is there, for ``effects.py``."""
+    """The requests whose replies ``effects.py`` evaluates."""
     match effect:
         case Effect.IS_MISCONFIGURED:
             return (Run(("systemctl", "show", "--property=DropInPaths", "--value", "--", deed.unit)),)
@@ -244,7 +245,7 @@ def look(effect: Effect, deed: Intervention) -> tuple[Request, ...]:
 
 
 def rules(deed: Intervention) -> str:
-    """The drill's own table, in place of an older one of it; taken away as a whole, and never flushed."""
+    """The drill's own nftables table, replacing an earlier one. The rest of the ruleset is never flushed."""
     if deed.act is Act.SWALLOW:
         chains = [_chain("input", "daddr", deed.addresses, f"{deed.setting} ")]
     else:
@@ -256,8 +257,10 @@ def rules(deed: Intervention) -> str:
 
 
 def _chain(hook: str, field: str, addresses: Iterable[str], which: str) -> str:
-    """Before connection tracking, so that established connections are hit too. ``which`` of the packets:
-    empty for all."""
+    """Runs before connection tracking, so that it affects established connections.
+
+    ``which`` narrows the match.
+    """
     return (f" chain {hook} {{\n  type filter hook {hook} priority -300; policy accept;\n"
             f"  ip {field} {{ {', '.join(addresses)} }} {which}counter name {COUNTER} drop\n }}\n")
 

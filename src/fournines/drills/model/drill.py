@@ -1,4 +1,4 @@
-"""Drill and Fault: what is broken, where, for how long, and how one knows that it was; all of it data."""
+"""Drills and faults as data: what is injected, where, for how long, and how its effect is confirmed."""
 
 from __future__ import annotations
 
@@ -9,51 +9,53 @@ from fournines.cluster.topology import CONTROLLER, ROLES, Cluster
 
 
 class Act(StrEnum):
-    """Something that can be done to a node. Those to a machine and its cables are verbs of
-    ``lab/drivers/driver.py``; the others are requests to the node, see ``faults/node_requests.py``."""
+    """An injection or an undo.
+
+    The lab's driver performs those on machines and links; the others are in ``faults/node_requests.py``.
+    """
 
     POWER_OFF = "power_off"
     POWER_ON = "power_on"
     FREEZE = "freeze"
     THAW = "thaw"
-    THROTTLE = "throttle"   # a share of one processor for all that the machine does
+    THROTTLE = "throttle"   # limit the whole machine to a share of one CPU
     UNTHROTTLE = "unthrottle"
-    CUT = "cut"             # pull the cables to some networks
+    CUT = "cut"             # take down the links to some networks
     PLUG_IN = "plug_in"
     KILL = "kill"           # SIGKILL to every process of a unit
     HANG = "hang"           # SIGSTOP to every process of a unit
     CONTINUE = "continue"
-    STOP = "stop"           # the orderly way, as an operator does
+    STOP = "stop"           # a graceful stop
     START = "start"
     RESTART = "restart"
-    DROP = "drop"           # packets of the other controllers, by a table of the drill's own
+    DROP = "drop"           # packets of the other controllers, in the drill's own nftables table
     ACCEPT = "accept"
-    SWALLOW = "swallow"     # what comes to one of its ports, without a word to whoever sent it
-    LOSE = "lose"           # a share of those packets, by chance
-    DELAY = "delay"         # whatever leaves by the interfaces of some networks
-    HURRY = "hurry"         # no delay any more
-    LIMIT = "limit"         # what a unit may have of the processor or of memory
+    SWALLOW = "swallow"     # silently drop packets to one port
+    LOSE = "lose"           # drop a random share of those packets
+    DELAY = "delay"         # outgoing packets on some networks
+    HURRY = "hurry"         # remove that delay
+    LIMIT = "limit"         # a unit's CPU or memory
     RELEASE = "release"
     MISCONFIGURE = "misconfigure"   # a drop-in for a unit, and a restart
-    EXPIRE_CERTIFICATE = "expire_certificate"   # that of a unit, which is restarted with it
+    EXPIRE_CERTIFICATE = "expire_certificate"   # restart a unit with an expired certificate
     RESTORE = "restore"
-    RAISE_ALARM = "raise_alarm"     # a broker takes its memory for short
+    RAISE_ALARM = "raise_alarm"     # a broker's memory alarm
     CLEAR_ALARM = "clear_alarm"
-    FILL = "fill"           # the file system that a directory is on
+    FILL = "fill"           # the file system of a directory
     EMPTY = "empty"
     SET_CLOCK = "set_clock"
     CORRECT_CLOCK = "correct_clock"
-    STANDBY = "standby"     # Pacemaker moves everything away, as for maintenance
+    STANDBY = "standby"     # Pacemaker moves all resources off the node
     ONLINE = "online"
-    UNMANAGE = "unmanage"   # Pacemaker leaves everything as it is, and recovers nothing: maintenance-mode
+    UNMANAGE = "unmanage"   # maintenance-mode: Pacemaker recovers nothing
     MANAGE = "manage"
-    DETACH = "detach"       # the disks below the node's side of every volume, as a disk that fails
+    DETACH = "detach"       # DRBD's backing disks on one node, like a disk failure
     ATTACH = "attach"
-    SUSPEND = "suspend"     # what is written to a volume: neither done nor refused, as by a disk that hangs
+    SUSPEND = "suspend"     # writes to a volume block, like a hung disk
     RESUME = "resume"
-    UNREACH = "unreach"     # no route to the devices that fence
+    UNREACH = "unreach"     # remove the route to the fence devices
     REACH = "reach"
-    FALSIFY = "falsify"     # the passwords for those devices
+    FALSIFY = "falsify"     # make the fence devices' passwords wrong
     RECTIFY = "rectify"
 
 
@@ -62,52 +64,56 @@ CABLE_ACTS = frozenset({Act.CUT, Act.PLUG_IN})
 
 
 class Capability(StrEnum):
-    """What the place where the machines are must be able to do, and may."""
+    """A class of faults.
+
+    The environment must support it and, on real hosts, the cluster file must allow it.
+    """
 
     POWER = "power"
     FREEZE = "freeze"
     THROTTLE = "throttle"
     CABLES = "cables"
-    PROCESSES = "processes"   # signals to, and orders about, units of a node
+    PROCESSES = "processes"   # signals and systemctl commands for a node's units
     PACKETS = "packets"       # rules in a node's packet filter
     DELAYS = "delays"         # netem in a node's kernel
     SETTINGS = "settings"     # drop-ins for units, which restart them
-    LIMITS = "limits"         # a unit's share of processor and memory, by its control group
-    DISKS = "disks"           # filling a file system that holds nothing but data
+    LIMITS = "limits"         # a unit's CPU and memory limits
+    DISKS = "disks"           # filling a dedicated data file system
     CLOCK = "clock"           # setting a node's clock
-    CLUSTER = "cluster"       # what an operator may do to Pacemaker, DRBD and the volumes that they mount
-    ROUTES = "routes"         # of a node's kernel
+    CLUSTER = "cluster"       # operator commands for Pacemaker, DRBD and their volumes
+    ROUTES = "routes"         # routes in a node's kernel
 
 
 BEYOND_A_LAB = frozenset({Capability.DELAYS, Capability.LIMITS, Capability.DISKS, Capability.CLOCK})
-"""What machines of a lab lack: their kernel, clock and file system are their computer's, and their systemd
-has no controllers to limit a unit with."""
+"""What lab containers lack.
+
+They share the host's kernel, clock and file system, and their systemd has no cgroup controllers.
+"""
 
 
 class Target(StrEnum):
-    """Which machines are hit; found out when the drill begins, from what the nodes say."""
+    """Which nodes get the fault. It is resolved from the nodes' state when the drill begins."""
 
     VIP_HOLDER = "vip-holder"
     DATABASE_WRITER = "writer"
     CACHE_IN_USE = "cache-in-use"
     QUEUE_LEADER = "leader"         # the broker that leads the queue of the drill's own publisher
-    API = "api"                     # the node on which Pacemaker runs the APIs; any, where all do
-    NETWORK = "network-controller"  # the node on which it runs Neutron's agents
-    ARBITRATOR = "arbitrator"       # the node that runs nothing and votes
+    API = "api"                     # the node where Pacemaker runs the APIs, else any controller
+    NETWORK = "network-controller"  # the node where Pacemaker runs Neutron's agents
+    ARBITRATOR = "arbitrator"       # the node that only votes
     GATEWAY = "gateway"             # the gateway node with the most router gateway ports
     NORTHBOUND_LEADER = "ovn-northbound-leader"
     SOUTHBOUND_LEADER = "ovn-southbound-leader"
     ETCD_LEADER = "etcd-leader"
-    ONE = "one"                     # any controller, chosen by the seed
-    OTHER = "other"                 # any that does not hold the service address, chosen by the seed; of a
-                                    # fault beside the first, any that the first does not hit
-    MINORITY = "minority"           # as many controllers as may be away, chosen by the seed
-    MAJORITY = "majority"           # as many as have to be there, chosen by the seed
-    ALL = "all"                     # every controller
+    ONE = "one"                     # any candidate, chosen by the seed
+    OTHER = "other"                 # not the VIP holder; for a second fault, not the first's target
+    MINORITY = "minority"           # the largest minority, chosen by the seed
+    MAJORITY = "majority"           # the smallest majority, chosen by the seed
+    ALL = "all"                     # every candidate
 
     @property
     def is_drawn(self) -> bool:
-        """Whether the seed decides; of the APIs, where every node runs them."""
+        """Whether the seed chooses the node. For ``API`` that applies only to active-active."""
         return self in (Target.ONE, Target.OTHER, Target.API, Target.MINORITY, Target.MAJORITY)
 
     @property
@@ -116,7 +122,7 @@ class Target(StrEnum):
         return self in (Target.MINORITY, Target.MAJORITY, Target.ALL)
 
     def how_many(self, controllers: int) -> int:
-        """How many nodes that is, of so many controllers; 0 where so few have no minority."""
+        """The number of nodes, out of that many candidates. 0 if they have no minority."""
         return {Target.MINORITY: (controllers - 1) // 2, Target.MAJORITY: controllers // 2 + 1,
                 Target.ALL: controllers}.get(self, 1)
 
@@ -124,68 +130,70 @@ class Target(StrEnum):
 class Direction(StrEnum):
     """Which packets between the target and the other controllers are dropped."""
 
-    HEARD = "heard"   # those that it would hear; what it says is heard
+    HEARD = "heard"   # incoming only
     BOTH = "both"
 
 
 class Effect(StrEnum):
-    """What has to be seen before the fault counts as having taken effect."""
+    """What must be observed to confirm that a fault took effect."""
 
-    IS_OFF = "is off"                       # the driver says so, and the node falls silent
-    IS_FROZEN = "is frozen"                 # the driver says so, and the node falls silent
-    HAS_NO_LINK = "has no link"             # the kernel says so of every cable that was cut
-    PROCESSES_GONE = "processes gone"       # none of those that ran before is there any more
-    PROCESSES_STOPPED = "processes stopped"   # every one is in state T, and it is those that ran before
-    IS_INACTIVE = "is inactive"             # systemd says so, or has others for it
-    PACKETS_DROPPED = "packets dropped"     # the counter of the drill's rule has moved
-    PACKETS_DELAYED = "packets delayed"     # the queue that delays has sent packets
-    IS_THROTTLED = "is throttled"           # the kernel has made the unit wait for its share
-    IS_SLOW = "is slow"                     # the same of the machine
-    IS_MISCONFIGURED = "is misconfigured"   # the unit runs, or tries to, with the drill's drop-in
-    HAS_EXPIRED = "has expired"             # NSS says so of the certificate that the unit runs with
-    HAS_ALARM = "has a memory alarm"        # the broker says so
-    IS_FULL = "is full"                     # the file system says so
-    CLOCK_IS_WRONG = "clock is wrong"       # by about as much as was asked
-    IS_STANDBY = "is in standby"            # Pacemaker says so
-    IS_UNMANAGED = "is in maintenance"      # Pacemaker says so of the cluster
-    IS_DISKLESS = "is diskless"             # DRBD says so
-    IS_SUSPENDED = "is suspended"           # a write to the volume does not end
-    NO_ROUTE = "has no route"               # the kernel says so
-    WRONG_PASSWORDS = "has wrong passwords"   # the kernel says that another file lies over each
+    IS_OFF = "is off"                       # reported by the driver, and the node's samples stop
+    IS_FROZEN = "is frozen"                 # likewise
+    HAS_NO_LINK = "has no link"             # every link that was cut is down
+    PROCESSES_GONE = "processes gone"       # none of the earlier processes is left
+    PROCESSES_STOPPED = "processes stopped"   # the earlier processes are all in state T
+    IS_INACTIVE = "is inactive"             # or the unit was restarted with new processes
+    PACKETS_DROPPED = "packets dropped"     # the counter of the drill's rule has increased
+    PACKETS_DELAYED = "packets delayed"     # the netem queue has sent packets
+    IS_THROTTLED = "is throttled"           # the kernel has throttled the unit
+    IS_SLOW = "is slow"                     # the kernel has throttled the machine
+    IS_MISCONFIGURED = "is misconfigured"   # the unit was restarted with the drill's drop-in
+    HAS_EXPIRED = "has expired"             # NSS reports the unit's certificate as expired
+    HAS_ALARM = "has a memory alarm"
+    IS_FULL = "is full"
+    CLOCK_IS_WRONG = "clock is wrong"       # by about the requested offset
+    IS_STANDBY = "is in standby"
+    IS_UNMANAGED = "is in maintenance"
+    IS_DISKLESS = "is diskless"
+    IS_SUSPENDED = "is suspended"           # a write to the volume blocks
+    NO_ROUTE = "has no route"
+    WRONG_PASSWORDS = "has wrong passwords"   # another file is mounted over each password
 
 
 SILENCING = frozenset({Effect.IS_OFF, Effect.IS_FROZEN})
-"""Effects after which nothing on the machine speaks any more."""
+"""Effects after which the machine sends nothing."""
 
 MENDED_BY_PACEMAKER = SILENCING | {Effect.PROCESSES_STOPPED, Effect.IS_SUSPENDED}
-"""Effects that do not last where Pacemaker runs things: it fences, which ends with a boot, and stops what
-does not answer its monitor."""
+"""Effects that Pacemaker ends by itself: it fences and reboots a lost node, and stops a resource whose
+monitor times out.
+"""
 
 
 @dataclass(frozen=True, slots=True)
 class Fault:
-    """A fault without its undo does not exist. ``undo`` must do no harm where the fault did not happen.
-
-    ``unit`` is whose processes are hit; ``networks`` whose cables are cut (none: all), or whose packets are
-    dropped, in ``direction`` and of so many ``peers`` (0: of all others). ``amount`` is per cent of packets,
-    milliseconds of delay or seconds of clock, ``setting`` a property of a unit, the lines of a drop-in, a
-    directory, or a port. With ``program`` only those of the unit's processes are hit that have this name.
-    ``faults/kinds.py`` has one function for each kind.
-    """
+    """An injection and its undo. ``faults/kinds.py`` has one function for each kind."""
 
     inject: Act
     undo: Act
+    """It must be harmless if the injection did not happen."""
     target: Target
     needs: frozenset[Capability]
     effect: Effect
     unit: str = ""
+    """The systemd unit. A ``*`` stands for the instance that runs on the target."""
     networks: tuple[str, ...] = ()
+    """The networks whose links or packets are affected. Empty for all."""
     direction: Direction | None = None
     peers: int = 0
+    """How many other controllers' packets are dropped. 0 for all."""
     amount: int = 0
+    """Percent of packets or CPU, milliseconds of delay, or seconds of clock offset."""
     setting: str = ""
+    """A unit property, the lines of a drop-in, a directory or a port."""
     program: str = ""
+    """If set, only the unit's processes with this name are affected."""
     role: str = CONTROLLER
+    """The node role that a target must have. Empty for any node except an arbitrator."""
 
     def candidates(self, cluster: Cluster) -> tuple[str, ...]:
         """The nodes that it can be injected on."""
@@ -194,60 +202,65 @@ class Fault:
 
 @dataclass(frozen=True, slots=True)
 class Drill:
-    """``name`` is what one types. Times in seconds: watch ``baseline_s`` with nothing broken, then
-    ``observe_s`` with the fault, heal, and give the cluster ``converge_s`` to become whole again.
-
-    ``layer`` has to be in the cluster file for the target to exist, in that ``pattern`` if one is given, and
-    ``service`` among those of it that not every such cluster has. ``chain`` is what the timers' chains call
-    this failure, empty where they have none; ``lower_holds`` says whether the target is the one that the
-    chains suppose, so that their lower bounds hold too. ``beside`` is a second fault, made just before the
-    first and there as long.
-    ``then`` is one that is made when the first has just been taken away and the cluster is still becoming
-    whole, ``then_layer`` the layer of its target. ``rolling``: the same fault on each of the other
-    controllers too, in turns, each when the cluster is whole. ``blocks``: nothing may be served while the
-    fault is there (no write, where a node is left alone), for whoever served then would not know that he is
-    the only one, or nothing may be recovered, in maintenance; the promise counts from when it is taken away.
-    ``mended``: the node itself ends the fault while it is watched, so that it is looked at once only. How
-    many nodes are hit is the target's affair, and what follows from it is in ``extent.py``.
-    """
+    """One entry of the catalog. ``extent.py`` has the rules for faults on several nodes."""
 
     @property
     def needs(self) -> frozenset[Capability]:
-        """What has to be possible where it is run."""
+        """The capabilities of all its faults."""
         return frozenset().union(*(each.needs for each in self.faults))
 
     @property
     def faults(self) -> tuple[Fault, ...]:
-        """All of them, in the order in which they are made."""
+        """All its faults, in the order of injection."""
         return tuple(each for each in (self.beside, self.fault, self.then) if each is not None)
 
     @property
     def is_orderly(self) -> bool:
-        """Whether nothing fails: things are stopped or restarted as for maintenance."""
+        """Whether it only stops or restarts units gracefully."""
         return all(fault.inject in (Act.STOP, Act.RESTART) for fault in self.faults)
 
     name: str
     summary: str
     fault: Fault
     baseline_s: float = 10.0
+    """How long clients run before the fault."""
     observe_s: float = 20.0
+    """How long the fault lasts."""
     converge_s: float = 180.0
-    slow_s: float = 1.0     # an answer that takes longer was, to its client, not there
+    """How long the cluster may take to become healthy after the undo."""
+    slow_s: float = 1.0
+    """A response that takes longer counts as part of a gap."""
     layer: str = ""
+    """The layer that the cluster must have."""
     pattern: str = ""
+    """The pattern that this layer must have, if it matters."""
     service: str = ""
+    """The optional service of this layer that the cluster must have."""
     chain: str = ""
+    """The name of this failure in the timer chains. Empty if no chain predicts it."""
     lower_holds: bool = True
+    """Whether the target is the node that the chains assume, so that their lower bounds apply."""
     then: Fault | None = None
+    """A second fault, injected after the undo of the first while the cluster is still recovering."""
     then_layer: str = ""
+    """The layer that the cluster must have for ``then``."""
     beside: Fault | None = None
+    """A second fault, injected just before the first and undone with it."""
     rolling: bool = False
+    """Repeat the fault on each other controller, each time after the cluster is healthy again."""
     blocks: bool = False
+    """The cluster must not recover during the fault, and the recovery target counts from the undo.
+
+    Either serving would risk split-brain (a surviving node may still serve reads), or Pacemaker is in
+    maintenance mode.
+    """
     mended: bool = False
+    """The node ends the fault by itself, so its effect is confirmed only once."""
     during: str = ""
+    """A shell command that runs on the operator's host. The fault lasts until it ends."""
 
     def as_data(self) -> dict[str, object]:
-        """What it does, as plain data for ``drill list --json``."""
+        """Plain data for ``drill list --json``."""
         fault = self.fault
         return {"summary": self.summary, "target": fault.target.value, "inject": fault.inject.value,
                 "undo": fault.undo.value, "effect": fault.effect.value, "unit": fault.unit,

@@ -1,7 +1,7 @@
-"""Extent: on how many nodes a fault is made at once, and what may still be asked of the cluster then. Pure.
+"""What is required of a cluster when a fault affects several nodes at once.
 
-The promise is about single failures. Of more than one at once it says nothing: no gap is too long then, if it
-ends by itself. No acknowledged write may be lost all the same, and nobody may be needed.
+The recovery target applies to single failures. After several, a gap may be of any length, but the cluster
+must recover unattended and lose no acknowledged write.
 """
 
 from __future__ import annotations
@@ -14,11 +14,13 @@ from fournines.drills.model.drill import SILENCING, Drill
 
 @dataclass(frozen=True, slots=True)
 class Extent:
-    """Of a drill whose own fault is made on so many ``targets``, of so many ``controllers``."""
+    """A drill and the number of nodes that it affects."""
 
     drill: Drill
     targets: int
+    """The number of nodes that get its main fault."""
     controllers: int
+    """The number of controllers in the cluster."""
 
     @property
     def _hit(self) -> int:
@@ -28,13 +30,15 @@ class Extent:
 
     @property
     def is_beyond(self) -> bool:
-        """Whether more is lost at once than the promise is about."""
+        """Whether this is more than a single failure."""
         return self._hit > 1
 
     @property
     def blocks(self) -> bool:
-        """Whether nothing may be served meanwhile: the drill says so, or those that can still speak are no
-        majority, and do not know what the others do. One of two does: it fences, or has an arbitrator's vote.
+        """Whether the cluster must not serve during the fault.
+
+        That is so if the drill says so, or if the surviving controllers are no majority. One of two
+        controllers may serve after a single failure, because it fences its peer or has an arbitrator's vote.
         """
         return self.drill.blocks or (self.is_beyond and self.drill.fault.effect in SILENCING
                                      and self.drill.fault.role in (CONTROLLER, "")

@@ -1,4 +1,4 @@
-"""Plain data, as JSON gives it, taken for what it must be: TypeError, naming the key, where it is not."""
+"""Typed access to parsed JSON. Each function raises TypeError with the key's name for another type."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def object_(data: Data, key: str) -> Data:
 
 
 def objects(data: Data, key: str) -> list[Data]:
-    """A list of them."""
+    """A list of objects."""
     found = items(data, key)
     if not all(isinstance(item, dict) for item in found):
         raise TypeError(f"{key} is not a list of objects")
@@ -31,7 +31,7 @@ def objects(data: Data, key: str) -> list[Data]:
 
 
 def named_objects(data: Data, key: str) -> dict[str, Data]:
-    """name -> object."""
+    """An object whose values are objects."""
     found = object_(data, key)
     return {name: object_(found, name) for name in found}
 

@@ -1,4 +1,4 @@
-"""Operation: one request of one client, as it turned out. All times are seconds of one monotonic clock."""
+"""Client requests and their outcomes. All times are seconds on one monotonic clock."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from enum import StrEnum
 
 
 class Outcome(StrEnum):
-    """What is known of a request. ``UNKNOWN`` is the honest answer to every error that proves nothing."""
+    """The result of a request. An error that does not prove failure is ``UNKNOWN``."""
 
     OK = "ok"             # acknowledged
     FAIL = "fail"         # certainly did not happen
@@ -17,71 +17,81 @@ class Outcome(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """``path`` names the way that the client took, ``op`` what it did there. ``intended_s`` is when it was
-    due: latencies count from there, so that a client that was held up hides nothing. ``sent_s`` is None where
-    it never got as far, ``done_s`` None where it never ended. ``error`` is a class of errors, not a
-    text; ``result`` what an acknowledged request gave back: the node that took an insert, the value that an
-    exchange replaced."""
+    """One request of one client."""
 
     path: str
+    """The client path."""
     op: str
+    """The kind of request, such as ``insert``."""
     number: int
     value: str
     intended_s: float
+    """When it was due. Latency counts from here, so that a delayed client hides no stall."""
     sent_s: float | None
+    """None if it was never sent."""
     done_s: float | None
+    """None if it never ended."""
     outcome: Outcome
     error: str = ""
+    """The class of the error."""
     result: str = ""
+    """What an acknowledged request returned, such as the node that took an insert or the value that it
+    replaced.
+    """
 
     @property
     def latency_s(self) -> float | None:
-        """From when it was due to its end."""
+        """From when it was due until it ended."""
         return None if self.done_s is None else self.done_s - self.intended_s
 
 
 @dataclass(frozen=True, slots=True)
 class Pooled:
-    """What became of the idle connections of a pool, tried when all was over: ``broken`` say so at once, as a
-    pool that checks finds out; ``silent`` neither answer nor end."""
+    """The state of a pool's idle connections at the end of the run."""
 
     works: int
     broken: int
+    """Closed connections, which a pool's pre-ping detects at once."""
     silent: int
+    """Connections that neither respond nor close."""
 
 
 class ImageState(StrEnum):
-    """An uploaded image, downloaded when all was over."""
+    """The state of an uploaded image at the end of the run."""
 
     GOOD = "good"
     MISSING = "missing"
-    CORRUPT = "corrupt"   # other bytes than those that were uploaded
-    UNREAD = "unread"     # nobody said
+    CORRUPT = "corrupt"   # differs from the upload
+    UNREAD = "unread"     # could not be downloaded
 
 
 OTHER_BYTES, NOT_AT_ONCE = "other bytes", "not readable at once"
-"""Results of an acknowledged upload, downloaded right after it."""
+"""Results of the download that directly follows an acknowledged upload."""
 
 
 @dataclass(frozen=True, slots=True)
 class StoredImage:
-    """``copies``: images of that name."""
+    """What an upload has left in Glance."""
 
     copies: int
+    """The number of images with its name."""
     state: ImageState
 
 
 @dataclass(frozen=True, slots=True)
 class History:
-    """``operations`` in the order they were due. ``received`` maps a path to the values that its consumer
-    got, as often as it got them; ``drained`` a path to whether its queue was seen empty at the end;
-    ``pooled`` a path to its pool; ``images`` the value of an upload to what it has left."""
+    """Everything that the clients recorded."""
 
     operations: tuple[Operation, ...] = ()
+    """In the order in which they were due."""
     received: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """For each path, the values that were consumed or read back, with duplicates."""
     drained: Mapping[str, bool] = field(default_factory=dict)
+    """For each path, whether its queue or volume was read to the end."""
     pooled: Mapping[str, Pooled] = field(default_factory=dict)
+    """For each path, its connection pool."""
     images: Mapping[str, StoredImage] = field(default_factory=dict)
+    """For the value of each upload, what it has left."""
 
     def of(self, path: str) -> tuple[Operation, ...]:
         """The operations of one path."""

@@ -10,14 +10,16 @@ from fournines.drills.model.json_fields import Data
 
 @dataclass(frozen=True, slots=True)
 class Redundancy:
-    """How long after the fault everything was there again: more than ``lower_s`` (when something was last
-    seen missing; 0 where nothing ever was) and at most ``upper_s``, infinite where it never was.
-    ``after_undo_s`` is the same upper bound from the undo. ``last`` is what was missing longest."""
+    """Bounds of the time from the fault to full redundancy."""
 
     lower_s: float
+    """When a check last failed. 0 if none did."""
     upper_s: float
+    """When all checks passed. Infinite if they never did."""
     after_undo_s: float
+    """The upper bound, counted from the undo."""
     last: str = ""
+    """The check that failed longest."""
 
     def as_data(self) -> dict[str, object]:
         """Plain data; JSON has no infinity."""
@@ -26,7 +28,7 @@ class Redundancy:
 
 
 def redundancy_from_data(data: Data) -> Redundancy:
-    """What ``as_data`` made. Raises KeyError or TypeError where it is something else."""
+    """The inverse of ``as_data``. Raises KeyError or TypeError for other data."""
     def seconds(key: str) -> float:
         value = data[key]
         if value is None:

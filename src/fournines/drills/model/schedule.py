@@ -1,7 +1,7 @@
-"""When things happen in a drill: the fixed grid of the probes, and the windows. Pure.
+"""The schedule of a drill's probes, and its time windows.
 
-The grid is open: a probe is due at its time whether or not those before it have ended, and its latency counts
-from that time. A closed loop would wait out the very stall that it should measure (coordinated omission).
+The schedule is open-loop: a probe is due at its time even if earlier ones are pending, and its latency counts
+from that time. A closed loop would wait out the stall that it should measure (coordinated omission).
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ class Grid:
 
 
 def spread(start_s: float, periods_s: Sequence[float]) -> tuple[Grid, ...]:
-    """One grid per path, so shifted against each other that they do not all ask in the same instant."""
+    """One grid per path, offset so that the paths do not all send at the same instant."""
     count = len(periods_s)
     return tuple(Grid(start_s + period_s * index / count, period_s)
                  for index, period_s in enumerate(periods_s))
@@ -30,7 +30,7 @@ def spread(start_s: float, periods_s: Sequence[float]) -> tuple[Grid, ...]:
 
 @dataclass(frozen=True, slots=True)
 class Window:
-    """From ``start_s`` up to and without ``end_s``."""
+    """From ``start_s`` up to, but not including, ``end_s``."""
 
     start_s: float
     end_s: float
@@ -41,26 +41,31 @@ class Window:
 
 @dataclass(frozen=True, slots=True)
 class Timeline:
-    """When what happened; the clock is that of the operations. ``injected_s`` is just before the fault."""
+    """The phases of a run, on the clock of the operations."""
 
     began_s: float
     injected_s: float
+    """Just before the fault."""
     healed_s: float
+    """When the last undo began."""
     ended_s: float
 
     @property
     def healing(self) -> Window:
-        """The fault was taken away and the cluster became whole again."""
+        """From the undo to the end of the run."""
         return Window(self.healed_s, self.ended_s)
 
 
 @dataclass(frozen=True, slots=True)
 class Deed:
-    """A fault as it was made: ``power off`` on ``target``, and what took it away again. ``injected_s`` is
-    just before it, ``undone_s`` when taking it away began; the clock is that of the timeline."""
+    """The record of one injection, on the clock of the timeline."""
 
     what: str
+    """The injection in words, such as ``power off``."""
     undo: str
+    """The undo in words."""
     target: str
     injected_s: float
+    """Just before the injection."""
     undone_s: float
+    """When the undo began."""

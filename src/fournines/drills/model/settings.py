@@ -1,4 +1,4 @@
-"""What the clients of a drill need to know, as a value that travels to their process as JSON."""
+"""The client paths, their rates, and the settings that the client process receives as JSON."""
 
 from __future__ import annotations
 
@@ -22,14 +22,19 @@ TASKS = (SERVER, TRANSFER)
 DATA_PLANE = frozenset({PING, CONNECTION, VOLUME})
 """Paths that need no API, and may go on while the control plane has no majority."""
 CHECKED_ONLY = frozenset({SQL_REGISTER, SQL_BANK, CACHE, ARP})
-"""Their answers are checked, not how long they waited: that the other paths to the database and to the
-address tell, which ask more often. Nobody waits for a cache: who gets no answer goes on without it."""
+"""Paths that are checked for correctness only.
+
+Other paths measure the gaps of the database and the VIP at higher rates, and services do not wait for a
+cache.
+"""
 PERIOD_S: Mapping[str, float] = {SQL_STANDING: 0.1, SQL_NEW: 0.25, AMQP: 0.1, KEYSTONE: 0.25, GLANCE: 0.25,
                                  CINDER: 1.0, NEUTRON: 1.0, TCP: 0.1, SQL_REGISTER: 0.5, SQL_BANK: 0.5,
                                  CACHE: 0.25, IMAGES: 1.25, ARP: 0.25, RPC: 1.0, PING: 0.2, CONNECTION: 0.5,
                                  VOLUME: 1.0}
-"""How often each path is asked: fine enough to resolve its aim, light enough for two cores. Of uploads five
-have to fit in what counts of a baseline of 10 s, see ``checkers.gaps.LEAST_BASELINE``."""
+"""Each path's interval: short enough to resolve its gaps, and long enough for two cores.
+
+Five uploads must fit in a baseline of 10 s; see ``checkers.gaps.LEAST_BASELINE``.
+"""
 CLOUD_LAB_PERIOD_S: Mapping[str, float] = {
     SQL_STANDING: 0.5, SQL_NEW: 1.0, AMQP: 0.5, KEYSTONE: 2.0, TCP: 0.25, SQL_REGISTER: 2.0, SQL_BANK: 2.0,
     CACHE: 1.0, IMAGES: 5.0, ARP: 0.5}
@@ -37,9 +42,9 @@ CLOUD_LAB_LISTING_PERIOD_S = 3.0
 """Lower rates for a lab with a whole cloud, which needs most of a small host's CPU itself."""
 NETWORK_SLOW_S = 1.0   # ping and an open connection cost no CPU, so they get no more time in such a lab
 REQUESTS: Mapping[str, int] = {IMAGES: 3}
-"""Of what takes more than one request after the other, how many."""
+"""The number of consecutive requests in one probe, where it is more than one."""
 SELDOM_S: Mapping[str, float] = {IMAGES: PERIOD_S[IMAGES]}
-"""How much longer a gap may be seen of a path that is asked rarely."""
+"""How much a gap may exceed the target on a path with a long interval."""
 
 
 def listing_path(title: str) -> str:
@@ -48,23 +53,23 @@ def listing_path(title: str) -> str:
 
 
 def in_time_s(path: str, slow_s: float) -> float:
-    """How long the answer on a path may take, where a request may take ``slow_s``."""
+    """How long a probe may take on this path, if one request may take ``slow_s``."""
     if path in (PING, CONNECTION):
         return min(slow_s, NETWORK_SLOW_S)
     return slow_s * REQUESTS.get(path, 1)
 
 
 def allowed_s(path: str, recover_within_s: float) -> float:
-    """How long a gap may be seen on a path, under that promise."""
+    """The longest gap that this path may show under that recovery target."""
     return recover_within_s + SELDOM_S.get(path, 0.0)
 
 
-NAME_LIMIT = 50   # of the 64 that MariaDB takes for a table; transactions put endings on it
+NAME_LIMIT = 50   # MariaDB allows 64 characters, and the transactions add suffixes
 
 
 @dataclass(frozen=True, slots=True)
 class SqlSettings:
-    """Where to write. ``table`` is the run's own."""
+    """The database account."""
 
     host: str
     port: int
@@ -72,6 +77,7 @@ class SqlSettings:
     password: str = field(repr=False)
     database: str = ""
     table: str = ""
+    """This run's table."""
 
     def __post_init__(self) -> None:
         if not self.table.replace("_", "").isalnum() or len(self.table) > NAME_LIMIT:
@@ -80,8 +86,7 @@ class SqlSettings:
 
 @dataclass(frozen=True, slots=True)
 class AmqpSettings:
-    """``queue`` is the run's own, of ``queue_type`` quorum or classic; ``confirm_timeout_s`` is a publisher's
-    patience with one connection."""
+    """The broker account."""
 
     host: str
     port: int
@@ -89,16 +94,20 @@ class AmqpSettings:
     password: str = field(repr=False)
     vhost: str = "/"
     queue: str = ""
+    """This run's queue."""
     heartbeat_s: int = 10
     confirm_timeout_s: float = 0.75
+    """How long the publisher waits for a confirm before it reconnects."""
     queue_type: str = "quorum"
+    """quorum or classic."""
 
 
 @dataclass(frozen=True, slots=True)
 class KeystoneSettings:
-    """``url`` without the version: ``http://192.168.42.101:5000``."""
+    """A Keystone account."""
 
     url: str
+    """Without the version, such as ``http://192.168.42.101:5000``."""
     user: str
     password: str = field(repr=False)
     project: str = ""
@@ -107,33 +116,36 @@ class KeystoneSettings:
 
 @dataclass(frozen=True, slots=True)
 class ClientSettings:
-    """None, 0, "" and False leave a path out; ``host`` is the VIP, ``tcp_port`` a port on it. ``listings``
-    maps a path to the URL that it asks for, Glance's apart. ``run`` is the run's name; ``arp``: the
-    clients are in the network of the VIP; ``ahead``: they measure, and where they share the cluster's
-    computer they get a processor first."""
+    """The settings of all paths. None, 0, "" and False leave a path out."""
 
     host: str
+    """The service VIP."""
     tcp_port: int = 0
+    """A port on the VIP to connect to."""
     sql: SqlSettings | None = None
     amqp: AmqpSettings | None = None
     keystone: KeystoneSettings | None = None
     glance_url: str = ""
     listings: Mapping[str, str] = field(default_factory=dict)
+    """The URL of each listing path, except Glance's."""
     cache_port: int = 0
     run: str = ""
+    """The run's name."""
     arp: bool = False
+    """Whether the clients are on the VIP's network."""
     ahead: bool = True
+    """Raise the clients' CPU priority, in case they share a host with the cluster."""
     periods_s: Mapping[str, float] = field(default_factory=lambda: dict(PERIOD_S))
     listing_headers: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     tenant: TenantSettings | None = None
 
     def to_line(self) -> bytes:
-        """One line of JSON, with the passwords: only ever to a pipe."""
+        """One line of JSON. It contains passwords, so write it only to a pipe."""
         return json.dumps(asdict(self)).encode() + b"\n"
 
 
 def from_data(data: Mapping[str, object]) -> ClientSettings:
-    """What ``to_line`` made. Raises TypeError where something is missing or strange."""
+    """The inverse of ``to_line``. Raises TypeError for missing or unknown keys."""
     parts: dict[str, object] = dict(data)
     for name, kind in (("sql", SqlSettings), ("amqp", AmqpSettings), ("keystone", KeystoneSettings),
                        ("tenant", TenantSettings)):

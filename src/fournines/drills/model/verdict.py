@@ -1,4 +1,4 @@
-"""Verdict: true, false or unknown, with its evidence. Never claims more than was seen."""
+"""Verdicts: true, false or unknown, with their evidence."""
 
 from __future__ import annotations
 
@@ -10,11 +10,14 @@ from fournines.drills.model.json_fields import Data, items
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """The answer to ``question``: True, False, or None where it cannot be known. ``because`` says why."""
+    """The result of one check."""
 
     question: str
+    """The statement that was checked."""
     truth: bool | None
+    """None if it is unknown."""
     because: str
+    """The reason."""
     evidence: tuple[str, ...] = ()
 
     def as_data(self) -> dict[str, object]:
@@ -23,12 +26,12 @@ class Verdict:
 
 
 def word(truth: bool | None) -> str:
-    """How a verdict is written."""
+    """The verdict as it is written in JSON."""
     return "unknown" if truth is None else "true" if truth else "false"
 
 
 def truth_of(written: object) -> bool | None:
-    """What ``word`` wrote. Raises ValueError for anything else: it must not pass for unknown."""
+    """The inverse of ``word``. Raises ValueError for anything else, which must not pass for unknown."""
     for truth in (True, False, None):
         if written == word(truth):
             return truth
@@ -36,13 +39,13 @@ def truth_of(written: object) -> bool | None:
 
 
 def from_data(data: Data) -> Verdict:
-    """What ``as_data`` made. Raises KeyError, TypeError or ValueError where it is something else."""
+    """The inverse of ``as_data``. Raises KeyError, TypeError or ValueError for other data."""
     return Verdict(str(data["question"]), truth_of(data["truth"]), str(data["because"]),
                    tuple(map(str, items(data, "evidence"))))
 
 
 def merge(question: str, verdicts: Iterable[Verdict]) -> Verdict:
-    """Worst wins: false before unknown before true. No verdict at all is unknown."""
+    """The worst verdict: false before unknown before true. An empty list is unknown."""
     given = list(verdicts)
     if not given:
         return Verdict(question, None, "nothing was examined")

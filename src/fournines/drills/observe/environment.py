@@ -1,4 +1,4 @@
-"""Place: where a drill is run, with all that its runner needs of it. A lab and real hosts each make one."""
+"""The environment of a drill: everything that the runner needs from a lab or from real hosts."""
 
 from __future__ import annotations
 
@@ -30,8 +30,7 @@ from fournines.nodes.node import Node
 
 
 class Machine(Protocol):
-    """What a drill does to a machine; a part of the lab's driver. The verbs block, and do nothing where the
-    machine already is as asked."""
+    """The part of the lab's driver that drills use. Its methods block and are idempotent."""
 
     @property
     def name(self) -> str: ...
@@ -67,31 +66,35 @@ class Machine(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Health:
-    """The cluster at one moment: what is wrong with it, and what was seen. ``certain``: something that must
-    not be is known to be, and not only not known to be absent. ``wanting`` are the invariants that must hold
-    and have not been seen to."""
+    """The cluster's state at one moment."""
 
     findings: tuple[Finding, ...]
     snapshot: Snapshot
     certain: bool = False
+    """An invariant is known to be violated, not merely unknown."""
     wanting: tuple[Invariant, ...] = ()
+    """The mandatory invariants that are violated or unknown."""
 
     @property
     def broken(self) -> tuple[Finding, ...]:
-        """What must not be."""
+        """The findings that are errors."""
         return tuple(finding for finding in self.findings if finding.severity is Severity.ERROR)
 
 
 class LookAtHealth(Protocol):
-    """Looks at the whole cluster; ``gently`` while clients are measured: one thing after another, and nothing
-    that is costly."""
+    """Checks the whole cluster.
+
+    ``gently`` is for use during a measurement: one probe at a time, and no costly ones.
+    """
 
     async def __call__(self, *, gently: bool = True) -> Health: ...
 
 
 Recheck: TypeAlias = Callable[[Sequence[Invariant]], Awaitable[Health | None]]
-"""Asks only what these invariants depend on, one after the other: the health as far as the first tells that
-still does not hold. None where all do, which says nothing of any other."""
+"""Checks only these invariants, in turn, and returns the health at the first that fails.
+
+None if all hold, which says nothing about the others.
+"""
 
 
 PrepareTenant: TypeAlias = Callable[[Callable[[str], None]], Awaitable[TenantSettings]]
@@ -99,70 +102,80 @@ PrepareTenant: TypeAlias = Callable[[Callable[[str], None]], Awaitable[TenantSet
 
 
 async def no_recheck(wanting: Sequence[Invariant]) -> Health | None:
-    """For a place that can only be looked at as a whole."""
+    """For an environment that supports only a full check."""
     return None
 
 
 async def nobody(target: Target, settings: ClientSettings) -> tuple[str, ...]:
-    """For a place whose nodes say nothing of such roles."""
+    """For an environment whose nodes report no roles."""
     return ()
 
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """``doors`` and ``nodes`` reach every node past the networks that a drill may break. ``machines`` are
-    those that something can be done to; ``can`` says what. ``client_prefix`` is put before the clients'
-    command, to start them where the clients of the cloud are. ``clients`` makes their settings for a run's
-    name. ``timers`` are those in force, for the record: name -> value as written; ``chains`` what follows
-    from them, and ``views_apart_s`` how long Galera may take to give a member up. ``find`` asks who is a
-    drill's target, ``work`` who consumes and who has sessions. ``majorities`` are watched.
-    ``configuration``: node -> the files that we keep there. ``made_of``: node -> what a lab's driver made its
-    machine of, none where they are real hosts. ``mounts``: directory -> device of the volumes that one node
-    at a time may have. ``orders``: what Pacemaker has to start before what. ``recheck`` is a cheaper look
-    than ``health``, at what that found wanting."""
+    """Where a drill runs."""
 
     cluster: Cluster
     doors: Mapping[str, Door]
+    """The transport to each node. It bypasses the networks that a drill may break."""
     nodes: Mapping[str, Node]
+    """The agent on each node, over the same transports."""
     health: LookAtHealth
     clients: Callable[[str], ClientSettings] = field(repr=False)
+    """Returns the clients' settings for a run's name."""
     machines: Mapping[str, Machine] = field(default_factory=dict)
+    """The machines whose power and links can be controlled."""
     can: frozenset[Capability] = frozenset()
+    """The capabilities that are available and allowed."""
     client_prefix: tuple[str, ...] = ()
+    """A command prefix that starts a program on the clients' network."""
     timers: Mapping[str, str] = field(default_factory=dict)
+    """The effective timers as text, for the record."""
     chains: tuple[Chain, ...] = ()
-    views_apart_s: float = 3.0   # at a promise of 5 s
+    """The timer chains that follow from them."""
+    views_apart_s: float = 3.0
+    """How long Galera may take to evict a member. The default is for a recovery target of 5 s."""
     find: Find = nobody
+    """Resolves a drill's target."""
     work: LookAtWork = no_work
+    """Reads queue consumers, database sessions and agent heartbeats."""
     majorities: Majorities = field(default_factory=dict)
+    """The quorum groups to sample."""
     configuration: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """The paths of the managed files on each node."""
     made_of: Mapping[str, str] = field(default_factory=dict)
+    """The lab driver of each node. Empty for real hosts."""
     mounts: Mapping[str, str] = field(default_factory=dict)
+    """The device for each directory that only one node may mount."""
     orders: tuple[Precedence, ...] = ()
+    """Pacemaker's ordering constraints."""
     recheck: Recheck = no_recheck
+    """Cheaper than ``health``, for the invariants that failed there."""
     tenant: PrepareTenant | None = None
+    """None if there are no tenant paths."""
     rpc: RpcSettings | None = None
+    """None if there is no RPC path."""
 
     @property
     def has_pacemaker(self) -> bool:
-        """Whether something fences machines, and starts and stops what they run."""
+        """Whether Pacemaker fences nodes and manages their services."""
         return "membership" in self.cluster.layers
 
 
 def resources_of(cluster: Cluster, timers: Timers) -> Resources:
-    """All that the layers ask Pacemaker to run."""
+    """The Pacemaker resources of all layers."""
     asked = exchange(cluster, timers, LAYERS)
     return asked.resources + asked.service_resources
 
 
 def mounts_of(asked: Resources) -> dict[str, str]:
-    """directory -> device of the file systems that Pacemaker mounts."""
+    """The device of each directory that Pacemaker mounts."""
     return {each.parameters["directory"]: each.parameters["device"]
             for each in asked.primitives if each.agent == FILE_SYSTEM}
 
 
 def health_of(blueprint: Blueprint, nodes: Mapping[str, Node]) -> LookAtHealth:
-    """Looks at what ``verify`` looks at; see ``LookAtHealth``."""
+    """The checks of ``verify``, as a ``LookAtHealth``."""
     cheap = tuple(probe for probe in blueprint.probes if not probe.costly)
     left_out = {probe.name for probe in blueprint.probes if probe.costly}
     lighter = replace(blueprint, probes=cheap, invariants=tuple(
@@ -178,7 +191,10 @@ def health_of(blueprint: Blueprint, nodes: Mapping[str, Node]) -> LookAtHealth:
 
 
 def recheck_of(blueprint: Blueprint, nodes: Mapping[str, Node]) -> Recheck:
-    """For who waits: a look at everything starts a dozen programs on every node, also on one that boots."""
+    """Re-check only the failing invariants.
+
+    A full check starts a dozen processes per node, even on booting nodes.
+    """
     async def recheck(wanting: Sequence[Invariant]) -> Health | None:
         for index, invariant in enumerate(wanting):
             snapshot = await observe(nodes, blueprint.probes, consulted([invariant.holds], "", nodes))

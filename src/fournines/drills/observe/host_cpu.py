@@ -20,7 +20,7 @@ from fournines.findings import Finding, Severity
 
 STAT = Path("/proc/stat")
 READ_EVERY_S = 1.0
-LEAST_IDLE = 0.05   # with less, requests queue
+LEAST_IDLE = 0.05   # below this share, requests queue for CPU
 SATURATED_SHARE = 0.5   # of a period, to call the whole period saturated
 OVERLOADED = "the lab host had no idle CPU"
 REMEDY = "repeat the drill on a host with more cores or less other load"
@@ -34,18 +34,20 @@ class HostSaturated(DrillError):
 
 @dataclass(frozen=True, slots=True)
 class Reading:
-    """Clock ticks of all processors since the computer's boot, at ``at_s`` on the timeline's clock: those in
-    which nothing was to be done, those that its hypervisor gave to others, and all."""
+    """The clock ticks of all CPUs since the host booted."""
 
     at_s: float
+    """On the timeline's clock."""
     idle_ticks: int
+    """Idle, or waiting for I/O."""
     stolen_ticks: int
+    """Taken by the host's hypervisor."""
     all_ticks: int
 
 
 @dataclass(frozen=True, slots=True)
 class Shares:
-    """Of all processors' time between two readings, from 0 to 1."""
+    """Shares of the CPU time between two readings, from 0 to 1."""
 
     idle: float
     stolen: float
@@ -56,8 +58,7 @@ class Shares:
 
 
 def reading_of(stat: str, at_s: float) -> Reading:
-    """``stat`` is the text of ``/proc/stat``. The columns after steal, of guests, are part of user and nice.
-    """
+    """``stat`` is the text of ``/proc/stat``. Its guest columns are already part of user and nice."""
     ticks = [int(column) for column in stat.split()[1:9]]
     _user, _nice, _system, idle, iowait, _irq, _softirq, steal = ticks
     return Reading(at_s, idle + iowait, steal, sum(ticks))
@@ -69,8 +70,10 @@ def _now() -> Reading:
 
 @contextmanager
 def watching_processors(*, is_lab: bool) -> Iterator[Sequence[Reading]]:
-    """The readings so far, to which the running event loop adds. None are taken of a computer that hosts no
-    lab: it says nothing of the cluster."""
+    """A list of readings that grows in the background.
+
+    It stays empty without a lab, where this host's load says nothing about the cluster.
+    """
     readings: list[Reading] = []
 
     async def keep_reading() -> None:
@@ -86,7 +89,7 @@ def watching_processors(*, is_lab: bool) -> Iterator[Sequence[Reading]]:
 
 
 def shares(readings: Sequence[Reading], window: Window) -> Shares | None:
-    """Between the first and the last reading in the window; None where there are not two."""
+    """Between the first and the last reading in the window. None without two readings."""
     inside = [reading for reading in readings if reading.at_s in window]
     ticks = inside[-1].all_ticks - inside[0].all_ticks if inside else 0
     if not ticks:
@@ -109,8 +112,10 @@ def is_saturated(readings: Sequence[Reading], window: Window) -> bool:
 
 def overloaded(readings: Sequence[Reading], too_long: Sequence[tuple[str, Window]],
                timeline: Timeline) -> Finding | None:
-    """``too_long``: a path and when, for each gap that did not keep the promise. None unless next to nothing
-    was idle during one of them. Tells of the others too, which the computer does not explain. Pure."""
+    """A warning if the host was saturated during a gap that missed the target.
+
+    It also lists the gaps with idle CPU. ``too_long`` has the path and the window of each such gap.
+    """
     during = [(path, window, found) for path, window in too_long if (found := shares(readings, window))]
     busy = [(path, window, found) for path, window, found in during if found.idle < LEAST_IDLE]
     if not busy:
@@ -122,7 +127,7 @@ def overloaded(readings: Sequence[Reading], too_long: Sequence[tuple[str, Window
     told += [f"but {found} in a gap of {path} {_when(window, timeline)}"
              for path, window, found in during if found.idle >= LEAST_IDLE]
     if before := shares(readings, Window(timeline.began_s, timeline.injected_s)):
-        told.append(f"{before} with nothing broken")
+        told.append(f"{before} before the fault")
     return Finding(Severity.WARNING, OVERLOADED, REMEDY, "; ".join(told))
 
 

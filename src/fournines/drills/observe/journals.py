@@ -1,4 +1,4 @@
-"""The journals of the nodes after a drill, for what Pacemaker did."""
+"""Reads Pacemaker's actions from the nodes' journals after a drill."""
 
 from __future__ import annotations
 
@@ -27,14 +27,16 @@ from fournines.nodes.node import Node
 
 @dataclass(frozen=True, slots=True)
 class Told:
-    """``steps`` are those of the takeover, for people; ``actions`` all that was done, for the checkers."""
+    """What the journals contain."""
 
     steps: tuple[TakeoverStep, ...] = ()
+    """The steps of the takeover, for the report."""
     actions: Actions = field(default_factory=dict)
+    """All resource actions, for the checkers."""
 
 
 async def told_by_pacemaker(nodes: Mapping[str, Node], samples: Sampling, timeline: Timeline) -> Told:
-    """From the nodes that were there all the time; the others' journals are of another boot."""
+    """Only from nodes that stayed up. The others' journals are of another boot."""
     journals, done = {}, {}
     for name, sessions in samples.sessions.items():
         if len(sessions) == 1 and not math.isinf(sessions[0].offset.lo_s):

@@ -1,8 +1,8 @@
-"""Aftermath: what a drill may not leave behind on a node, and what may not have happened on the way.
+"""Checks for leftovers and side effects of a drill.
 
-Its own rules, timers and files are gone; the configuration is as it was; no unit has failed, no process
-dumped core or was killed for want of memory; no data directory is nearly full; the database changed its view
-no more often than the fault explains.
+Its rules, timers and files must be gone, and the configuration unchanged. No unit may have failed, and no
+process may have crashed or run out of memory. No data directory may be nearly full, and Galera's view may not
+have changed more often than the fault explains.
 """
 
 from __future__ import annotations
@@ -25,41 +25,44 @@ from fournines.nodes.node import Node
 
 FULL_PERCENT = 95
 DATA = ("/var/lib/mysql", "/var/lib/rabbitmq", "/var/lib/glance", "/var/log")
-# The signals are those of a program's own mistakes: who is killed for a drill, or by a guard, gets SIGKILL.
+# These signals indicate bugs. Drills and watchdogs send SIGKILL.
 TROUBLE = ("dumped core|oom-kill|Out of memory|Failed with result 'core-dump'|"
            "code=(killed|dumped), status=[0-9]+/(SEGV|ABRT|BUS|ILL|FPE|SYS)")
-_VIEWS_OF_A_MEMBER = 4   # it leaves and joins; a partition, or a restart meanwhile, takes two more
+_VIEWS_OF_A_MEMBER = 4   # leaving and joining, and two more for a partition or a restart
 
 
 @dataclass(frozen=True, slots=True)
 class Traces:
-    """One node. ``digests``: configuration file -> its SHA-256, None where it is not there. ``left`` are a
-    drill's own rules and timers; ``failed`` units; ``trouble`` lines of the journal since the drill began;
-    ``full`` directories."""
+    """The state of one node."""
 
     digests: Mapping[str, str | None]
+    """The SHA-256 of each managed file, or None if it is missing."""
     left: tuple[str, ...] = ()
+    """A drill's rules, timers and files."""
     failed: tuple[str, ...] = ()
+    """Failed units."""
     trouble: tuple[str, ...] = ()
+    """Journal lines about crashes since the drill began."""
     full: tuple[str, ...] = ()
+    """Directories that are nearly full."""
 
 
 Lines = tuple[str, ...]
 Everywhere = Mapping[str, Traces | None]
-"""node -> what is on it; None where it does not say."""
+"""The state of each node, or None if it did not respond."""
 
 
 def configuration_of(blueprint: Blueprint) -> dict[str, tuple[str, ...]]:
-    """node -> the paths of the files that Fournines keeps there."""
+    """The paths of the managed files on each node."""
     return {node: tuple(file.path for file in files) for node, files in blueprint.files.items()}
 
 
 async def traces(nodes: Mapping[str, Node], configuration: Mapping[str, Sequence[str]],
                  since_s: float) -> dict[str, Traces | None]:
-    """``since_s``: how many seconds of the journal count."""
+    """Read every node's state, with the last ``since_s`` seconds of its journal."""
     async def look(name: str) -> Traces | None:
         try:
-            replies = await nodes[name].ask(_questions(configuration.get(name, ()), since_s))
+            replies = await nodes[name].ask(_requests(configuration.get(name, ()), since_s))
         except Unreachable:
             return None
         return _read(replies)
@@ -68,7 +71,7 @@ async def traces(nodes: Mapping[str, Node], configuration: Mapping[str, Sequence
     return dict(zip(nodes, found, strict=True))
 
 
-def _questions(paths: Sequence[str], since_s: float) -> tuple[Request, ...]:
+def _requests(paths: Sequence[str], since_s: float) -> tuple[Request, ...]:
     units = ("systemctl", "list-units", "--all", "--plain", "--no-legend")
     return (
         FileFacts(tuple(paths)),
@@ -84,7 +87,7 @@ def _questions(paths: Sequence[str], since_s: float) -> tuple[Request, ...]:
 
 
 def _read(replies: Sequence[Reply]) -> Traces | None:
-    """None where any of the questions was not answered."""
+    """None if any request failed."""
     facts, tables, files, timers, failed, trouble, full = replies
     if isinstance(facts, Failed) or not isinstance(facts, dict):
         return None
@@ -107,8 +110,10 @@ def _traces(facts: Mapping[str, JsonValue], tables: Lines, files: Lines, timers:
 
 
 def lines_of(reply: Reply, *, silent: bool = True) -> Lines | None:
-    """None where the command did not do what it was asked for. One that found nothing, or not all of the
-    directories, ends with 1; the former is ``silent``."""
+    """The command's output, or None if it failed.
+
+    Exit status 1 is normal: with ``silent`` it means no match, and without it a missing directory.
+    """
     if isinstance(reply, Failed) or not isinstance(reply, dict) or reply["rc"] not in (0, 1):
         return None
     if silent and reply["rc"] and str(reply["stderr"]).strip():
@@ -117,7 +122,7 @@ def lines_of(reply: Reply, *, silent: bool = True) -> Lines | None:
 
 
 def left_as_found(before: Everywhere, after: Everywhere) -> Verdict:
-    """Nothing of the drill is left, and no configuration file is another than before."""
+    """Whether nothing of the drill is left and no managed file has changed."""
     question = "the drill leaves nothing behind"
     wrong = []
     for node, now in after.items():
@@ -129,17 +134,19 @@ def left_as_found(before: Everywhere, after: Everywhere) -> Verdict:
             wrong += [f"{node}: {path} has changed" for path, digest in now.digests.items()
                       if was.digests.get(path) != digest]
     if wrong:
-        return Verdict(question, False, f"{len(wrong)} traces", tuple(wrong))
+        return Verdict(question, False, f"{len(wrong)} leftovers", tuple(wrong))
     if silent := [node for node in after if after[node] is None or before.get(node) is None]:
-        return Verdict(question, None, f"not looked at: {', '.join(silent)}")
+        return Verdict(question, None, f"could not be checked: {', '.join(silent)}")
     count = sum(len(now.digests) for now in after.values() if now is not None)
-    return Verdict(question, True, f"no rule and no timer of it is there, and {count} files are as before")
+    return Verdict(question, True, f"no rule or timer is left, and {count} files are unchanged")
 
 
 def nothing_broke(before: Everywhere, after: Everywhere, hit: Collection[str] = ()) -> Verdict:
-    """No unit failed that had not failed before, nothing dumped core or lacked memory, no disk became full.
-    ``hit`` are units of the faults themselves: what the journal says of those is no surprise."""
-    question = "nothing else broke on the way"
+    """Whether no further unit failed, nothing crashed or ran out of memory, and no disk filled up.
+
+    Journal lines about the units in ``hit`` are expected.
+    """
+    question = "nothing else failed"
     wrong = []
     for node, now in after.items():
         was = before.get(node)
@@ -147,37 +154,37 @@ def nothing_broke(before: Everywhere, after: Everywhere, hit: Collection[str] = 
             known = was or Traces({})
             wrong += [f"{node}: {unit} has failed" for unit in now.failed if unit not in known.failed]
             told = [line for line in now.trouble if not any(unit in line for unit in hit)]
-            full_before = set(map(_directory, known.full))   # by now perhaps a little more, or less
+            full_before = set(map(_directory, known.full))   # the percentage may have changed
             told += [line for line in now.full if _directory(line) not in full_before]
             wrong += [f"{node}: {line}" for line in told]
     if wrong:
         return Verdict(question, False, wrong[0] + (f" and {len(wrong) - 1} more" if wrong[1:] else ""),
                        tuple(wrong))
     if silent := [node for node, now in after.items() if now is None]:
-        return Verdict(question, None, f"not looked at: {', '.join(silent)}")
+        return Verdict(question, None, f"could not be checked: {', '.join(silent)}")
     return Verdict(question, True, "no unit has failed, no core was dumped, no disk became full")
 
 
 def _directory(full: str) -> str:
-    """Of one of ``Traces.full``."""
+    """The directory in an entry of ``Traces.full``."""
     return full.rpartition(" is ")[0]
 
 
 def calm(faults: Sequence[Fault], views: Mapping[str, Sequence[View]]) -> Verdict:
-    """Whether the database's members came and went no more often than the fault explains: each change of view
-    is a moment in which nobody writes."""
+    """Whether Galera's view changed no more often than the faults explain. Each change pauses writes."""
     question = "the database changes its view no more often than the fault explains"
     numbers = [int(item.view.rpartition(":")[2]) for of_node in views.values()
                for item in of_node if item.view]
     if not numbers:
-        return Verdict(question, None, "no node said in which view it was")
+        return Verdict(question, None, "no node reported its view")
     changes, allowed = max(numbers) - min(numbers), sum(map(views_explained, faults))
-    return Verdict(question, changes <= allowed, f"{changes} changes where {allowed} can be explained")
+    return Verdict(question, changes <= allowed, f"{changes} changes, and the faults explain {allowed}")
 
 
 def views_explained(fault: Fault) -> int:
-    """None where the fault hits processes of something else than the database, and its node lives on: one
-    that loses its Corosync, its Pacemaker or its sbd is fenced."""
+    """0 for a process other than the database, unless losing it gets the node fenced: Corosync, Pacemaker and
+    sbd.
+    """
     process = {Act.KILL, Act.HANG, Act.STOP, Act.RESTART, Act.LIMIT, Act.MISCONFIGURE,
                Act.EXPIRE_CERTIFICATE}
     fences = fault.inject in (Act.KILL, Act.HANG) and fault.unit in (COROSYNC_UNIT, PACEMAKER_UNIT, SBD_UNIT)

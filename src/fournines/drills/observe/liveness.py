@@ -1,12 +1,11 @@
-"""Deaf services: those that run, answer every check, and do no work. What shows them, before and after a
-drill.
+"""Detects services that run and pass their health checks but do no work, by comparing before and after.
 
-A queue that nobody consumes from any more: its service is up and hears nothing. A session with a database
-that is not the writer: a pool kept a connection that the failover should have ended, and writes where nobody
-else does. An agent that no longer reports: Neutron calls it alive, and Cinder a service up, for a minute
-after its last word, so one that died with the fault still is when that is taken away; only a report since
-then tells. The fourth kind, a pooled connection that neither answers nor ends, the clients look for
-themselves.
+* A queue has lost consumers.
+* A database member other than the writer still has sessions, which the failover should have ended.
+* An agent has stopped reporting. Neutron and Cinder list it as up for another minute, so only a report
+  after the undo counts.
+
+The clients check for hung pooled connections themselves.
 """
 
 from __future__ import annotations
@@ -25,56 +24,56 @@ from fournines.layers.database.health import STATE
 from fournines.layers.messaging.health import BROKER
 from fournines.nodes.node import Node
 
-_CONSUMERS = (   # answered by the broker that is asked, or by the leader of the queue for it; of queues that
-    # end with their consumers, those of one process for replies and for what all are told, nobody is missed
+_CONSUMERS = (
+    # The queue's leader answers if necessary. Expiring queues (reply and fanout) are left out, because they
+    # end with their process.
     "Count = fun(Q) -> try length(rabbit_amqqueue:consumers(Q)) catch _:_ -> -1 end end,"
     " Name = fun(Q) -> {resource, V, _, N} = amqqueue:get_name(Q), <<V/binary, \" \", N/binary>> end,"
     " io:put_chars(rabbit_json:encode("
     "maps:from_list([{Name(Q), Count(Q)} || Q <- rabbit_amqqueue:list(),"
     " not lists:keymember(<<\"x-expires\">>, 1, amqqueue:get_arguments(Q))]))).\n")
-_SESSIONS = ("SELECT COUNT(*) FROM information_schema.processlist"   # root and our own come by socket
+_SESSIONS = ("SELECT COUNT(*) FROM information_schema.processlist"   # root and our daemons use the socket
              " WHERE host NOT IN ('', 'localhost') AND command NOT IN ('Daemon', 'Binlog Dump');")
 _SQL = Run(("mariadb", "--batch", "--skip-column-names"), stdin=_SESSIONS, timeout_s=6.0)
-_REPORTS = {   # whom Neutron calls alive and Cinder up, by their defaults, and how long ago each reported
+_REPORTS = {   # the agents that are up by the default limits, and each one's heartbeat age
     health_probe(NEUTRON): "SELECT CONCAT(`binary`, ' on ', host), TIMESTAMPDIFF(SECOND, heartbeat_timestamp,"
                            " UTC_TIMESTAMP()) AS ago_s FROM neutron.agents HAVING ago_s <= 75;",
     health_probe(CINDER): "SELECT CONCAT(`binary`, ' on ', host), TIMESTAMPDIFF(SECOND, COALESCE(updated_at,"
                           " created_at), UTC_TIMESTAMP()) AS ago_s FROM cinder.services WHERE NOT deleted"
                           " HAVING ago_s <= 60;"}
-_NOBODY = "SELECT 'nobody', 0;"   # a first line, so that a database without any is not taken for silent
+_FIRST_ROW = "SELECT 'nobody', 0;"   # a first row, to tell an empty result from no response
 
 
 @dataclass(frozen=True, slots=True)
 class Work:
-    """``consumers``: queue, as virtual host and name, -> how many consume from it; None where no broker says.
-    ``sessions``: node -> sessions that came to its database over the network; nodes that do not say are not
-    in it. ``reports``: who is alive, as its API sees it, -> how many seconds ago it said so; None where no
-    database tells."""
+    """The consumers, sessions and heartbeats at one moment."""
 
     consumers: Mapping[str, int] | None = None
+    """The number of consumers, by virtual host and queue name. None if no broker responded."""
     sessions: Mapping[str, int] | None = None
+    """The number of network sessions on each database member that responded."""
     reports: Mapping[str, int] | None = None
+    """The heartbeat age in seconds of each agent that is up. None if no database responded."""
 
 
 LookAtWork = Callable[[], Awaitable[Work]]
 
 
 async def no_work() -> Work:
-    """For a place without brokers and databases."""
+    """For an environment without brokers and databases."""
     return Work({}, {}, {})
 
 
 def working(blueprint: Blueprint, nodes: Mapping[str, Node]) -> LookAtWork:
-    """Asks one broker after the other until one says, every database for its sessions, and one after the
-    other who reports."""
+    """Reads the sessions from every database member, and the rest from the first node that responds."""
     brokers = _requests(blueprint, BROKER)
     databases = [node for probe in blueprint.probes if probe.name == STATE for node in probe.requests]
     apis = [probe for probe in blueprint.probes if probe.name in _REPORTS]
-    who_reports = replace(_SQL, stdin="\n".join((_NOBODY, *(_REPORTS[probe.name] for probe in apis))))
+    heartbeats = replace(_SQL, stdin="\n".join((_FIRST_ROW, *(_REPORTS[probe.name] for probe in apis))))
 
     async def reports() -> Mapping[str, int] | None:
         for name in apis[0].requests if apis else ():
-            if text := await _answer(nodes[name], who_reports):
+            if text := await _answer(nodes[name], heartbeats):
                 return _ages(text)
         return None if apis else {}
 
@@ -97,7 +96,7 @@ def _requests(blueprint: Blueprint, name: str) -> dict[str, Run]:
 
 
 async def _answer(node: Node, request: Run) -> str:
-    """What it prints; empty where it does not answer, or fails."""
+    """The command's output. Empty if it fails or the node does not respond."""
     try:
         reply: Reply = (await node.ask([request]))[0]
     except Unreachable:
@@ -113,41 +112,47 @@ def _counts(text: str) -> Mapping[str, int] | None:
 
 
 def _ages(text: str) -> Mapping[str, int]:
-    """From lines of who reported and how many seconds ago, of which the first is nobody."""
+    """Parse rows of agent and age, after the placeholder row."""
     found = (line.split("\t") for line in text.splitlines()[1:])
-    return {who: int(ago_s) for who, ago_s in found}
+    return {agent: int(ago_s) for agent, ago_s in found}
 
 
 def deaf(before: Work, now: Work, writer: Collection[str]) -> tuple[str, ...]:
-    """What does no work although it did ``before``, a sentence each. ``writer``: the node, or none or
-    several, whose database should have all sessions. Queues that are gone are not missed: those for replies
-    come and go."""
-    return (*_unheard(before.consumers or {}, now.consumers), *_astray(now.sessions or {}, writer))
+    """One sentence for each service that has stopped working since ``before``.
+
+    ``writer`` is the node that should have all sessions. Queues that no longer exist are ignored, because
+    reply queues come and go.
+    """
+    return (*_lost_consumers(before.consumers or {}, now.consumers),
+            *_stray_sessions(now.sessions or {}, writer))
 
 
-def _unheard(before: Mapping[str, int], now: Mapping[str, int] | None) -> Iterable[str]:
+def _lost_consumers(before: Mapping[str, int], now: Mapping[str, int] | None) -> Iterable[str]:
     if now is None:
-        return ("no broker says who consumes from its queues",) if before else ()
+        return ("no broker reports its consumers",) if before else ()
     return tuple(f"the queue {queue} has {max(0, now[queue])} of its {count} consumers"
                  for queue, count in before.items() if queue in now and now[queue] < count)
 
 
-def _astray(sessions: Mapping[str, int], writer: Collection[str]) -> Iterable[str]:
+def _stray_sessions(sessions: Mapping[str, int], writer: Collection[str]) -> Iterable[str]:
     if len(writer) != 1:
-        return ()   # who it is, the invariants say
+        return ()   # an invariant reports that
     return tuple(f"{count} session{'s are' if count != 1 else ' is'} still with the database of {node}, "
                  "which is not the writer"
                  for node, count in sessions.items() if count and node not in writer)
 
 
 def unheard_of(before: Work, now: Work, healed_s_ago: float) -> tuple[str, bool]:
-    """Who reported to its API before the fault, and has not since that was taken away: a sentence, empty
-    where all have. And whether the API itself has given it up, for else it may only not have had its turn."""
+    """A sentence about the first agent that has not reported since the undo, or an empty one.
+
+    The second value tells whether its API lists it as down. Otherwise its next report may just not be due
+    yet.
+    """
     if before.reports and now.reports is None:
-        return "no database says who reports to Neutron and Cinder", False
+        return "no database reports the heartbeats of Neutron and Cinder", False
     said = now.reports or {}
-    for who in before.reports or {}:
-        if who not in said:
-            return f"{who} does not report any more", True
-    late = next((who for who in before.reports or {} if said[who] > healed_s_ago), "")
-    return f"{late} has not reported since the fault was taken away" if late else "", False
+    for agent in before.reports or {}:
+        if agent not in said:
+            return f"{agent} does not report any more", True
+    late = next((agent for agent in before.reports or {} if said[agent] > healed_s_ago), "")
+    return f"{late} has not reported since the undo" if late else "", False

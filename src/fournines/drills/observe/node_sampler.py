@@ -1,13 +1,14 @@
-"""Runs on a node during a drill and tells, many times a second, which addresses and volumes the node holds,
-and once or twice a second of which majority its database, its broker and its Corosync take themselves to be.
+"""Runs on a node during a drill, and samples its VIPs, volumes and quorum memberships.
 
-Sent like the agent and never installed; standard library only, Python 3.9 or newer. One line of JSON comes in
-first: {"addresses": [...], "mounts": {directory: device}, "period_s": 0.1, "majorities": {group: where}}. Out
-go {"t": seconds, "of": group, "view": name, "members": [...]}, {"t": seconds, "held": [...], "quiet": bool},
-and {"pong": n, "t": seconds} for every line "n" that comes in; "t" is the node's monotonic clock. A view
-without a name is no majority. "quiet" says that the kernel has told of no change of an address since the line
-before, however long ago that was, and the volumes are the same: this was held all along. Ends when its input
-does.
+It is sent like the agent and never installed. It needs only the standard library of Python 3.9 or newer, and
+ends with its input. The first input line is JSON: {"addresses": [...], "mounts": {directory: device},
+"period_s": 0.1, "majorities": {group: where}}. In the output, "t" is the node's monotonic clock:
+
+    {"t", "held": [...], "quiet": bool}                 every period
+    {"t", "of": group, "view": name, "members": [...]}  once or twice a second; no name means no majority
+    {"t", "pong": n}                                    for each input line "n"
+
+"quiet" means that no address or volume has changed since the previous sample, however long ago that was.
 """
 
 from __future__ import annotations
@@ -27,29 +28,30 @@ READY = b"\n\x00fournines-sampler-ready\x00\n"
 ROUTES, MOUNTS, DRBD = "/proc/net/fib_trie", "/proc/self/mountinfo", "/proc/drbd"
 DATABASE, BROKERS, COROSYNC = "database", "brokers", "corosync"
 STATE_PERIOD_S = 0.5
-BROKER_PERIOD_S, BROKER_TIMEOUT_S = 1.0, 5   # a question costs node and broker about 8 ms
-# Of a broker that boots nothing but the boot state may be asked, see layers/messaging/node/status.erl.
+BROKER_PERIOD_S, BROKER_TIMEOUT_S = 1.0, 5   # each query costs about 8 ms of CPU
+# A booting broker may be asked only for its boot state; see layers/messaging/node/status.erl.
 BROKER_QUESTION = """
 Running = case rabbit_boot_state:get() of ready -> rabbit_mnesia:cluster_nodes(running); _ -> [] end,
 Running =/= [] andalso 2 * length(Running) > length(rabbit_nodes:all())
     andalso io:put_chars(lists:join(" ", lists:map(fun erlang:atom_to_list/1, Running))).
 """
-# It prints the whole state at every change, and ends with Corosync; with us, too.
+# Prints the whole state at every change. It ends with Corosync, or with this process.
 QUORUM_MONITOR = ("setpriv", "--pdeathsig", "KILL", "stdbuf", "-oL", "corosync-quorumtool", "-m", "-i")
 QUORUM_BEGINS = "Quorum information"
-AGAIN_S = 1.0   # until it is started anew
+AGAIN_S = 1.0   # before it is restarted
 ADDRESSES = 0x10   # rtnetlink(7): RTMGRP_IPV4_IFADDR
 
 
 def held(addresses: list[str], routes: str) -> list[str]:
-    """Those of ``addresses`` that are local. Binding would not tell: ip_nonlocal_bind may be on."""
+    """The ``addresses`` that are local. A bind would not tell, because ip_nonlocal_bind may be set."""
     return [address for address in addresses
             if re.search(r"\|-- " + re.escape(address) + r"\n\s+/32 host LOCAL", routes)]
 
 
 def volumes(mounts: dict[str, str], mountinfo: str, drbd: str) -> list[str]:
-    """In words, the directories where something is mounted (proc(5), field 5), and those of their devices
-    that are Primary here by the text of ``/proc/drbd``, as DRBD 8.4 writes it."""
+    """Names for the directories that are mounted (proc(5), field 5), and for the devices that are Primary in
+    DRBD 8.4's ``/proc/drbd``.
+    """
     mounted = {line.split()[4] for line in mountinfo.splitlines()}
     primary = {f"/dev/drbd{minor}" for minor in re.findall(r"(?m)^ *(\d+): cs:\S+ ro:Primary/", drbd)}
     return [*(f"the mount of {path}" for path in mounts if path in mounted),
@@ -57,7 +59,7 @@ def volumes(mounts: dict[str, str], mountinfo: str, drbd: str) -> list[str]:
 
 
 def text_of(path: str) -> str:
-    """Empty where there is no such file, as of a module that is not loaded."""
+    """Empty if the file does not exist, as when its module is not loaded."""
     try:
         with open(path, errors="replace") as file:
             return file.read()
@@ -66,7 +68,7 @@ def text_of(path: str) -> str:
 
 
 def listener() -> socket.socket:
-    """What the kernel tells of this node's addresses, from now on."""
+    """A netlink socket that reports this node's address changes."""
     told = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, 0)
     told.bind((0, ADDRESSES))
     told.setblocking(False)
@@ -74,7 +76,7 @@ def listener() -> socket.socket:
 
 
 def changed(told: socket.socket) -> bool:
-    """Whether it has told of anything since it was last asked, or of more than there was room for."""
+    """Whether the socket had a message or an overflow since the last call."""
     found = False
     while True:
         try:
@@ -92,8 +94,10 @@ def say(what: dict[str, object]) -> None:
 
 
 def view(state: dict[str, object]) -> dict[str, object] | None:
-    """What is told of the view and its members, from the health endpoint's answer; empty where the database
-    is in no primary component, None where it does not say."""
+    """Galera's view and members, from the health endpoint.
+
+    Empty outside a Primary Component, None if unknown.
+    """
     status = state.get("status")
     if not isinstance(status, dict) or "wsrep_cluster_status" not in status:
         return None
@@ -105,8 +109,8 @@ def view(state: dict[str, object]) -> dict[str, object] | None:
 
 
 def watch_database(url: str) -> None:
-    """For ever, in a thread of its own like the others: an answer that does not come holds up nothing."""
-    import urllib.request  # only here: it takes longer to load than all the rest, and no sample waits for it
+    """Each watcher has its own thread, so that a missing response delays no sample."""
+    import urllib.request  # slow to import, and the first sample must not wait for it
 
     proxies = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     while True:
@@ -122,7 +126,7 @@ def watch_database(url: str) -> None:
 
 
 def watch_brokers(address: str) -> None:
-    """Always by the same name, for each new one would stay in the broker's table of atoms."""
+    """Always connects under the same name, because each name stays in the broker's atom table."""
     argv = ["erl_call", "-address", address, "-h", "fournines_sampler", "-timeout", str(BROKER_TIMEOUT_S),
             "-fetch_stdout", "-no_result_term", "-e"]
     while True:
@@ -138,8 +142,10 @@ def watch_brokers(address: str) -> None:
 
 
 def partition(printed: str) -> dict[str, object] | None:
-    """The ring and its members' numbers, from the last state that corosync-quorumtool(8) has printed; empty
-    without quorum, None where it has not told that yet. The arbitrator's line has the number 0."""
+    """The ring and the member IDs in the last state that corosync-quorumtool(8) printed.
+
+    Empty without quorum, None if unknown. The arbitrator has ID 0.
+    """
     state = printed.rpartition(QUORUM_BEGINS)[2]
     ring, quorate = (re.search(rf"(?m)^{name}: +(\S+)\n", state) for name in ("Ring ID", "Quorate"))
     members = re.findall(r"(?m)^ +([1-9]\d*) +\d+ ", state)
@@ -149,7 +155,7 @@ def partition(printed: str) -> dict[str, object] | None:
 
 
 def watch_corosync(_where: str) -> None:
-    """What Corosync has last told its clients holds until it tells something else: so Pacemaker takes it."""
+    """Corosync's last notification holds until the next one, as it does for Pacemaker."""
     while True:
         with subprocess.Popen(QUORUM_MONITOR, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.DEVNULL) as monitor:
@@ -185,7 +191,7 @@ def main() -> None:
             quiet = not changed(told) and mine == before
             say({"t": now, "held": held(wanted["addresses"], text_of(ROUTES)) + mine, "quiet": quiet})
             before = mine
-            due = max(due + wanted["period_s"], now)   # late ones are left out, not made up for
+            due = max(due + wanted["period_s"], now)   # skip missed samples
             continue
         if select.select([0], [], [], due - now)[0]:
             piece = os.read(0, 4096)

@@ -1,7 +1,7 @@
-"""Breakdown: what Pacemaker did after the fault, step by step, from the journals of the nodes. Pure.
+"""Parses the steps of a Pacemaker failover from the nodes' journals.
 
-Corosync finds a node lost, it is fenced, and then resources are promoted and started, each at its time. What
-a client waits for is the last of them that his service stands on.
+Corosync detects the loss, the node is fenced, and resources are promoted and started. A client waits for the
+last step that its service depends on.
 """
 
 from __future__ import annotations
@@ -16,23 +16,23 @@ from fournines.drills.checkers.actions import Action
 from fournines.drills.model.json_fields import Data, number
 from fournines.drills.observe.sampling import Offset
 
-FENCING = "fencing"   # the step: the node is off, as its device says
+FENCING = "fencing"   # the step that ends when the fence device confirms
 _TELLING = ("corosync", "pacemaker-controld", "pacemaker-fenced", "pacemaker-attrd")
 _LOST = re.compile(r"Node (\S+) state is now lost")
 _FENCED = re.compile(r"Peer (\S+) was terminated \(\w+\) by .*: OK")
 _BEGUN = re.compile(r"Initiating (promote|start) operation (\S+)_(?:promote|start)_0 (?:locally )?on (\S+)")
 _DONE = re.compile(r"Result of (promote|start) operation for (\S+) on (\S+): ok")
-# What of the journal is read: all that they write in two minutes may be more than an answer holds.
+# Filters for journalctl. Two minutes of unfiltered output may exceed the size of a reply.
 STEPS = r"state is now lost|was terminated \(|(Initiating|Result of) (promote|start) operation"
 ACTIONS = r"(Requesting local execution|Result) of (start|stop|promote|demote) operation for (\S+) on \S+"
 _WORDS = (("p_drbd_", "promote"), ("p_ip_", "address"), ("p_fs_", "mount"))
-MOST_S = 1e6   # of a journal that is asked: an hour of a drill is less
+MOST_S = 1e6   # far more than any drill
 JOURNAL_TIMEOUT_S = 60.0
 
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """A line of a journal: when, on our clock, and what."""
+    """A journal line, with its time on the runner's clock."""
 
     at_s: float
     text: str
@@ -40,7 +40,7 @@ class Entry:
 
 @dataclass(frozen=True, slots=True)
 class TakeoverStep:
-    """``what`` was done on ``node``; ``began_s`` and ``ended_s`` count from the fault."""
+    """One step of a failover. Its times count from the fault."""
 
     what: str
     node: str
@@ -53,14 +53,15 @@ class TakeoverStep:
 
 
 def step_from_data(data: Data) -> TakeoverStep:
-    """What ``as_data`` made. Raises KeyError or TypeError where it is something else."""
+    """The inverse of ``as_data``. Raises KeyError or TypeError for other data."""
     return TakeoverStep(str(data["what"]), str(data["node"]), number(data, "began_s"),
                         number(data, "ended_s"))
 
 
 def question(since_s: float, about: str = STEPS) -> Run:
-    """What the cluster's own daemons wrote ``about`` it in the last ``since_s`` seconds of this boot; where
-    that is nothing, journalctl ends with 1."""
+    """Reads the cluster daemons' lines that match ``about`` from the last ``since_s`` seconds of this boot.
+    journalctl exits with 1 if there are none.
+    """
     names = (word for name in _TELLING for word in ("--identifier", name))
     return Run(("journalctl", "--quiet", "--boot", "--output=json", "--output-fields=MESSAGE",
                 since(since_s), f"--grep={about}", *names),
@@ -68,13 +69,14 @@ def question(since_s: float, about: str = STEPS) -> Run:
 
 
 def since(since_s: float) -> str:
-    """journalctl's option for the last ``since_s`` seconds, one at least."""
+    """journalctl's option for the last ``since_s`` seconds, and at least one."""
     return f"--since=-{min(MOST_S, max(1.0, since_s)):.0f}s"
 
 
 def entries(reply: Reply, clock: Offset) -> tuple[Entry, ...]:
-    """From the answer to ``question``, of which a long one lacks its beginning; journald stamps with the same
-    clock as the sampler's."""
+    """Parse the reply to ``question``, whose beginning may be truncated. journald and the sampler use the
+    same clock.
+    """
     if isinstance(reply, Failed) or not isinstance(reply, dict):
         return ()
     doubt_s = (clock.lo_s + clock.hi_s) / 2
@@ -89,8 +91,10 @@ def entries(reply: Reply, clock: Offset) -> tuple[Entry, ...]:
 
 def breakdown(journals: Mapping[str, Sequence[Entry]], injected_s: float,
               ended_s: float) -> tuple[TakeoverStep, ...]:
-    """What was done between the fault and ``ended_s``, in the order in which it ended. Several nodes tell of
-    one thing: whoever does so first is believed."""
+    """The steps between the fault and ``ended_s``, ordered by their end.
+
+    If several nodes log a step, the first counts.
+    """
     told = sorted((entry for of_node in journals.values() for entry in of_node
                    if injected_s <= entry.at_s <= ended_s), key=lambda entry: entry.at_s)
     begun: dict[tuple[str, str, str], float] = {}
@@ -115,8 +119,7 @@ def breakdown(journals: Mapping[str, Sequence[Entry]], injected_s: float,
 
 
 def actions(told: Iterable[Entry]) -> tuple[Action, ...]:
-    """What one node's controller began and ended, in the order in which it says so. What failed has not
-    ended."""
+    """The beginnings and successful ends of one node's actions, in order."""
     found = ((entry, re.search(ACTIONS, entry.text)) for entry in sorted(told, key=lambda each: each.at_s))
     return tuple(Action(entry.at_s, said[2], _plain(said[3]), done=said[1] == "Result")
                  for entry, said in found
@@ -124,13 +127,15 @@ def actions(told: Iterable[Entry]) -> tuple[Action, ...]:
 
 
 def _plain(resource: str) -> str:
-    """Without the number of an instance."""
+    """Without the clone instance number."""
     return resource.partition(":")[0]
 
 
 def _words(verb: str, resource: str) -> str:
-    """``promote mysql``, ``mount mysql``, ``start p_mysql``; empty for DRBD's own start, and for the devices
-    that fence, which nobody waits for."""
+    """A step's name, such as ``promote mysql`` or ``start p_mysql``.
+
+    Empty for the start of DRBD and of fence devices, which no client waits for.
+    """
     for prefix, word in _WORDS:
         if resource.startswith(prefix):
             name = resource.removeprefix(prefix)
@@ -139,6 +144,6 @@ def _words(verb: str, resource: str) -> str:
 
 
 def shown(steps: Iterable[TakeoverStep]) -> list[tuple[str, str, str, str, str]]:
-    """Rows for people: what, where, began, ended, took; in seconds."""
+    """Table rows: step, node, start, end and duration."""
     return [(step.what, step.node, f"{step.began_s:.1f} s", f"{step.ended_s:.1f} s",
              f"{step.ended_s - step.began_s:.1f} s") for step in steps]

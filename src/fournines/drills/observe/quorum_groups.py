@@ -1,4 +1,4 @@
-"""Majorities: the groups of a cluster of which only one side may go on, and where a node is asked of each."""
+"""The quorum groups of a cluster, and where the sampler queries each of them."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from fournines.layers.database.health import STATE
 from fournines.layers.messaging.artifacts import DISTRIBUTION_PORT
 
 Majorities = Mapping[str, Mapping[str, str]]
-"""group -> each of its nodes -> where the sampler asks there."""
+"""For each group and node, the address to query."""
 
 
 def majorities_of(cluster: Cluster, blueprint: Blueprint) -> Majorities:
-    """Two members of Corosync without an arbitrator have none: both keep their quorum until one is fenced."""
+    """Corosync with two members and no arbitrator is left out: both keep quorum until one is fenced."""
     controllers = cluster.controllers
     found = {DATABASE: {node: request.url for probe in blueprint.probes if probe.name == STATE
                         for node, request in probe.requests.items() if isinstance(request, HttpGet)}}

@@ -1,4 +1,4 @@
-"""Reading back, on every node by itself, what the clients wrote: after healing, and past the VIP."""
+"""Reads the clients' SQL writes back from each database member directly, after recovery."""
 
 from __future__ import annotations
 
@@ -11,15 +11,15 @@ from fournines.drills.model.settings import SqlSettings
 from fournines.errors import Unreachable
 from fournines.nodes.node import Node
 
-PAGE = 2000                # rows in one reply, far below what an agent keeps of an output
+PAGE = 2000                # rows per reply, well below the agent's output limit
 READ_TIMEOUT_S = 30.0
 LEDGER, BALANCES = Transfer.tables
 _MARIADB = ("mariadb", "--batch", "--skip-column-names",
-            "--init-command=SET SESSION wsrep_sync_wait = 15")   # what others acknowledged comes first
+            "--init-command=SET SESSION wsrep_sync_wait = 15")   # first apply what other members committed
 
 
 async def rows(node: Node, sql: SqlSettings, ending: str = "") -> list[str] | None:
-    """Every value in the run's table of that ending as this node has it; None where it cannot be asked."""
+    """The values in the run's table with that suffix, on this node. None if it cannot be read."""
     found: list[str] = []
     last = 0
     while True:
@@ -39,12 +39,12 @@ async def rows(node: Node, sql: SqlSettings, ending: str = "") -> list[str] | No
 
 
 async def rows_everywhere(nodes: Mapping[str, Node], sql: SqlSettings) -> dict[str, list[str] | None]:
-    """node -> its rows. One after the other: nothing is in a hurry any more."""
+    """The rows of each node."""
     return {name: await rows(node, sql) for name, node in nodes.items()}
 
 
 async def books(node: Node, sql: SqlSettings) -> Books | None:
-    """The bank as this node has it; None where it cannot be asked."""
+    """The bank's tables on this node. None if they cannot be read."""
     ledger, balances = await rows(node, sql, LEDGER), await rows(node, sql, BALANCES)
     if ledger is None or balances is None:
         return None
@@ -52,12 +52,12 @@ async def books(node: Node, sql: SqlSettings) -> Books | None:
 
 
 async def books_everywhere(nodes: Mapping[str, Node], sql: SqlSettings) -> dict[str, Books | None]:
-    """node -> its bank."""
+    """The bank's tables on each node."""
     return {name: await books(node, sql) for name, node in nodes.items()}
 
 
 async def drop(node: Node, sql: SqlSettings) -> None:
-    """Remove the run's tables, if this node can; a table that stays does no harm."""
+    """Drop the run's tables if possible. Tables that stay are harmless."""
     tables = (f"{sql.table}{ending}" for each in (Insert, Exchange, Transfer) for ending in each.tables)
     statement = f"DROP TABLE IF EXISTS {', '.join(tables)};"
     try:

@@ -1,4 +1,4 @@
-"""Which node is meant: from what the nodes say, when the drill begins and again just before it hits."""
+"""Resolves a drill's target to nodes, at the start and again just before the fault."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from fournines.layers.network.artifacts import AGENTS
 from fournines.nodes.node import Node
 
 Find = Callable[[Target, ClientSettings], Awaitable[tuple[str, ...]]]
-"""The nodes that say of themselves, or of one another, that they are the target: one where all is well."""
+"""Returns the nodes that have the target's role. In a healthy cluster that is one."""
 
 SEATS: Mapping[Target, tuple[str, ...]] = {
     Target.DATABASE_WRITER: ("database writer", "database"), Target.CACHE_IN_USE: ("cache in use",),
@@ -30,26 +30,32 @@ SEATS: Mapping[Target, tuple[str, ...]] = {
     Target.NETWORK: (f"resource {AGENTS[0].resource}",), Target.GATEWAY: ("active gateway",),
     Target.NORTHBOUND_LEADER: ("ovn northbound leader",),
     Target.SOUTHBOUND_LEADER: ("ovn southbound leader",), Target.ETCD_LEADER: ("etcd leader",)}
-"""By what the target is known: the first of these seats that the cluster has. Of many brokers the queue's
-leader is meant, who has no seat."""
-_SHOW_LEADER = (   # answered from what the asked broker knows, in milliseconds; see messaging/node/status.erl
+"""Each target's singleton role: the first name that the cluster has.
+
+With clustered brokers the target is the queue's leader instead.
+"""
+_SHOW_LEADER = (   # a local lookup that takes milliseconds; see messaging/node/status.erl
     "{{ok, Queue}} = rabbit_amqqueue:lookup(rabbit_misc:r(<<\"{vhost}\">>, queue, <<\"{queue}\">>)),"
-    " io:put_chars(atom_to_list(element(2, amqqueue:get_pid(Queue)))).\n")   # erl_call takes whole lines only
+    " io:put_chars(atom_to_list(element(2, amqqueue:get_pid(Queue)))).\n")   # erl_call needs the newline
 
 
 @dataclass(frozen=True, slots=True)
 class Role:
-    """What makes a node the target: ``which holds 192.0.2.1``, ``held 192.0.2.1``; ``thing`` is what has one
-    holder."""
+    """Phrases that describe a target."""
 
     which: str
+    """Such as ``which holds 192.0.2.1``."""
     was: str
+    """Such as ``held 192.0.2.1``."""
     thing: str
+    """What has exactly one holder."""
 
 
 def role(target: Target, address: str, unit: str, *, named: bool, node_role: str = CONTROLLER) -> Role:
-    """The words for a target. A node that was named or drawn, or that Pacemaker chose, has no other role
-    than running the unit."""
+    """The phrases for a target.
+
+    A node that was named, drawn or chosen by Pacemaker is described by its unit.
+    """
     if named or target.is_drawn or target in (Target.ALL, Target.NETWORK):
         kind = node_role if node_role == CONTROLLER else f"{node_role} node".strip()
         does, did = (f"runs {unit}", f"ran {unit}") if unit else (f"is a {kind}", f"was a {kind}")
@@ -65,13 +71,13 @@ def role(target: Target, address: str, unit: str, *, named: bool, node_role: str
 
 
 def draw(candidates: Sequence[str], seed: int, count: int = 1) -> tuple[str, ...]:
-    """So many of them, the same for the same seed, in their order; all where there are fewer."""
+    """Up to ``count`` candidates in their order, the same for the same seed."""
     drawn = random.Random(seed).sample(candidates, min(count, len(candidates)))  # noqa: S311 - no secret
     return tuple(name for name in candidates if name in drawn)
 
 
 def finding(blueprint: Blueprint, nodes: Mapping[str, Node]) -> Find:
-    """Asks the nodes for the holders of a seat, and the brokers for the leader of the drill's queue."""
+    """Finds the holders of a singleton role, or the leader of the drill's queue."""
     seats = {seat.name: seat for seat in blueprint.seats}
     questions = {node: request for probe in blueprint.probes if probe.name == BROKER
                  for node, request in probe.requests.items() if isinstance(request, Run)}
@@ -90,7 +96,7 @@ def finding(blueprint: Blueprint, nodes: Mapping[str, Node]) -> Find:
 
 
 async def _leader(nodes: Mapping[str, Node], questions: Mapping[str, Run], queue: str) -> tuple[str, ...]:
-    """Every broker is asked: they must agree."""
+    """Queries every broker, because they must agree."""
     said = set()
     for name, question in questions.items():
         asked = replace(question, stdin=_SHOW_LEADER.format(vhost=DRILL_VHOST, queue=queue))

@@ -1,6 +1,4 @@
-"""Samplers on all nodes at once, their clocks compared with ours, and what they saw as samples for the
-checkers.
-"""
+"""Runs the sampler on the nodes, compares their clocks with the runner's, and converts their samples."""
 
 from __future__ import annotations
 
@@ -34,14 +32,16 @@ NOWHERE: Mapping[str, str] = {}
 
 @dataclass(frozen=True, slots=True)
 class Offset:
-    """Our clock minus the node's lies in [lo_s, hi_s]."""
+    """Bounds of the runner's clock minus the node's."""
 
     lo_s: float = -math.inf
     hi_s: float = math.inf
 
     def tightened(self, sent_s: float, theirs_s: float, received_s: float) -> Offset:
-        """With one more question and answer: the node read its clock between our two readings of ours. Where
-        the bounds exclude each other the clocks drift apart, and the newer ones count."""
+        """Narrow the bounds with one round trip, during which the node read its clock.
+
+        If the bounds conflict, the clocks have drifted and the new ones count.
+        """
         lo_s, hi_s = sent_s - theirs_s, received_s - theirs_s
         both = Offset(max(self.lo_s, lo_s), min(self.hi_s, hi_s))
         return both if both.lo_s <= both.hi_s else Offset(lo_s, hi_s)
@@ -54,7 +54,7 @@ class Offset:
 
 @dataclass(slots=True)
 class Session:
-    """What one sampler said from its start to its end: its boot, its clock."""
+    """The output of one sampler process, which has one boot and one clock."""
 
     offset: Offset = Offset()
     seen: list[tuple[float, frozenset[str], bool]] = field(default_factory=list)
@@ -62,7 +62,7 @@ class Session:
     said: dict[str, list[tuple[float, str, frozenset[str]]]] = field(default_factory=dict)
 
     def hear(self, line: Mapping[str, object], now_s: float) -> None:
-        """Take in one line of the sampler, received at ``now_s``."""
+        """Parse one line of the sampler, received at ``now_s``."""
         theirs_s = line["t"]
         if not isinstance(theirs_s, int | float):
             raise ValueError(f"{theirs_s!r} is not a time")
@@ -74,7 +74,7 @@ class Session:
             members = line.get("members", [])
             if not isinstance(members, list):
                 raise ValueError(f"{members!r} is not a list of members")
-            group = str(line.get("of", DATABASE))   # older runs watched no other
+            group = str(line.get("of", DATABASE))   # older runs sampled only the database
             self.said.setdefault(group, []).append(
                 (theirs_s, str(line["view"]), frozenset(map(str, members))))
             return
@@ -84,14 +84,14 @@ class Session:
         self.seen.append((theirs_s, frozenset(map(str, held)), line.get("quiet") is True))
 
     def samples(self, address: str) -> list[Sample]:
-        """On our clock; none where the clocks could never be compared."""
+        """On the runner's clock. Empty if the clocks were never compared."""
         if math.isinf(self.offset.lo_s):
             return []
         return [Sample(theirs_s + self.offset.lo_s, theirs_s + self.offset.hi_s, address in held, quiet)
                 for theirs_s, held, quiet in self.seen]
 
     def views(self, group: str) -> list[View]:
-        """The majorities of that group that it was in, on our clock."""
+        """The node's views of that group, on the runner's clock."""
         if math.isinf(self.offset.lo_s):
             return []
         return [View(theirs_s + self.offset.lo_s, theirs_s + self.offset.hi_s, view, members)
@@ -99,7 +99,7 @@ class Session:
 
 
 class Sampling:
-    """``sessions`` by node; a node that was off and came back has several."""
+    """The sessions of each node. A node that rebooted has several."""
 
     def __init__(self, record: HistoryWriter | None = None) -> None:
         self.sessions: dict[str, list[Session]] = {}
@@ -107,41 +107,43 @@ class Sampling:
         self._heard: dict[str, asyncio.Event] = {}
 
     def samples(self, address: str) -> dict[str, tuple[Sample, ...]]:
-        """node -> everything it said about the address."""
+        """Each node's samples of the address."""
         return {node: tuple(sample for session in sessions for sample in session.samples(address))
                 for node, sessions in self.sessions.items()}
 
     def ever_held(self) -> list[str]:
-        """Every address and volume that any node said it holds."""
+        """Every address and volume that any node held."""
         return sorted({what for sessions in self.sessions.values() for session in sessions
                        for _, held, _ in session.seen for what in held})
 
     def views(self, group: str) -> dict[str, tuple[View, ...]]:
-        """node -> every majority of that group that it said it was in."""
+        """Each node's views of that group."""
         return {node: tuple(view for session in sessions for view in session.views(group))
                 for node, sessions in self.sessions.items()}
 
     def clocks(self) -> dict[str, list[dict[str, float | None]]]:
-        """node -> what its clock is to ours, one item for each of its sessions; plain data."""
+        """The clock offset of each node's sessions, as plain data."""
         return {node: [session.offset.as_data() for session in sessions]
                 for node, sessions in self.sessions.items()}
 
     def holders(self, address: str, since_s: float) -> tuple[str, ...]:
-        """The nodes whose newest sample, not older than ``since_s``, says that they hold the address."""
+        """The nodes whose newest sample shows the address and is not older than ``since_s``."""
         newest = {node: max(samples, key=lambda sample: sample.lo_s)
                   for node, samples in self.samples(address).items() if samples}
         return tuple(node for node, sample in newest.items() if sample.holds and sample.lo_s >= since_s)
 
     async def first_of_each(self, timeout_s: float) -> tuple[str, ...]:
-        """Wait until every node has spoken; returns those that have not."""
+        """Wait for a sample from every node. Returns the nodes that sent none."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(timeout_s):
                 await asyncio.gather(*(event.wait() for event in self._heard.values()))
         return tuple(node for node, event in self._heard.items() if not event.is_set())
 
     async def follow(self, door: Door, wanted: Mapping[str, object]) -> None:
-        """Sample one node for ever: whenever its sampler ends, start another as soon as that is possible.
-        ``wanted`` is the sampler's first line."""
+        """Sample one node until cancelled, and restart its sampler when it ends.
+
+        ``wanted`` is the sampler's first input line.
+        """
         self.sessions[door.name] = []
         self._heard[door.name] = asyncio.Event()
         source = resources.files("fournines.drills.observe").joinpath("node_sampler.py").read_bytes()
@@ -158,7 +160,7 @@ class Sampling:
         channel.writer.write(json.dumps(wanted).encode() + b"\n")
         session, number = Session(), len(self.sessions[node])
         self.sessions[node].append(session)
-        asking = asyncio.create_task(_ask_the_time(session, channel))
+        asking = asyncio.create_task(_compare_clocks(session, channel))
         pending = b""
         try:
             while piece := await channel.reader.read(65536):
@@ -176,7 +178,7 @@ class Sampling:
             await asyncio.gather(asking, return_exceptions=True)
 
 
-async def _ask_the_time(session: Session, channel: Channel) -> None:
+async def _compare_clocks(session: Session, channel: Channel) -> None:
     number = 0
     while True:
         session.asked[number] = time.monotonic()
@@ -190,8 +192,7 @@ async def sampling(doors: Mapping[str, Door], addresses: Sequence[str],
                    record: HistoryWriter | None = None,
                    majorities: Majorities | None = None,
                    mounts: Mapping[str, str] = NOWHERE) -> AsyncIterator[Sampling]:
-    """Samples every node for as long as the context lasts. ``mounts``: directory -> device of each
-    volume."""
+    """Sample the nodes in this context. ``mounts`` has the device of each volume's directory."""
     found = Sampling(record)
     wanted = {"addresses": list(addresses), "mounts": dict(mounts), "period_s": PERIOD_S}
     asked = {name: {group: where[name] for group, where in (majorities or {}).items() if name in where}
@@ -199,7 +200,7 @@ async def sampling(doors: Mapping[str, Door], addresses: Sequence[str],
     following = [asyncio.create_task(found.follow(door, {**wanted, "majorities": asked[name]}),
                                      name=f"samples of {name}")
                  for name, door in doors.items()]
-    await asyncio.sleep(0)   # so that every node is known before anybody waits for the first samples
+    await asyncio.sleep(0)   # registers every node before the caller waits for samples
     try:
         yield found
     finally:

@@ -1,4 +1,4 @@
-"""Carry an intervention out, and look at what it did: through the machine's driver or through the node."""
+"""Performs injections and undos and observes their effect, through the lab's driver or on the node."""
 
 from __future__ import annotations
 
@@ -22,19 +22,18 @@ from fournines.layers.membership.units import PACEMAKER_UNIT
 
 Done = TypeVar("Done")
 UP_TIMEOUT_S = 120.0
-EFFECT_TIMEOUT_S = 5.0   # a killed process takes a moment to go, and a rule drops what comes next
-STOP_TIMEOUT_S = 30.0    # and one that is to be started anew ends in good order first
+EFFECT_TIMEOUT_S = 5.0   # a process takes a moment to die, and a rule needs a packet to drop
+STOP_TIMEOUT_S = 30.0    # a restart first stops the unit gracefully
 _AFTER_A_RESTART = (Effect.IS_MISCONFIGURED, Effect.HAS_EXPIRED)
 
 
 def is_outside(act: Act) -> bool:
-    """Whether it is done to the machine from outside, not in the node."""
+    """Whether the lab's driver performs it, rather than the node."""
     return act in MACHINE_ACTS or act in CABLE_ACTS
 
 
 async def at_once(works: Iterable[Awaitable[Done]]) -> list[Done]:
-    """What comes of them all, each done to its end whatever becomes of the others; then the first that went
-    wrong is raised."""
+    """Run all concurrently to completion, then return their results or raise the first error."""
     outcomes = await asyncio.gather(*works, return_exceptions=True)
     done = [outcome for outcome in outcomes if not isinstance(outcome, BaseException)]
     for outcome in outcomes:
@@ -44,21 +43,21 @@ async def at_once(works: Iterable[Awaitable[Done]]) -> list[Done]:
 
 
 async def inject(place: Place, deed: Intervention) -> None:
-    """Raises ``DrillError`` where the node refuses."""
+    """Raises ``DrillError`` if a request fails on the node."""
     if is_outside(deed.act):
         await asyncio.to_thread(_to_machine, place.machines[deed.target], deed)
     else:
-        await _ask(place, deed.target, node_requests.requests(deed), str(deed))
+        await _request(place, deed.target, node_requests.requests(deed), str(deed))
 
 
 async def arm(place: Place, undo: Intervention, after_s: float) -> None:
-    """Let the node undo it by itself after ``after_s``; nothing to do for what is done from outside."""
+    """Start the node's timer that undoes the fault after ``after_s``. The driver's faults have none."""
     if undo.timer:
-        await _ask(place, undo.target, (node_requests.arm(undo, after_s),), f"arm the timer to {undo}")
+        await _request(place, undo.target, (node_requests.arm(undo, after_s),), f"arm the timer to {undo}")
 
 
 async def heal(place: Place, undo: Intervention) -> None:
-    """Take the fault away, then the timer that would; where both are gone already nothing happens."""
+    """Undo the fault, then stop its timer. Idempotent."""
     if is_outside(undo.act):
         machine = place.machines[undo.target]
         await asyncio.to_thread(_to_machine, machine, undo)
@@ -67,18 +66,19 @@ async def heal(place: Place, undo: Intervention) -> None:
         return
     if place.has_pacemaker:
         await _answers_again(place, undo.target)
-    await _ask(place, undo.target, node_requests.requests(undo), str(undo))
+    await _request(place, undo.target, node_requests.requests(undo), str(undo))
     if undo.timer:
-        replies = await _ask(place, undo.target, node_requests.disarm(undo), f"stop the timer {undo.timer}")
+        replies = await _request(place, undo.target, node_requests.disarm(undo),
+                                 f"stop the timer {undo.timer}")
         facts = replies[-1]
         state = facts.get(f"{undo.timer}.timer") if isinstance(facts, dict) else None
         if isinstance(state, dict) and state.get("active") == "active":
-            raise DrillError(f"{undo.target}: the timer {undo.timer} cannot be stopped; what it does is done",
+            raise DrillError(f"{undo.target}: the timer {undo.timer} cannot be stopped; the fault is undone",
                              hint=f"on {undo.target}: systemctl stop {undo.timer}.timer")
 
 
 async def _come_up(machine: Machine, *, may_be_fenced: bool) -> None:
-    """Wait for it. Others may fence it while it boots, and whoever does so turns it on again."""
+    """Wait for the boot. The machine may be fenced meanwhile, which also turns it on again."""
     end_s = time.monotonic() + UP_TIMEOUT_S
 
     async def is_on() -> Judgement:
@@ -96,14 +96,16 @@ async def _come_up(machine: Machine, *, may_be_fenced: bool) -> None:
 
 
 async def _answers_again(place: Place, node: str) -> None:
-    """A fault may get its node fenced, or reset by its watchdog. Where it does not come back, whoever asks it
-    next says so."""
+    """Wait for a node that the fault may have got fenced or reset.
+
+    If it stays down, the next request reports that.
+    """
     async def answers() -> Judgement:
         try:
             (reply,) = await place.nodes[node].ask([UnitFacts((PACEMAKER_UNIT,))])
         except Unreachable as problem:
             return Judgement(False, problem.message)
-        if isinstance(reply, Failed):   # its systemd does not listen yet
+        if isinstance(reply, Failed):   # systemd is not up yet
             return Judgement(False, reply.reason)
         return Judgement(True, f"{node} answers")
 
@@ -116,14 +118,14 @@ async def resolve_unit(place: Place, node: str, pattern: str) -> str:
     if "*" not in pattern:
         return pattern
     listing = Run(("systemctl", "list-units", "--plain", "--no-legend", "--state=active", "--", pattern))
-    (reply,) = await _ask(place, node, (listing,), f"list the units {pattern}")
+    (reply,) = await _request(place, node, (listing,), f"list the units {pattern}")
     if not (names := str(reply["stdout"]).split() if isinstance(reply, dict) else []):
         raise DrillError(f"{node}: no unit {pattern} is active", hint="choose another node with --on")
     return names[0]
 
 
 async def unit_now(place: Place, node: str, unit: str, program: str) -> Running | str:
-    """The unit, or that program of it, as its node sees it; a text says why that is not known."""
+    """The state of the unit or of that program in it, or the reason why it is unknown."""
     deed = Intervention(Act.HANG, node, unit)
     try:
         replies = await place.nodes[node].ask(node_requests.look(Effect.PROCESSES_STOPPED, deed))
@@ -133,7 +135,7 @@ async def unit_now(place: Place, node: str, unit: str, program: str) -> Running 
 
 
 async def look(place: Place, effect: Effect, deed: Intervention, before: Running | None) -> Sight:
-    """Whether the fault is there now; ``before`` is its unit as it was, where it hits one."""
+    """Whether the fault is present now. ``before`` is the earlier state of its unit, if it has one."""
     if deed.act in MACHINE_ACTS:
         machine = place.machines[deed.target]
         if effect is Effect.IS_SLOW:
@@ -151,7 +153,7 @@ async def look(place: Place, effect: Effect, deed: Intervention, before: Running
         told = effects.of_text(effect, reply, deed, time.time())
         if effect not in _AFTER_A_RESTART or before is None or not told.shown:
             return told
-        # What systemd has read says nothing of a process that has not been started with it.
+        # The drop-in counts only for a process that was started with it.
         return told.then(await _of_unit(place, Effect.PROCESSES_GONE, deed, before))
     if before is not None:
         return await _of_unit(place, effect, deed, before)
@@ -167,7 +169,7 @@ async def _of_unit(place: Place, effect: Effect, deed: Intervention, before: Run
 
 
 async def await_effect(place: Place, effect: Effect, deed: Intervention, before: Running | None) -> Sight:
-    """Look until the fault is there; what was last seen where it does not come in time."""
+    """Poll until the fault is present. After the timeout, return the last observation."""
     within_s = STOP_TIMEOUT_S if effect in _AFTER_A_RESTART else EFFECT_TIMEOUT_S
     last = Sight(False, f"nothing was seen of {deed} within {within_s:g} s")
 
@@ -182,18 +184,21 @@ async def await_effect(place: Place, effect: Effect, deed: Intervention, before:
 
 
 async def forgive(place: Place) -> str:
-    """Let Pacemaker forget what failed by the drill, as an operator does who knows why: a service that failed
-    three times within ten minutes is barred from its node, and the drills of a series come faster. Says what
-    went wrong, as where something is still being started; no result is to be lost for it."""
+    """Clear Pacemaker's fail counts, or a series of drills would get a service banned from its node (three
+    failures in ten minutes).
+
+    Returns an error instead of raising it, for example while a resource is starting, so that the result is
+    not lost.
+    """
     for name in (node.name for node in place.cluster.controllers):
         try:
-            await _ask(place, name, (node_requests.FORGIVE,), node_requests.FORGIVE.describe())
+            await _request(place, name, (node_requests.FORGIVE,), node_requests.FORGIVE.describe())
         except Unreachable:
             continue
         except DrillError as problem:
             return problem.message
         return ""
-    return "no controller can be asked to forget what failed"
+    return "cannot clear Pacemaker's fail counts: no controller responds"
 
 
 def _to_machine(machine: Machine, deed: Intervention) -> None:
@@ -212,8 +217,8 @@ def _to_machine(machine: Machine, deed: Intervention) -> None:
             machine.heal(network)
 
 
-async def _ask(place: Place, node: str, requests: Sequence[Request], what: str) -> list[Reply]:
-    """``what`` they are for, in words: many of them are whole scripts."""
+async def _request(place: Place, node: str, requests: Sequence[Request], what: str) -> list[Reply]:
+    """``what`` describes the requests in error messages, because many are long scripts."""
     replies = await place.nodes[node].ask(requests)
     for reply in replies:
         if isinstance(reply, Failed):

@@ -1,8 +1,7 @@
-"""Convergence: wait until the cluster is whole again, to its last member, and say when it was.
+"""Waits until the cluster is fully healthy again, and records when that was.
 
-*Whole* is more than *served*: every invariant of ``verify`` holds, everybody who consumed from a queue does
-so again, no session is with a database that is not the writer, and every agent has reported since. Until then
-the next failure would find less than one expects.
+Healthy is more than serving. Every invariant holds, every queue has its consumers, only the writer has
+database sessions, and every agent has reported. Until then, the cluster may not tolerate another failure.
 """
 
 from __future__ import annotations
@@ -29,19 +28,22 @@ LOOK_AGAIN_S = 2.0
 
 @dataclass(frozen=True, slots=True)
 class Convergence:
-    """``because`` is a sentence for the verdict. ``missing_s`` is when something was last seen to be missing,
-    None where it never was; ``whole_s`` when nothing was, None where that did not come true in time.
-    ``certain``: at the last look something was known to be missing, and not only not known to be there."""
+    """The result of waiting for recovery."""
 
     because: str
+    """A sentence for the verdict."""
     missing_s: float | None
+    """When a check last failed. None if none did."""
     whole_s: float | None
+    """When all checks passed. None if they did not in time."""
     last: str = ""
+    """The check that failed last."""
     certain: bool = False
+    """The last failure was a violation, not merely unknown."""
 
     @property
     def truth(self) -> bool | None:
-        """Whether the cluster became whole again."""
+        """Whether the cluster became healthy again."""
         return True if self.whole_s is not None else False if self.certain else None
 
     def redundancy(self, timeline: Timeline) -> Redundancy:
@@ -55,8 +57,10 @@ class Convergence:
 
 async def converge(place: Place, settings: ClientSettings, before: Work, healed_s: float,
                    within_s: float) -> Convergence:
-    """Look again and again until nothing is missing, or ``within_s`` after ``healed_s``. While
-    something is, only that is asked for; the first look and the last are at all that is not costly."""
+    """Poll until the cluster is healthy, or until ``within_s`` after ``healed_s``.
+
+    The first and the last poll run all cheap checks, and the others only the failing ones.
+    """
     missing_s, last = None, ""
     wanting: Sequence[Invariant] = ()
     while True:
@@ -68,10 +72,10 @@ async def converge(place: Place, settings: ClientSettings, before: Work, healed_
         wanting = health.wanting
         missing, certain = _first(health), health.certain
         if not missing:
-            missing, certain = await _deaf(place, settings, before, healed_s)
+            missing, certain = await _stalled(place, settings, before, healed_s)
         seen_s = time.monotonic()
         if not missing:
-            return _whole(healed_s, missing_s, seen_s, last)
+            return _recovered(healed_s, missing_s, seen_s, last)
         missing_s, last = asked_s if certain else missing_s, missing
         if is_last:
             return _never(within_s, missing_s, missing, certain=certain)
@@ -80,30 +84,32 @@ async def converge(place: Place, settings: ClientSettings, before: Work, healed_
 
 async def confirm(place: Place, found: Convergence, folder: RunFolder, healed_s: float, within_s: float,
                   progress: Progress) -> Convergence:
-    """Once no client is measured any more: look at everything, also at what is costly, and keep what was
-    seen. ``found`` stands where nothing is missing; else that is waited for, for what is left of the time."""
-    looks: list[Health] = []
+    """After the clients have stopped, run all checks including the costly ones, and record them.
+
+    If one fails, wait for the rest of the time.
+    """
+    polls: list[Health] = []
     missing_s, since_s = found.missing_s, time.monotonic()
 
     def keep(health: Health) -> None:
-        nonlocal missing_s, since_s   # a look begins no earlier than the one before has ended
+        nonlocal missing_s, since_s   # a poll begins after the previous one has ended
         missing_s, since_s = since_s if health.certain else missing_s, time.monotonic()
-        looks.append(health)
+        polls.append(health)
         folder.write_health("after.json", health)
 
     keep(await place.health(gently=False))
-    if found.whole_s is None or not looks[0].broken:
+    if found.whole_s is None or not polls[0].broken:
         return found
     try:
         await wait_whole(place, max(0.0, healed_s + within_s - time.monotonic()), progress, keep)
     except GateTimeout:
-        return _never(within_s, missing_s, _first(looks[-1]), certain=looks[-1].certain)
-    return _whole(healed_s, missing_s, time.monotonic(), _first(looks[-2]))
+        return _never(within_s, missing_s, _first(polls[-1]), certain=polls[-1].certain)
+    return _recovered(healed_s, missing_s, time.monotonic(), _first(polls[-2]))
 
 
-def _whole(healed_s: float, missing_s: float | None, seen_s: float, last: str) -> Convergence:
-    ending = f"; last to come back: {last}" if last else ""
-    return Convergence(f"whole again {seen_s - healed_s:.1f} s after the undo{ending}", missing_s, seen_s,
+def _recovered(healed_s: float, missing_s: float | None, seen_s: float, last: str) -> Convergence:
+    ending = f"; last to recover: {last}" if last else ""
+    return Convergence(f"healthy again {seen_s - healed_s:.1f} s after the undo{ending}", missing_s, seen_s,
                        last)
 
 
@@ -111,8 +117,8 @@ def _never(within_s: float, missing_s: float | None, missing: str, *, certain: b
     return Convergence(f"not within {within_s:g} s: {missing}", missing_s, None, missing, certain)
 
 
-async def _deaf(place: Place, settings: ClientSettings, before: Work, healed_s: float) -> tuple[str, bool]:
-    """Who does no work any more; empty where all do. And whether that is known, and not only feared."""
+async def _stalled(place: Place, settings: ClientSettings, before: Work, healed_s: float) -> tuple[str, bool]:
+    """A service that has stopped working, or an empty text, and whether that is certain."""
     writer: Collection[str] = ()
     if "database" in place.cluster.layers:
         writer = await place.find(Target.DATABASE_WRITER, settings)
@@ -124,8 +130,10 @@ async def _deaf(place: Place, settings: ClientSettings, before: Work, healed_s: 
 
 
 def _first(health: Health) -> str:
-    """Of what is wrong; empty where nothing is. Without its remedy, which is in ``after.json``: most of what
-    is missing here comes back by itself."""
+    """The first error, or an empty text.
+
+    Its remedy is only in ``after.json``, because most errors clear by themselves.
+    """
     if not health.broken:
         return ""
     finding = replace(health.broken[0], remedy="")

@@ -1,4 +1,4 @@
-"""Strike: break, watch, and heal whatever happens; on one node, or on several at once."""
+"""Injects faults on one node or on several, waits, and always undoes them."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ Look: TypeAlias = Callable[[Place, Effect, Intervention, Running | None], Awaita
 
 
 async def to_its_end(work: Awaitable[Done]) -> Done:
-    """Finish ``work`` although we are cancelled meanwhile, however often; then be cancelled."""
+    """Finish ``work`` even if the caller is cancelled, then raise the cancellation."""
     task = asyncio.ensure_future(work)
     cancelled = False
     while not task.done():
@@ -35,7 +35,7 @@ async def to_its_end(work: Awaitable[Done]) -> Done:
             if task.cancelled():
                 raise
             cancelled = True
-        except Exception:   # the task's own, raised again below
+        except Exception:   # raised again below
             break
     if cancelled and not task.exception():
         raise asyncio.CancelledError
@@ -44,39 +44,45 @@ async def to_its_end(work: Awaitable[Done]) -> Done:
 
 @dataclass(frozen=True, slots=True)
 class Blow:
-    """A fault on one node. ``before`` is its unit as it was, where it hits one; ``which`` says what makes the
-    node the target."""
+    """A fault on one node."""
 
     fault: Fault
     deed: Intervention
     before: Running | None = None
+    """The earlier state of its unit, if it has one."""
     which: str = ""
+    """Why this node is the target, for progress messages."""
 
 
 @dataclass(slots=True)
 class Striker:
-    """What the strikes of one run share: where, which drill, its folder, who is told; ``stamp`` is in the
-    names of its timers. ``deeds`` are all faults that were made, in their order."""
+    """Injects the faults of one run."""
 
     place: Place
     drill: Drill
     folder: RunFolder
     tell: Callable[[str], None]
+    """Gets progress messages."""
     stamp: str
+    """Part of the names of the undo timers."""
     deeds: list[Deed] = field(default_factory=list)
+    """All injections so far, in order."""
     during_status: int | None = None
+    """The exit status of the drill's command, once it has run."""
 
     async def strike(self, blows: Sequence[Blow], *, blocks: bool = False) -> tuple[Sight, float]:
-        """Break, watch, heal whatever happens: what was seen of the faults, and when they were taken away.
-        Each of ``blows`` is on another node. The same fault comes to all of its nodes at once, and the last
-        one is the drill's own: what is before it is there first, and as long. Where that ``blocks``, the
-        cluster is looked at meanwhile."""
+        """Inject, wait, and always undo. Returns the observed effect and the time of the undo.
+
+        Each of ``blows`` is on a different node. Equal faults are injected concurrently. The drill's main
+        fault comes last, and all are undone together. With ``blocks``, the cluster's health is recorded
+        during the fault.
+        """
         undos = tuple(undoing(blow.fault, blow.deed, self._timer(blow.deed)) for blow in blows)
         undos += self._wherever_it_went(undos)
         fault = blows[-1].fault
         try:
             effect = await self._inject(blows, undos)
-            self.tell(f"watching for {self.drill.observe_s:g} s what clients notice")
+            self.tell(f"watching the clients for {self.drill.observe_s:g} s")
             end_s = time.monotonic() + self.drill.observe_s
             if self.drill.during and self.during_status is None:
                 self.tell(f"the fault stays until this command ends: {self.drill.during}")
@@ -84,8 +90,9 @@ class Striker:
             await asyncio.sleep(end_s - time.monotonic())
             if blocks:
                 self.folder.write_health(DURING, await self.place.health())
-            mended = self.drill.mended or (self.place.has_pacemaker and fault.effect in MENDED_BY_PACEMAKER)
-            if effect.shown and not mended:
+            self_healed = self.drill.mended or (self.place.has_pacemaker
+                                                and fault.effect in MENDED_BY_PACEMAKER)
+            if effect.shown and not self_healed:
                 effect = await self._sight(actions.look, blows)
         finally:
             healed_s = time.monotonic()
@@ -95,8 +102,9 @@ class Striker:
         return effect, healed_s
 
     def _wherever_it_went(self, undos: Sequence[Intervention]) -> tuple[Intervention, ...]:
-        """A volume that Pacemaker has moved meanwhile has what fills it on the node that mounts it now, whose
-        own timer takes it away."""
+        """Pacemaker may have moved a filled volume, so the undo and its timer also go to the other
+        controllers.
+        """
         hit = {undo.target for undo in undos}
         return tuple(dict.fromkeys(replace(undo, target=node.name) for undo in undos
                                    if undo.act is Act.EMPTY and self.place.has_pacemaker
@@ -116,17 +124,17 @@ class Striker:
                 self.tell(f"{blow.deed}: {', '.join(filter(None, (blow.deed.target, blow.which)))}")
                 self._note(blow.deed, undos)
                 deeds.append(blow.deed)
-            # To its end even when cancelled: healing must not overtake a fault that is still being made.
+            # Finish even if cancelled: the undo must not overtake the injection.
             await to_its_end(actions.at_once(actions.inject(self.place, deed) for deed in deeds))
         return await self._sight(actions.await_effect, blows)
 
     def _note(self, deed: Intervention, undos: Sequence[Intervention]) -> None:
-        """That it is made now."""
+        """Record the injection with the current time."""
         undo = next(str(each) for each in undos if each.target == deed.target)
         self.deeds.append(Deed(str(deed), undo, deed.target, time.monotonic(), math.inf))
 
     async def _sight(self, look: Look, blows: Sequence[Blow]) -> Sight:
-        """Of every one of them, for none may be missing."""
+        """Confirmed only if every fault shows its effect."""
         sights = await actions.at_once(look(self.place, blow.fault.effect, blow.deed, blow.before)
                                       for blow in blows)
         told = [f"{blow.deed.target}: {sight.because}" if len(blows) > 1 else sight.because
@@ -134,14 +142,14 @@ class Striker:
         return Sight(all(sight.shown for sight in sights), "; ".join(told))
 
     async def _heal(self, undos: Sequence[Intervention]) -> None:
-        """All at once: machines that need each other to begin must not be waited for one after the other."""
+        """Undo all at once, because machines may need each other to start."""
         for undo in undos:
             self.tell(f"{undo}: {undo.target}")
         healed = await asyncio.gather(*(actions.heal(self.place, undo) for undo in undos),
                                       return_exceptions=True)
         for undo, outcome in zip(undos, healed, strict=True):
             if isinstance(outcome, Unreachable) and undo.timer:
-                self.tell(f"{undo.target} does not answer: its timer {undo.timer} takes the fault away")
+                self.tell(f"{undo.target} does not respond: its timer {undo.timer} will undo the fault")
         for outcome in healed:
             if isinstance(outcome, BaseException):
                 raise outcome

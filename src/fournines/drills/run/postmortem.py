@@ -1,5 +1,5 @@
-"""What a run keeps for whoever asks later why it went so: the end of the target's console, and of a run that
-broke its promise or came to no verdict also what the engines wrote into the journals of every node."""
+"""Saves logs for later analysis: the target's console and, unless the verdict is kept, every node's journals.
+"""
 
 from __future__ import annotations
 
@@ -29,15 +29,18 @@ _SOURCES = (
 
 
 def journal_questions(since_s: float) -> list[Run]:
-    """The last ``since_s`` seconds, also of the boots before this one. An answer has the end of what there
-    is, so each engine is asked for by itself: the one that talks most leaves the others their room."""
+    """Reads the last ``since_s`` seconds, across reboots.
+
+    Replies are truncated at the start, so each daemon has its own request and a verbose one cannot displace
+    the others.
+    """
     return [Run(("journalctl", "--quiet", "--no-pager", "--no-hostname", "--output=short-iso-precise",
                  since(min(MOST_S, since_s)), *source), check=False, timeout_s=JOURNAL_TIMEOUT_S)
             for source in _SOURCES]
 
 
 def in_order(replies: Iterable[Reply]) -> str:
-    """The entries of all answers, by the time they are stamped with; an entry keeps its further lines."""
+    """The entries of all replies, sorted by time. Multi-line entries stay together."""
     entries: list[str] = []
     for reply in replies:
         if isinstance(reply, Failed) or not isinstance(reply, dict):
@@ -53,7 +56,7 @@ def in_order(replies: Iterable[Reply]) -> str:
 
 
 async def keep_journals(nodes: Mapping[str, Node], folder: RunFolder, since_s: float) -> None:
-    """Of every node that can be reached now."""
+    """From every node that is reachable."""
     async def keep(name: str, node: Node) -> None:
         try:
             text = in_order(await node.ask(journal_questions(since_s), together=True))
@@ -65,6 +68,6 @@ async def keep_journals(nodes: Mapping[str, Node], folder: RunFolder, since_s: f
 
 
 async def keep_console(machine: Machine | None, folder: RunFolder, node: str) -> None:
-    """The end of what the node wrote there, where there is a machine to ask."""
+    """Save the end of the node's console, if it is a lab machine."""
     if machine is not None:
         folder.write_console(node, await asyncio.to_thread(machine.console, CONSOLE_LINES))

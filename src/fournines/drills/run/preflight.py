@@ -1,4 +1,4 @@
-"""Before a drill: what cannot be done here is refused, and what a killed runner has left broken is healed."""
+"""Before a drill: refuses what cannot run here, and undoes the faults of killed runs."""
 
 from __future__ import annotations
 
@@ -24,48 +24,50 @@ Progress = Callable[[str], None]
 
 
 def silently(message: str) -> None:
-    """The progress of those who do not listen."""
+    """Discard a progress message."""
 
 
 async def wait_whole(place: Place, within_s: float, progress: Progress,
                      seen: Callable[[Health], None] = lambda health: None) -> Health:
-    """Look until nothing is wrong, while no client is measured; ``seen`` is given what every look found, the
-    last of which is returned. Raises ``GateTimeout``, whose ``last_seen`` is what still is wrong."""
-    looks: list[Health] = []
+    """Poll until the cluster is healthy, with all checks.
+
+    ``seen`` gets each result, and the last is returned. Raises ``GateTimeout`` with the remaining error.
+    """
+    polls: list[Health] = []
 
     async def look() -> Judgement:
         health = await place.health(gently=False)
-        looks.append(health)
+        polls.append(health)
         seen(health)
         return Judgement(not health.broken, str(next(iter(health.broken), "nothing is wrong")))
 
     def tell(wrong: str, waited_s: float) -> None:
-        progress(f"waiting up to {within_s:.0f} s until the cluster is whole: {wrong}")
+        progress(f"waiting up to {within_s:.0f} s until the cluster is healthy: {wrong}")
 
-    await wait_until(look, "the cluster is whole", within_s, progress=tell)
-    return looks[-1]
+    await wait_until(look, "the cluster is healthy", within_s, progress=tell)
+    return polls[-1]
 
 
 def why_not_of(drill: Drill, cluster: Cluster) -> str:
-    """Why a cluster has not what the drill breaks; empty where it has."""
+    """Why the drill does not apply to the cluster. Empty if it does."""
     missing = [layer for layer in (drill.layer, drill.then_layer) if layer and layer not in cluster.layers]
     if missing:
-        return f"breaks the layer {' and '.join(missing)}, which the cluster does not have"
+        return f"needs the layer {' and '.join(missing)}, which the cluster does not have"
     if drill.pattern and cluster.pattern(drill.layer) != drill.pattern:
-        return f"breaks what only an {drill.pattern} {drill.layer} has"
+        return f"needs an {drill.pattern} {drill.layer} layer"
     if drill.service and drill.service not in _services(cluster):
-        return f"breaks {drill.service}, which the cluster does not have"
+        return f"needs {drill.service}, which the cluster does not have"
     units = [service.units for service in chosen(cluster) if service.name == drill.service] \
         if "api" in cluster.layers else []
     if units and drill.fault.unit not in units[0]:
-        return f"breaks {drill.fault.unit}, which the cluster's {drill.service} does not have"
+        return f"needs {drill.fault.unit}, which the cluster's {drill.service} does not have"
     if drill.rolling and is_one(cluster, drill.layer):
-        return f"goes from node to node, and the cluster has its {drill.layer} on one node at a time"
+        return f"is a rolling restart, but the cluster's {drill.layer} is active-passive"
     return ""
 
 
 def _services(cluster: Cluster) -> set[str]:
-    """Those that not every cluster with their layer has."""
+    """The cluster's optional services."""
     api = cluster.spec(ApiSpec)
     return {*(api.services if api is not None else ()), *(("qdevice",) if cluster.arbitrated else ()),
             *((BUILT_IN_CEPH,) if not getattr(cluster.layers.get("ceph"), "external", True) else ()),
@@ -76,23 +78,24 @@ def _services(cluster: Cluster) -> set[str]:
 
 
 def refuse_what_cannot_be(drill: Drill, place: Place, named: str = "") -> None:
-    """Raises ``Refused`` where the drill cannot be done here, whatever state the cluster is in.
-    ``named``: a node or a role that it is redirected at."""
+    """Raises ``Refused`` if the drill can never run here. ``named`` is the value of ``--on``."""
     lacking = drill.needs - place.can
     if lacking:
-        raise Refused(f"{drill.name} needs a capability that is not there, or not allowed: "
+        raise Refused(f"{drill.name} needs a capability that is missing or not allowed: "
                       f"{', '.join(sorted(lacking))}",
                       hint="run it in a lab of the same file (fournines lab up), or list it under drills: "
-                           "allow: in the cluster file where real hosts can")
+                           "allow: in the cluster file")
     if why_not := why_not_of(drill, place.cluster):
         raise Refused(f"{drill.name} {why_not}", hint="see 'fournines drill list' for others")
     refuse_what_makes_no_sense(drill, named, place.cluster)
 
 
 async def heal_left_behind(place: Place, runs: Path, progress: Progress = silently) -> tuple[str, ...]:
-    """Take away the faults that killed runners have left below ``runs``; the names of the machines healed.
-    Those of other clusters are only told, and so are those of this one's lab where real hosts are meant, and
-    the other way round."""
+    """Undo the faults of killed runs below ``runs``, and return the affected nodes.
+
+    Faults of another cluster are only reported. A cluster's lab and its real hosts count as different
+    clusters.
+    """
     healed = []
     for path, undos in armed(runs).items():
         broken = broken_by(path)
@@ -104,11 +107,11 @@ async def heal_left_behind(place: Place, runs: Path, progress: Progress = silent
         for undo in undos:
             reached = place.machines if actions.is_outside(undo.act) else place.nodes
             if undo.target not in reached:
-                raise Refused(f"{path.name} has left {undo.target} broken, and it cannot be healed from here",
+                raise Refused(f"{path.name} left a fault on {undo.target}, which cannot be undone from here",
                               hint=f"do '{undo}' there yourself, then remove {path / 'undo.json'}")
             progress(f"{undo}: {undo.target}, left behind by {path.name}")
             healed.append(undo.target)
-        # Members that need each other to begin must not be waited for one after the other.
+        # Undo all at once, because members may need each other to start.
         await actions.at_once(actions.heal(place, undo) for undo in undos)
         RunFolder(path).disarm()
     return tuple(healed)

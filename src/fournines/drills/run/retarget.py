@@ -1,4 +1,4 @@
-"""Redirect a drill at a controller by its name, or at whoever has a role, whoever its own target is. Pure."""
+"""Redirects a drill to a named node or to the holder of a role, for ``--on``."""
 
 from __future__ import annotations
 
@@ -11,29 +11,31 @@ from fournines.drills.model.drill import Act, Drill, Fault, Target
 from fournines.errors import Refused
 
 ROLES: Mapping[str, str] = {
-    Target.DATABASE_WRITER: "the controller whose database takes all writes",
-    Target.VIP_HOLDER: "the one that holds the service address",
-    Target.QUEUE_LEADER: "the one whose broker leads the publisher's queue",
+    Target.DATABASE_WRITER: "the database writer",
+    Target.VIP_HOLDER: "the holder of the service VIP",
+    Target.QUEUE_LEADER: "the broker that leads the publisher's queue",
     Target.GATEWAY: "the gateway node with the most routers",
-    Target.ONE: "any one", Target.MINORITY: "as many as may be away (one of three)",
-    Target.MAJORITY: "as many as have to be there (two of three)", Target.ALL: "every controller"}
-"""The words for whom a drill can be redirected at, and what each means. The seed draws where any will do."""
+    Target.ONE: "any one node", Target.MINORITY: "the largest minority (one of three)",
+    Target.MAJORITY: "the smallest majority (two of three)", Target.ALL: "every node that fits"}
+"""The roles that ``--on`` accepts. The seed chooses where several nodes fit."""
 _LAYERS = {Target.DATABASE_WRITER: "database", Target.QUEUE_LEADER: "messaging", Target.GATEWAY: "ovn"}
 
 
 def target_of(drill: Drill, named: str) -> Target | None:
-    """Whom the drill hits; None where ``named`` names a node."""
+    """The drill's target. None if ``named`` is a node."""
     return Target(named) if named in ROLES else None if named else drill.fault.target
 
 
 def name_of(drill: Drill, named: str) -> str:
-    """What its runs are called: a fault on all is another than that on one, and has figures of its own."""
+    """The name of its runs. Another target is another experiment, with its own statistics."""
     return f"{drill.name}-on-{named}" if named in ROLES and named != drill.fault.target else drill.name
 
 
 def redirected(drill: Drill, named: str, cluster: Cluster) -> Drill:
-    """The drill with the role ``named`` for its target; as it is where ``named`` is none. The timers' chains
-    are about one failure, and their lower bounds about the target of the drill itself."""
+    """The drill with the role ``named`` as its target, or unchanged if that is no role.
+
+    The timer chains apply to a single failure, and their lower bounds only to the drill's own target.
+    """
     target = target_of(drill, named)
     if target is None or target is drill.fault.target:
         return drill
@@ -43,27 +45,28 @@ def redirected(drill: Drill, named: str, cluster: Cluster) -> Drill:
 
 
 def refuse_what_makes_no_sense(drill: Drill, named: str, cluster: Cluster) -> None:
-    """Raises ``Refused`` where the drill cannot be redirected so; says why, and what to write instead."""
+    """Raises ``Refused``, with a remedy, if the drill cannot be redirected there."""
     if not named or named == drill.fault.target:
         return
     controllers, kind = drill.fault.candidates(cluster), drill.fault.role or "node"
     one_of_them = f"write the name of a {kind} ({', '.join(controllers)})"
     if drill.fault.target is Target.ARBITRATOR:
-        raise Refused(f"{drill.name} breaks the arbitrator, which is no controller", hint="leave --on out")
+        raise Refused(f"{drill.name} targets the arbitrator, so it cannot be redirected",
+                      hint="leave --on out")
     if named not in ROLES:
         if named not in controllers:
-            raise Refused(f"{named} is no {kind} of {cluster.name}",
+            raise Refused(f"{named} is not a {kind} of {cluster.name}",
                           hint=f"{one_of_them}, or a role: {', '.join(ROLES)}")
         return
     if named in controllers:
         raise Refused(f"{named} is a role, and the name of a {kind} of {cluster.name} too",
                       hint="write another role, or leave --on out")
     if _moves(drill, cluster):
-        raise Refused(f"{drill.name} breaks what runs on one node at a time in {cluster.name}, so it can hit "
-                      f"no other than that one", hint="leave --on out")
+        raise Refused(f"{drill.name} targets an active-passive service of {cluster.name}, so it can "
+                      "only hit the active node", hint="leave --on out")
     layer = _LAYERS.get(Target(named), "")
     if layer and layer not in cluster.layers:
-        raise Refused(f"nobody is {named} in {cluster.name}: it has no layer {layer}", hint=one_of_them)
+        raise Refused(f"{cluster.name} has no {named}: it has no layer {layer}", hint=one_of_them)
     if drill.fault.unit and (problem := _lacks_unit(drill.fault, Target(named))):
         raise Refused(f"{drill.name} {problem}", hint=f"{one_of_them}, or --on one")
     count = Target(named).how_many(len(controllers))
@@ -82,7 +85,7 @@ def _lacks_unit(fault: Fault, target: Target) -> str:
 
 
 def _moves(drill: Drill, cluster: Cluster) -> bool:
-    """Whether what is broken is a unit or a volume that the cluster has on one node at a time."""
+    """Whether the fault affects an active-passive unit or volume."""
     fault = drill.fault
     if not fault.unit and fault.inject not in (Act.FILL, Act.SUSPEND):
         return False
@@ -92,13 +95,13 @@ def _moves(drill: Drill, cluster: Cluster) -> bool:
 
 
 def _why_not_several(drill: Drill, count: int) -> str:
-    """What of the drill holds for one node only; empty where nothing does."""
+    """Why the drill cannot have several targets. Empty if it can."""
     if drill.beside or drill.then or drill.rolling:
-        return "makes more than one fault by itself"
+        return "already has more than one fault"
     return _why_one(drill.fault) if count > 1 else ""
 
 
 def _why_one(fault: Fault) -> str:
     if fault.inject is Act.DETACH:
-        return "takes the disks of one side, while the other keeps the data"
+        return "detaches the disks of one node while the other keeps the data"
     return "separates one controller from one other" if fault.peers else ""

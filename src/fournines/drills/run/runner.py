@@ -1,4 +1,4 @@
-"""Run a drill: watch, break, watch, heal, wait, read back, judge. Whatever happens in between, it heals."""
+"""Runs one drill: baseline, fault, undo, recovery, read-back and evaluation. The fault is always undone."""
 
 from __future__ import annotations
 
@@ -53,23 +53,24 @@ from fournines.errors import DrillError, GateTimeout, Refused
 
 BEFORE = "before.json"      # in a run's folder
 AGAIN_LOOKS = 15
-FRESH_S = 1.0               # how old a sample may be to say who holds the address now
-PATIENCE_S = 60.0           # a busy member looks slow for a moment, and what a drill broke still heals
+FRESH_S = 1.0               # the greatest age of a sample that identifies the VIP holder
+PATIENCE_S = 60.0           # for a healthy start: a member may be busy, or still recovering
 CLOUD_PATIENCE = 5          # times as long: a cloud has many more probes, and its daemons start slowly
 TRANSFER_LEAD_S = 10.0      # the large transfer begins this long before the fault
-TURN_TIMEOUT_S = 120.0      # until a cluster is whole again between two turns of a rolling drill
-SETTLE_S = 5.0              # clients go on after the undo, and after anything was missing: gaps have to end
+TURN_TIMEOUT_S = 120.0      # for recovery between two turns of a rolling drill
+SETTLE_S = 5.0              # clients continue after the undo and the last failed check, to end gaps
 
 
 async def run(drill: Drill, place: Place, runs: Path, progress: Progress = silently, *, named: str = "",
               seed: int = 0, whole: Health | None = None, expect: Sequence[Expectation] = ()) -> Result:
-    """The result, also in the run's folder below ``runs``. ``named`` is a node, or a role of ``redirect.py``,
-    to hit instead of the drill's target; ``seed`` decides where that is any of several. ``whole`` is the
-    cluster as it was seen a moment ago with nothing wrong; without it, that is waited for. ``expect``: what
-    the run is held against besides.
+    """Run the drill and return its result, which is also stored in a new folder below ``runs``.
 
-    Raises ``Refused`` where the drill would be unsafe or cannot be done here (nothing was touched then), and
-    ``DrillError`` where it came to no result. Cancelling it (Ctrl-C) heals first; so does SIGTERM.
+    ``named`` is a node or a role from ``retarget.py`` that replaces the drill's target. ``seed`` chooses
+    among equal targets. ``whole`` is a health check that has just passed; without it, the runner waits for
+    one. ``expect`` has the user's own checks.
+
+    Raises ``Refused`` before any fault if the drill is unsafe or cannot run here, and ``DrillError`` if it
+    ends without a result. Cancellation (Ctrl-C) and SIGTERM undo the fault first.
     """
     refuse_what_cannot_be(drill, place, named)
     node = "" if target_of(drill, named) else named
@@ -86,7 +87,7 @@ async def run(drill: Drill, place: Place, runs: Path, progress: Progress = silen
 
 
 class _Run:
-    """One run: what its steps share."""
+    """The state of one run."""
 
     def __init__(self, drill: Drill, place: Place, folder: RunFolder, progress: Progress, named: str,
                  seed: int) -> None:
@@ -106,7 +107,7 @@ class _Run:
         with watching_processors(is_lab=bool(self._place.made_of)) as processors:
             try:
                 if whole is None:
-                    await self._begin_whole()
+                    await self._await_health()
                 else:
                     self._folder.write_health(BEFORE, whole)
                 if self._place.tenant is not None:
@@ -120,7 +121,7 @@ class _Run:
         result = judged(self._folder.path)
         self._folder.write(VERDICT, result.as_data())
         if result.verdict.truth is not True:
-            self._tell("keeping the journals of the nodes, for whoever asks why")
+            self._tell("saving the nodes' journals")
             await keep_journals(self._place.nodes, self._folder, time.monotonic() - began_s)
         return result
 
@@ -130,7 +131,7 @@ class _Run:
             return False
         return is_saturated(processors, Window(processors[0].at_s, processors[-1].at_s))
 
-    async def _begin_whole(self) -> None:
+    async def _await_health(self) -> None:
         def keep(health: Health) -> None:
             self._violated = health.certain
             self._folder.write_health(BEFORE, health)
@@ -139,11 +140,11 @@ class _Run:
             await wait_whole(self._place, PATIENCE_S * self._patience, self._tell, keep)
         except GateTimeout as timeout:
             raise Refused(
-                f"the cluster is not whole: {timeout.last_seen}",
+                f"the cluster is not healthy: {timeout.last_seen}",
                 hint="repair it first ('fournines verify'); a drill would be a second failure") from None
 
     async def _experiment(self, processors: Sequence[Reading]) -> float:
-        """Everything that is seen of it goes into the folder. When it began."""
+        """Record everything in the run's folder. Returns the start of the baseline."""
         # Other nodes hold no VIP and belong to no quorum, and there may be hundreds of them.
         voters = {node.name: self._place.doors[node.name] for node in self._place.cluster.voters}
         with HistoryWriter(self._folder.history) as asked, HistoryWriter(self._folder.samples) as seen:
@@ -152,13 +153,13 @@ class _Run:
                 silent = await samples.first_of_each(START_TIMEOUT_S)
                 if silent:
                     raise DrillError(f"no samples from {', '.join(silent)}",
-                                     hint="a drill has to see every node before it breaks one")
+                                     hint="a drill must be able to sample every controller")
                 async with (crowd(self._place.client_prefix, self._settings, asked,
                                   self._folder.clients_log) as clients,
                             rpc_calls(self._place, clients)):
-                    return await self._break_and_heal(samples, clients, processors)
+                    return await self._inject_and_recover(samples, clients, processors)
 
-    async def _break_and_heal(self, samples: Sampling, clients: Crowd,
+    async def _inject_and_recover(self, samples: Sampling, clients: Crowd,
                               processors: Sequence[Reading]) -> float:
         self._tell("waiting until every client path is served")
         await clients.ready()
@@ -166,7 +167,7 @@ class _Run:
         work = await self._place.work()
         traces_before = await self._traces(0.0)
         began_s = time.monotonic()
-        self._tell(f"watching for {self._drill.baseline_s:g} s with nothing broken")
+        self._tell(f"measuring a baseline for {self._drill.baseline_s:g} s")
         lead_s = min(TRANSFER_LEAD_S, self._drill.baseline_s)
         await asyncio.sleep(self._drill.baseline_s - lead_s)
         self._start_task(clients, TRANSFER)
@@ -186,14 +187,14 @@ class _Run:
         for name in turns:
             second, healed_s = await self._strike_in_turn(name, work, healed_s)
             effect = effect.then(second)
-        self._tell(f"waiting up to {self._drill.converge_s:g} s until the cluster is whole again")
+        self._tell(f"waiting up to {self._drill.converge_s:g} s until the cluster is healthy again")
         converged = await converge(self._place, self._settings, work, healed_s, self._drill.converge_s)
         if self._settings.tenant is not None and converged.truth:   # instances may still be booting
             self._start_task(clients, SERVER)
             await clients.settled(self._drill.converge_s, self._tell)
         await asyncio.sleep(max(healed_s, converged.missing_s or healed_s) + SETTLE_S - time.monotonic())
         timeline = Timeline(began_s, injected_s, healed_s, time.monotonic())
-        self._tell("letting the last requests end, and reading back what was written")
+        self._tell("stopping the clients and reading back their writes")
         finished = await clients.stop()
         converged = await confirm(self._place, converged, self._folder, healed_s, self._drill.converge_s,
                                   self._tell)
@@ -239,33 +240,33 @@ class _Run:
         return await traces(self._place.nodes, self._place.configuration, since_s)
 
     async def _beside(self, samples: Sampling, target: str) -> tuple[Blow, ...]:
-        """The second fault, which is made just before the first on ``target``, on another node."""
+        """The simultaneous second fault, on another node than ``target``."""
         fault = self._drill.beside
         if fault is None:
             return ()
         found = await self._find(samples, fault, hit=target)
         if len(found) != 1:
-            raise DrillError(f"nobody is {fault.target.value}, for the fault beside the first",
+            raise DrillError(f"the second fault has no target ({fault.target.value})",
                              hint="see 'fournines status'")
         return (await self._blow(found[0], fault),)
 
     async def _strike_again(self, fault: Fault, samples: Sampling) -> tuple[Sight, float]:
-        """The second fault of a cascade. Who is hit by it is only known now."""
+        """The second fault of a cascade. Its target is resolved only now."""
         found = await self._find_patiently(samples, fault)
         (target,) = self._checked(found, found, fault)
-        return await self._striker.strike([await self._blow(target, fault, "while the first one heals")])
+        return await self._striker.strike([await self._blow(target, fault, "during the first recovery")])
 
     async def _strike_in_turn(self, name: str, work: Work, healed_s: float) -> tuple[Sight, float]:
-        """The same fault on the next controller, once nothing is missing of the one before."""
-        self._tell("waiting until the cluster is whole, before the next")
+        """The same fault on the next controller, once the cluster has recovered from the previous one."""
+        self._tell("waiting until the cluster is healthy before the next node")
         converged = await converge(self._place, self._settings, work, healed_s,
                                    TURN_TIMEOUT_S * self._patience)
         if not converged.truth:
-            return Sight(False, f"{name} had no turn: {converged.because}"), healed_s
+            return Sight(False, f"{name} was skipped: {converged.because}"), healed_s
         return await self._striker.strike([await self._blow(name, self._fault, "in its turn")])
 
     async def _blow(self, node: str, fault: Fault, which: str = "") -> Blow:
-        """The fault on the node. Raises ``DrillError`` where its unit does not serve there."""
+        """The fault on that node. Raises ``DrillError`` if its unit is not running there."""
         resolved = replace(fault, unit=await actions.resolve_unit(self._place, node, fault.unit))
         deed = injection(resolved, self._place.cluster, node)
         return Blow(fault, deed, await self._serving_unit(resolved, node), which)
@@ -280,8 +281,7 @@ class _Run:
         return await self._find(samples, fault)
 
     async def _find(self, samples: Sampling, fault: Fault | None = None, *, hit: str = "") -> tuple[str, ...]:
-        """The nodes that are the target now; without ``fault``, of the drill's first one. ``hit`` is the node
-        that this one is hit beside: it is no target, and the others are all but it."""
+        """The current targets of ``fault``, or of the main fault. ``hit`` is a node to exclude."""
         holders = samples.holders(self._address, time.monotonic() - FRESH_S)
         candidates = [name for name in (fault or self._fault).candidates(self._place.cluster) if name != hit]
         others = tuple(name for name in candidates if hit or name not in holders)
@@ -304,32 +304,31 @@ class _Run:
                 return await self._place.find(target, self._settings)
 
     def _checked(self, found: tuple[str, ...], at_first: Sequence[str], fault: Fault) -> tuple[str, ...]:
-        """The targets, if there is one, or as many as are meant, and they were that all the time that nothing
-        was broken."""
+        """The targets, if their number is right and they did not change during the baseline."""
         if len(found) != 1 and not fault.target.is_several:
-            raise DrillError(f"{self._role.thing} is held by {' and '.join(found) or 'nobody'}",
+            raise DrillError(f"{self._role.thing} is held by {' and '.join(found) or 'no node'}",
                              hint="exactly one node must hold it: see 'fournines status'")
         if found != tuple(at_first):
-            raise DrillError(f"{self._role.thing} moved from {' and '.join(at_first) or 'nobody'} to "
-                             f"{found[0]} while nothing was broken", hint="see 'fournines status'")
+            raise DrillError(f"{self._role.thing} moved from {' and '.join(at_first) or 'no node'} to "
+                             f"{found[0]} before the fault", hint="see 'fournines status'")
         if missing := [name for name in found
                        if actions.is_outside(fault.inject) and name not in self._place.machines]:
-            raise Refused(f"{missing[0]}, {self._role.which}: nothing can be done to it from here")
+            raise Refused(f"{missing[0]}, {self._role.which}: its power and links cannot be controlled")
         return found
 
     async def _serving_unit(self, fault: Fault, target: str) -> Running | None:
-        """The unit that will be hit, as it is now. What does not run cannot be shown to have failed."""
+        """The current state of the fault's unit. It must be running, or the effect could not be confirmed."""
         if not fault.unit:
             return None
         seen = await actions.unit_now(self._place, target, fault.unit, fault.program)
         if isinstance(seen, str) or not seen.serves:
             state = seen if isinstance(seen, str) else f"{seen.active}, {len(seen.stopped)} processes stopped"
-            raise DrillError(f"{target}: {fault.unit} does not serve ({state})",
+            raise DrillError(f"{target}: {fault.unit} is not running ({state})",
                              hint="see 'fournines verify'")
         return seen
 
-    async def _keepers(self) -> tuple[str, ...]:
-        """The nodes whose databases can be asked; of a database that runs on one at a time, that one."""
+    async def _database_nodes(self) -> tuple[str, ...]:
+        """All database members, or the active one of an active-passive database."""
         if is_one(self._place.cluster, "database"):
             return await self._place.find(Target.DATABASE_WRITER, self._settings)
         return tuple(node.name for node in self._place.cluster.controllers)
@@ -337,9 +336,9 @@ class _Run:
     async def _read_back(self) -> tuple[dict[str, list[str] | None], dict[str, Books | None]]:
         if self._settings.sql is None:
             return {}, {}
-        members = {name: self._place.nodes[name] for name in await self._keepers()}
+        members = {name: self._place.nodes[name] for name in await self._database_nodes()}
         if not members:
-            return {"": None}, {"": None}   # nobody to be asked: it is not known what was kept
+            return {"": None}, {"": None}   # no node to read from, so the result is unknown
         rows = await rows_everywhere(members, self._settings.sql)
         bank = await books_everywhere(members, self._settings.sql)
         await drop(next(iter(members.values())), self._settings.sql)

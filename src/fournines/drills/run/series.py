@@ -1,5 +1,4 @@
-"""Series: several drills one after the other, and what came of each; ``series.json`` in the folder above
-theirs."""
+"""A series of drills and their results, stored as ``series.json`` above the runs' folders."""
 
 from __future__ import annotations
 
@@ -22,34 +21,36 @@ SERIES = "series.json"
 
 @dataclass(frozen=True, slots=True)
 class Planned:
-    """A drill to be run. ``named`` is whom to hit instead of the drill's target, a node or a role of
-    ``redirect.py``; ``seed`` decides where that is any of several; ``expect`` is what the run is held against
-    besides."""
+    """A drill with its options."""
 
     drill: Drill
     named: str = ""
+    """A node or a role from ``retarget.py`` that replaces the drill's target."""
     seed: int = 0
+    """Chooses among equal targets."""
     expect: tuple[Expectation, ...] = ()
+    """The user's own checks."""
     keep_watch: bool = False
+    """The user chose the fault's duration."""
 
     @property
     def name(self) -> str:
-        """What its run is called."""
+        """The name of its run."""
         return name_of(self.drill, self.named)
 
     @property
     def is_drawn(self) -> bool:
-        """Whether the seed decides anything."""
+        """Whether the seed chooses its target."""
         target = target_of(self.drill, self.named)
         return target is not None and target.is_drawn
 
 
 @dataclass(frozen=True, slots=True)
 class Attempt:
-    """What came of the drill that was the ``number``-th, from 1. ``folder`` is the name of the run's, empty
-    where it came to no verdict; ``truth`` is then unknown, and ``because`` says why."""
+    """The outcome of one drill in a series."""
 
     number: int
+    """Its position, from 1."""
     drill: str
     named: str
     seed: int
@@ -57,6 +58,7 @@ class Attempt:
     truth: bool | None = None
     because: str = ""
     folder: str = ""
+    """The name of its run folder. Empty if it has no verdict; ``because`` then says why."""
 
     def as_data(self) -> dict[str, object]:
         """Plain data for ``series.json``."""
@@ -67,21 +69,23 @@ class Attempt:
 
 @dataclass(frozen=True, slots=True)
 class Series:
-    """``asked`` is how many drills were to be run. ``stopped`` says why it ended before its end, and is empty
-    where it did not; ``interrupted``: because somebody wanted it to."""
+    """A series and its outcomes so far."""
 
     title: str
     folder: Path
     asked: int
+    """The number of planned drills."""
     attempts: tuple[Attempt, ...] = ()
     stopped: str = ""
+    """Why it ended early. Empty if it did not."""
     interrupted: bool = False
+    """Whether the user ended it."""
 
     def with_attempt(self, attempt: Attempt) -> Series:
         return replace(self, attempts=(*self.attempts, attempt))
 
     def judged_again(self, results: Sequence[Result]) -> Series:
-        """With what these of its runs came to now."""
+        """With the new verdicts of these runs."""
         now = {result.folder.resolve().name: result.verdict for result in results}
         return replace(self, attempts=tuple(
             replace(item, truth=now[item.folder].truth, because=now[item.folder].because)
@@ -89,7 +93,7 @@ class Series:
 
     @property
     def verdict(self) -> Verdict:
-        """Worst wins; a series that did not come to its end is not known to be good."""
+        """The worst verdict. An incomplete series is at best unknown."""
         verdicts = [Verdict(f"run {item.number}, {item.drill}", item.truth, item.because)
                     for item in self.attempts]
         if self.stopped:
@@ -98,20 +102,20 @@ class Series:
         return merge(self.title, verdicts)
 
     def write(self) -> None:
-        """Durably: what was done stays known whatever becomes of us."""
+        """Write ``series.json`` durably, so that completed runs survive a crash."""
         RunFolder(self.folder).write(SERIES, {
             "title": self.title, "asked": self.asked, "stopped": self.stopped,
             "interrupted": self.interrupted, "attempts": [item.as_data() for item in self.attempts]})
 
 
 def attempted(number: int, planned: Planned, result: Result) -> Attempt:
-    """One that came to a verdict."""
+    """An attempt with a verdict."""
     return Attempt(number, planned.name, planned.named, planned.seed, result.target,
                    result.verdict.truth, result.verdict.because, result.folder.name)
 
 
 def without_result(number: int, planned: Planned, because: str) -> Attempt:
-    """One that did not."""
+    """An attempt without a verdict."""
     return Attempt(number, planned.name, planned.named, planned.seed, because=because)
 
 
@@ -121,7 +125,7 @@ def is_series(path: Path) -> bool:
 
 
 def read_series(path: Path) -> Series:
-    """What ``write`` wrote. Raises ``DrillError``."""
+    """Read ``series.json``. Raises ``DrillError``."""
     try:
         data = json.loads((path / SERIES).read_bytes())
         return Series(str(data["title"]), path, int(number(data, "asked")),
@@ -143,13 +147,12 @@ def _attempt(data: Data) -> Attempt:
 
 def times(drill: Drill, count: int, seed: int, named: str = "",
           expect: Sequence[Expectation] = ()) -> tuple[Planned, ...]:
-    """The same drill ``count`` times, with ``seed`` and those that follow it."""
+    """The same drill ``count`` times, with consecutive seeds."""
     return tuple(Planned(drill, named, seed + offset, tuple(expect)) for offset in range(count))
 
 
 def seeds(planned: Sequence[Planned]) -> str:
-    """``17``, ``17 to 36``; those of the drills of which a seed decides anything, empty where there are
-    none."""
+    """The seeds that choose a target, such as ``17`` or ``17 to 36``. Empty if none does."""
     drawn = [item.seed for item in planned if item.is_drawn]
     if not drawn:
         return ""

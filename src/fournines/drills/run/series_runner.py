@@ -1,6 +1,6 @@
-"""Run several drills one after the other: between two of them the cluster has to become whole again.
+"""Runs drills in turn, and waits for a healthy cluster between them.
 
-Ctrl-C ends the drill under way, which heals, and then the series: what was done until then is the result.
+Ctrl-C undoes the current fault and ends the series. The completed runs are its result.
 """
 
 from __future__ import annotations
@@ -30,10 +30,9 @@ UP_TIMEOUT_S = 120.0
 async def run_series(title: str, planned: Sequence[Planned], place: Place, runs: Path,
                      progress: Progress = silently, *, name: str,
                      whole_within_s: float = WHOLE_WITHIN_S) -> Series:
-    """Every drill in its own folder below that of the series, which is made below ``runs`` with ``name`` in
-    its name. Never raises ``CancelledError``: being cancelled ends the series.
+    """Run each drill in its own folder, below a new folder in ``runs`` that is named after ``name``.
 
-    Raises ``Refused`` where not one of the drills can be run here.
+    Cancellation ends the series without raising. Raises ``Refused`` if none of the drills can run here.
     """
     _refuse_if_none_can_be(planned, place)
     series = Series(title, RunFolder.create(runs, name).path, len(planned))
@@ -46,17 +45,17 @@ async def run_series(title: str, planned: Sequence[Planned], place: Place, runs:
                 whole = await become_whole(place, series.folder, progress, whole_within_s)
             progress(f"run {number} of {len(planned)}: {item.name}")
             attempt = await _attempt(number, item, place, series.folder, progress, whole)
-            if task is not None and task.cancelling():   # it was told to stop, and healing failed then
+            if task is not None and task.cancelling():   # it was cancelled, and then the undo failed
                 raise asyncio.CancelledError
             series = series.with_attempt(attempt)
             series.write()
     except asyncio.CancelledError:
         if task is not None:
             task.uncancel()
-        series = _stopped(series, "interrupted; the drill under way was healed first, and does not count",
+        series = _stopped(series, "interrupted; the current drill was undone and does not count",
                           interrupted=True)
-    except FourninesError as problem:   # what stopped us is told whatever it was
-        series = _stopped(series, f"the cluster cannot be healed: {problem}")
+    except FourninesError as problem:
+        series = _stopped(series, f"the cluster did not recover: {problem}")
     series.write()
     return series
 
@@ -78,7 +77,7 @@ async def _attempt(number: int, item: Planned, place: Place, folder: Path, progr
         result = await run(item.drill, place, folder, progress, named=item.named, seed=item.seed,
                            whole=whole, expect=item.expect)
     except FourninesError as problem:
-        progress(f"run {number} came to no result: {problem}")
+        progress(f"run {number} has no result: {problem}")
         return without_result(number, item, str(problem))
     progress(f"run {number}: {_told(result)}")
     return attempted(number, item, result)
@@ -96,21 +95,22 @@ def _stopped(series: Series, because: str, *, interrupted: bool = False) -> Seri
 
 
 async def become_whole(place: Place, runs: Path, progress: Progress, within_s: float) -> Health:
-    """Take away what a drill may have left: faults below ``runs``, machines that are off or frozen, cables
-    that are out; then wait until nothing is wrong, and return what was seen then. Raises ``Refused`` where
-    something stays wrong."""
+    """Undo recorded faults, start and thaw machines, restore links, and wait until the cluster is healthy.
+
+    Raises ``Refused`` if it stays unhealthy.
+    """
     await heal_left_behind(place, runs, progress)
     await asyncio.gather(*(asyncio.to_thread(_start, machine, tuple(place.cluster.node(name).addresses))
                            for name, machine in place.machines.items()))
     try:
         return await wait_whole(place, within_s, progress)
     except GateTimeout as timeout:
-        raise Refused(f"not whole within {within_s:g} s: {timeout.last_seen}",
+        raise Refused(f"not healthy within {within_s:g} s: {timeout.last_seen}",
                       hint="see 'fournines verify'") from None
 
 
 def _start(machine: Machine, networks: Sequence[str]) -> None:
-    """Blocks. ``networks`` are those that it has a cable to: an arbitrator has not all."""
+    """Blocks. ``networks`` are those that the machine is on; an arbitrator is not on all."""
     if machine.power == "frozen":
         machine.thaw()
     for network in networks:

@@ -1,4 +1,4 @@
-"""SIGTERM and SIGHUP end a drill as Ctrl-C does: it heals first."""
+"""Makes SIGTERM and SIGHUP end a drill like Ctrl-C, with its undo."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 @contextlib.contextmanager
 def terminated_is_cancelled() -> Iterator[None]:
-    """Of the task that runs in it."""
+    """In this context, these signals cancel the current task."""
     loop, task = asyncio.get_running_loop(), asyncio.current_task()
     numbers = (signal.SIGTERM, signal.SIGHUP)
     for number in numbers:

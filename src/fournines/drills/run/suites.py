@@ -1,12 +1,12 @@
-"""Suites: named sets of drills, as data; ours, and those that people write down in a file.
+"""Suites: named sets of drills, built in or read from a file.
 
     suite: nightly
     drills:
       - kill-broker                                  # a name alone
       - {drill: kill-keystone, on: ctl2}             # on this controller
-      - {drill: kill-broker, on: majority}           # on whoever has the role, see redirect.py
+      - {drill: kill-broker, on: majority}           # on a role from retarget.py
       - {drill: power-off-vip-holder, times: 5, seed: 7}
-      - {drill: kill-broker, expect: [within 1m the cluster is whole]}
+      - {drill: kill-broker, expect: [within 1m the cluster is healthy]}
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from pathlib import Path
 from fournines.cluster.document import MOST_BYTES, Data, Document, Problem, read_document
 from fournines.cluster.topology import Cluster
 from fournines.drills.analysis.expectation import FORMS, parse
-from fournines.drills.catalog import DRILLS, FAMILIES
+from fournines.drills.catalog import DRILLS, FAMILIES, NAMED, plain_name
 from fournines.drills.model.drill import BEYOND_A_LAB, Capability
 from fournines.drills.run.preflight import why_not_of
 from fournines.drills.run.retarget import ROLES
@@ -35,25 +35,26 @@ _KEYS = {"drill", "on", "times", "seed", "expect"}
 
 @dataclass(frozen=True, slots=True)
 class Item:
-    """A line of a suite. ``seed`` is None where that of the suite decides."""
+    """One entry of a suite."""
 
     drill: str
     on: str = ""
     times: int = 1
     seed: int | None = None
+    """None to use the suite's."""
     expect: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
 class Suite:
-    """``summary`` is for people who choose one."""
+    """A named list of drills."""
 
     name: str
     items: tuple[Item, ...]
     summary: str = ""
 
     def planned(self, seed: int) -> tuple[Planned, ...]:
-        """Every drill in its order; the ``seed`` goes on counting from line to line."""
+        """Its drills in order, with consecutive seeds from ``seed``."""
         found: list[Planned] = []
         for item in self.items:
             first = seed + len(found) if item.seed is None else item.seed
@@ -63,7 +64,7 @@ class Suite:
 
 
     def where(self, cluster: Cluster) -> tuple[Suite, tuple[str, ...]]:
-        """What of it breaks something that the cluster has; the names of the rest."""
+        """The suite with the drills that apply to the cluster, and the names of the others."""
         there = tuple(item for item in self.items if not why_not_of(DRILLS[item.drill], cluster))
         return replace(self, items=there), tuple(item.drill for item in self.items if item not in there)
 
@@ -73,22 +74,26 @@ def _of(name: str, summary: str, *drills: str) -> Suite:
 
 
 SUITES: Mapping[str, Suite] = {suite.name: suite for suite in (
-    _of("smoke", "one of each kind, in five minutes: whether drills work here at all",
+    _of("smoke", "one drill of each kind, in five minutes",
         "kill-keystone", "hang-database-writer", "cut-management-of-vip-holder", "power-off-vip-holder"),
-    _of("core", "every failure that a lab can make of what clients need, once", *(
+    _of("core", "every failure of a client-facing component that a lab can inject", *(
         name for family, drills in FAMILIES.items() if family != "attendants"
         for name in (drill.name for drill in drills
                      if not drill.needs & BEYOND_A_LAB and not drill.is_orderly))),
-    _of("maintenance", "what is stopped or restarted in good order, once", *(
+    _of("maintenance", "graceful stops and restarts", *(
         name for name, drill in DRILLS.items() if drill.is_orderly)),
-    *(_of(family, f"every drill of this family once: {', '.join(drill.name for drill in drills[:3])} ...",
+    *(_of(family, f"this family: {', '.join(plain_name(drill.name) for drill in drills[:3])} ...",
           *(drill.name for drill in drills)) for family, drills in FAMILIES.items()),
 )}
+SUITE_ALIASES: Mapping[str, str] = {"auxiliary": "attendants"}
+"""Plain names for built-in suites."""
 
 
 def at_random(count: int, seed: int, can: Collection[Capability], cluster: Cluster) -> Suite:
-    """So many drills in a row, drawn from all that can be done to the cluster, but for what a lab can only do
-    by luck; the same for the same seed."""
+    """``count`` random drills that apply to the cluster, except those that a lab cannot inject reliably.
+
+    The same seed draws the same drills.
+    """
     possible = [name for name, drill in DRILLS.items() if drill.needs <= set(can)
                 and not drill.needs & BEYOND_A_LAB and not why_not_of(drill, cluster)]
     drawn = random.Random(seed).choices(possible, k=count) if possible else []  # noqa: S311 - no secret
@@ -96,8 +101,11 @@ def at_random(count: int, seed: int, can: Collection[Capability], cluster: Clust
 
 
 def suite_of(word: str) -> Suite:
-    """One of ours by its name, or the one in the file. Raises ``DrillError``, or ``SuiteFileError`` with
-    everything that is wrong in the file."""
+    """A built-in suite by name, or the suite in a file.
+
+    Raises ``DrillError``, or ``SuiteFileError`` with every problem in the file.
+    """
+    word = SUITE_ALIASES.get(word, word)
     if word in SUITES:
         return SUITES[word]
     path = Path(word)
@@ -120,11 +128,12 @@ def read_suite(content: bytes, path: Path) -> Suite:
         raise _refusal(path, document, problems)
     data = document.data
     if not isinstance(data, dict):
-        raise _refusal(path, document, [Problem((), "this is no suite", f"write drills: [...]; {_EXAMPLE}")])
+        raise _refusal(path, document,
+                       [Problem((), "this is not a suite", f"write drills: [...]; {_EXAMPLE}")])
     problems += [Problem((key,), f'a suite has no setting "{key}"', "write suite or drills", at_key=True)
                  for key in data if key not in ("suite", "drills")]
     name = str(data.get("suite") or path.stem)
-    if "/" in name:   # then the next drill would not find what a killed run has left broken
+    if "/" in name:   # the next drill would not find a killed run's undo
         problems.append(Problem(("suite",), f"suite is {name}, which cannot be the name of a folder",
                                 "write it without a slash"))
     listed = data.get("drills")
@@ -146,29 +155,30 @@ def _item(value: Data, number: int) -> tuple[Item, list[Problem]]:
     wrong = [Problem((*at, key), f'a drill of a suite has no setting "{key}"',
                      f"write {', '.join(sorted(_KEYS))}", at_key=True) for key in said if key not in _KEYS]
     name = said.get("drill")
-    if not isinstance(name, str) or name not in DRILLS:
-        close = get_close_matches(str(name), DRILLS, 1)
+    if not isinstance(name, str) or name not in NAMED:
+        close = get_close_matches(str(name), NAMED, 1)
         wrong.append(Problem((*at, "drill") if isinstance(value, dict) and "drill" in value else at,
                              f"there is no drill {name}" if name else "this names no drill",
                              f"write {close[0]}" if close else "see `fournines drill list`"))
     count, seed, on = said.get("times", 1), said.get("seed"), said.get("on", "")
-    if not _is_whole(count, 1, MOST_TIMES):
+    if not _is_integer(count, 1, MOST_TIMES):
         wrong.append(Problem((*at, "times"), f"times is {count}", f"write a number from 1 to {MOST_TIMES}"))
-    if seed is not None and not _is_whole(seed, 0, 1 << 32):
-        wrong.append(Problem((*at, "seed"), f"seed is {seed}", "write a whole number"))
+    if seed is not None and not _is_integer(seed, 0, 1 << 32):
+        wrong.append(Problem((*at, "seed"), f"seed is {seed}", "write an integer"))
     if not isinstance(on, str):
         wrong.append(Problem((*at, "on"), f"on is {on}",
                              f"write the name of a controller, or {', '.join(ROLES)}"))
     expect, misunderstood = _expectations(said.get("expect", []), (*at, "expect"))
     if wrong := [*wrong, *misunderstood]:
         return Item(""), wrong
-    return Item(str(name), str(on), _whole(count), None if seed is None else _whole(seed), expect), []
+    return Item(NAMED[str(name)].name, str(on), _integer(count), None if seed is None else _integer(seed),
+                expect), []
 
 
 def _expectations(value: Data, at: tuple[str | int, ...]) -> tuple[tuple[str, ...], list[Problem]]:
     sentences = [value] if isinstance(value, str) else value
     if not isinstance(sentences, list):
-        return (), [Problem(at, "expect is no list of sentences", f"write one of: {'; '.join(FORMS)}")]
+        return (), [Problem(at, "expect is not a list of sentences", f"write one of: {'; '.join(FORMS)}")]
     wrong = []
     for sentence in sentences:
         try:
@@ -178,11 +188,11 @@ def _expectations(value: Data, at: tuple[str | int, ...]) -> tuple[tuple[str, ..
     return tuple(map(str, sentences)), wrong
 
 
-def _is_whole(value: Data, least: int, most: int) -> bool:
+def _is_integer(value: Data, least: int, most: int) -> bool:
     return isinstance(value, int) and not isinstance(value, bool) and least <= value <= most
 
 
-def _whole(value: Data) -> int:
+def _integer(value: Data) -> int:
     assert isinstance(value, int)
     return value
 

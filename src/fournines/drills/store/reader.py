@@ -1,7 +1,7 @@
-"""Recorded: a run folder read back into values, or an error that says which file is wrong and what to do.
+"""Reads a run folder. Errors name the file and a remedy.
 
-Runs of versions before ``timeline.json`` have neither times nor clocks. Both follow from what else they hold,
-because only labs could run drills then, and the machines of a lab have one kernel and so one clock.
+The oldest runs have no ``timeline.json``. Their times are inferred from the samples. They ran in container
+labs, whose nodes share one clock.
 """
 
 from __future__ import annotations
@@ -24,46 +24,46 @@ from fournines.drills.observe.sampling import Offset, Sampling, Session
 from fournines.drills.store.writer import SPEC, TIMELINE, UNDO, VERDICT, RunFolder
 from fournines.errors import DrillError
 
-OLD_RUN = ("This run was recorded by a version that did not write down when it broke and healed the machine. "
-           "Both moments are taken from the samples of the machine itself, and may be wrong by a second.")
-ONLY_FIRST = ("The drill makes more than one fault, and this run was recorded by a version that wrote down "
-              "one: when the first was made, and when the last was taken away.")
-TORN = "{} ends in a torn line, which was left out: whoever wrote it was stopped."
-STILL_BROKEN = (f"{UNDO} is there: nobody has taken the fault away yet. The next `fournines drill run` on "
-                "this cluster does.")
-NO_VERDICT = "the run came to no verdict (refused, interrupted or killed), so there is nothing to report"
+OLD_RUN = ("An older version recorded this run, without the times of the fault and the undo. "
+           "Both are inferred from the target's samples, and may be wrong by a second.")
+ONLY_FIRST = ("This drill has several faults, but an older version recorded only "
+              "the first injection and the last undo.")
+TORN = "{} ends in an incomplete line, which was ignored. Its writer was interrupted."
+STILL_BROKEN = (f"{UNDO} exists, so the fault has not been undone. The next `fournines drill run` on "
+                "this cluster undoes it.")
+NO_VERDICT = "the run has no verdict (refused, interrupted or killed), so there is nothing to report"
 ANOTHER_RUN = "name another run, or run the drill again"
 ONE_CLOCK = Offset(0.0, 0.0)
 
 
 Value = TypeVar("Value")
-SessionKey: TypeAlias = tuple[str, int]   # node, and the how-manieth of its sessions
+SessionKey: TypeAlias = tuple[str, int]   # the node and the number of its session
 Clocks: TypeAlias = Mapping[SessionKey, Offset]
 
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """What a run wrote down while it went on; nothing in it is judged. ``deeds`` are the faults that were
-    made, in their order; ``notes`` say what is unusual about the folder."""
+    """The raw data of a run."""
 
     spec: Spec
     timeline: Timeline
     deeds: tuple[Deed, ...]
+    """The injections, in order."""
     history: History
     sampling: Sampling
     notes: tuple[str, ...] = ()
+    """Remarks on anything unusual in the folder."""
 
     @property
     def elsewhere(self) -> dict[str, Mapping[str, tuple[Sample, ...]]]:
-        """Of each volume and each VIP but the clients' that anybody held, what each node said of it."""
+        """Each node's samples of every volume and of every VIP except the service VIP."""
         return {what: self.sampling.samples(what) for what in self.sampling.ever_held()
                 if what != self.spec.address}
 
 
 @dataclass(frozen=True, slots=True)
 class Recorded:
-    """One run, as it was judged. ``deeds``, ``elsewhere`` and ``notes`` as in its record; ``samples`` are of
-    the clients' address."""
+    """A run with its result. Fields without a description are those of ``Record``."""
 
     folder: Path
     spec: Spec
@@ -72,6 +72,7 @@ class Recorded:
     deeds: tuple[Deed, ...]
     history: History
     samples: Mapping[str, tuple[Sample, ...]]
+    """Each node's samples of the service VIP."""
     elsewhere: Mapping[str, Mapping[str, tuple[Sample, ...]]]
     notes: tuple[str, ...] = ()
 
@@ -90,7 +91,7 @@ def read_run(path: Path) -> Recorded:
 
 
 def read_result(path: Path) -> Result:
-    """What a run came to. Raises ``DrillError``."""
+    """The stored result of a run. Raises ``DrillError``."""
     if not path.is_dir():
         raise DrillError(f"{path} is not a run folder",
                          hint="name one below runs/; drill run prints it at its end")
@@ -98,7 +99,7 @@ def read_result(path: Path) -> Result:
 
 
 def read_record(path: Path, target: str) -> Record:
-    """Of the run in a folder; ``target`` is the node that was hit. Raises ``DrillError``."""
+    """The raw data in a run folder. ``target`` is the node that got the fault. Raises ``DrillError``."""
     folder = RunFolder(path)
     spec = read_values(path / SPEC, spec_from_data)
     asked = _history(folder.history)
@@ -118,8 +119,7 @@ def read_record(path: Path, target: str) -> Record:
 
 
 def read_values(path: Path, parse: Callable[[Mapping[str, object]], Value], missing: str = "") -> Value:
-    """What ``parse`` makes of a JSON file; ``missing`` says what it means that there is none. Raises
-    ``DrillError``."""
+    """Apply ``parse`` to a JSON file. ``missing`` explains its absence. Raises ``DrillError``."""
     try:
         data = json.loads(_bytes(path, missing))
         if not isinstance(data, dict):
@@ -138,7 +138,7 @@ def _bytes(path: Path, missing: str = "") -> bytes:
         raise DrillError(f"{path} is missing{missing and ': '}{missing}", hint=ANOTHER_RUN) from None
     except OSError as problem:
         raise DrillError(f"{path} cannot be read: {problem.strerror}",
-                         hint="repair what keeps it from being read, then ask again") from None
+                         hint="check the file and its permissions, then try again") from None
 
 
 def _is_torn(path: Path) -> bool:
@@ -155,15 +155,15 @@ def _history(path: Path) -> History:
     except ValueError as problem:
         raise DrillError(f"{path} cannot be used: {problem}", hint=ANOTHER_RUN) from None
     if not found.operations:
-        raise DrillError(f"{path} cannot be used: no request is in it", hint=ANOTHER_RUN)
+        raise DrillError(f"{path} cannot be used: it has no requests", hint=ANOTHER_RUN)
     return found
 
 
 def _sampling(path: Path, clocks: Clocks | None) -> Sampling:
-    """What each sampler said; without ``clocks``, as if there were one for all."""
+    """The recorded samples. Without ``clocks``, all nodes share one clock."""
     sessions = {key: Session(offset) for key, offset in (clocks or {}).items()}
     lines = _bytes(path).split(b"\n")
-    for count, line in enumerate(lines[:-1], 1):   # what follows the last line end is torn, or nothing
+    for count, line in enumerate(lines[:-1], 1):   # the rest is empty or an incomplete line
         try:
             said = json.loads(line)
             key = (str(said["node"]), int(said.get("session", 0)))
@@ -178,7 +178,7 @@ def _sampling(path: Path, clocks: Clocks | None) -> Sampling:
 
 
 def _times(data: Mapping[str, object]) -> tuple[Timeline, Clocks, tuple[Deed, ...]]:
-    """Versions that did not write down what they did have no deeds."""
+    """Old runs have no list of injections."""
     timeline = Timeline(*(number(data, key) for key in ("began_s", "injected_s", "healed_s", "ended_s")))
     clocks = {(node, index): _offset(item) for node in object_(data, "clocks")
               for index, item in enumerate(objects(object_(data, "clocks"), node))}
@@ -189,7 +189,7 @@ def _times(data: Mapping[str, object]) -> tuple[Timeline, Clocks, tuple[Deed, ..
 
 
 def _the_first(spec: Spec, target: str, timeline: Timeline) -> Deed:
-    """As far as the drill itself tells it."""
+    """The first injection, reconstructed from the drill's description."""
     return Deed(_words(spec.act, spec.broken), _words(spec.undo, spec.broken), target, timeline.injected_s,
                 timeline.healed_s)
 
@@ -200,15 +200,17 @@ def _words(act: str, broken: str) -> str:
 
 
 def _offset(data: Mapping[str, object]) -> Offset:
-    """One that could never be compared has null for its bounds."""
+    """The bounds are null if the clocks were never compared."""
     if data["lo_s"] is None or data["hi_s"] is None:
         return Offset()
     return Offset(number(data, "lo_s"), number(data, "hi_s"))
 
 
 def _inferred(asked: History, target: Sequence[Sample], spec: Spec, path: Path) -> Timeline:
-    """From before there was a timeline: the target's longest silence begins with the fault. The clients ask
-    from when the runner begins to when the cluster has converged."""
+    """For a run without a timeline.
+
+    The target's longest silence begins with the fault, and the requests span the run.
+    """
     moments = sorted(item.lo_s for item in target)
     silences = [(later_s - earlier_s, earlier_s) for earlier_s, later_s in pairwise(moments)]
     length_s, injected_s = max(silences, default=(0.0, 0.0))

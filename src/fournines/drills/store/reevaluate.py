@@ -1,7 +1,7 @@
-"""Judged: from the folder of a run to its result.
+"""Computes a run's result from its folder.
 
-A drill comes to its verdict by this, and so does whoever judges it again: what is not in the folder does not
-count. A run of before all of it was kept is judged by what it has, and the rest is unknown.
+Both ``drill run`` and ``drill judge`` use this, so only what is in the folder counts. A check whose data an
+old run lacks is unknown.
 """
 
 from __future__ import annotations
@@ -39,13 +39,15 @@ from fournines.drills.store.writer import DURING, OBSERVED, SPEC
 from fournines.engine.verify import UNKNOWN
 from fournines.findings import Severity, finding_from_data
 
-LEAST_DETECTION_S = 2.0     # and not less has Corosync to wait for a silent member: a token, and 1.2 of it
+LEAST_DETECTION_S = 2.0     # Corosync's shortest detection: a token timeout plus 1.2 times that
 NEVER_SEEN = Redundancy(0.0, math.inf, math.inf)
 
 
 def judged(path: Path) -> Result:
-    """The result of the run in that folder, by the checkers of this version. Nothing is written. Raises
-    ``DrillError`` where it cannot be judged."""
+    """The result of the run in that folder, by this version's checkers.
+
+    Writes nothing. Raises ``DrillError`` if the folder cannot be used.
+    """
     if (path / OBSERVED).exists():
         return _judged(path, read_values(path / OBSERVED, observed_from_data), complete=True)
     written = read_result(path)
@@ -59,8 +61,8 @@ def _judged(path: Path, observed: Observed, *, complete: bool) -> Result:
     drill = read_values(path / SPEC, drill_from_data)
     said_meanwhile = read_values(path / DURING, _errors) if (path / DURING).exists() else ()
     evidence = _evidence(record, drill, observed, said_meanwhile, complete=complete)
-    promise_s = record.spec.cluster.recovery.recover_within_s
-    verdicts, rows, findings = judge(evidence, recover_within_s=promise_s, slow_s=drill.slow_s,
+    target_s = record.spec.cluster.recovery.recover_within_s
+    verdicts, rows, findings = judge(evidence, recover_within_s=target_s, slow_s=drill.slow_s,
                                      foreseen=predicted_for(record.spec))
     if busy := overloaded(observed.processors, _too_long(record, rows, drill.slow_s), record.timeline):
         findings.append(busy)
@@ -72,12 +74,12 @@ def _judged(path: Path, observed: Observed, *, complete: bool) -> Result:
         verdicts.append(Verdict(f"`{drill.during}` succeeds during the fault", observed.during_status == 0,
                                 f"its exit status was {observed.during_status}"))
     verdicts += _expected(record.spec.expect, verdicts[0], seen)
-    return Result(drill.name, evidence.target, promise_s, merge(drill.name, verdicts), tuple(verdicts),
+    return Result(drill.name, evidence.target, target_s, merge(drill.name, verdicts), tuple(verdicts),
                   tuple(rows), path, tuple(findings), observed.redundancy, observed.steps)
 
 
 def _too_long(record: Record, rows: Sequence[Row], slow_s: float) -> list[tuple[str, Window]]:
-    """Path and when, of the gaps that broke the promise, or may have."""
+    """The path and window of each gap that missed the target, or may have."""
     timeline, found = record.timeline, []
     for path in (row.path for row in rows if row.truth is not True):
         seen = measure(record.history.of(path), timeline, in_time_s(path, slow_s)).gaps
@@ -87,19 +89,19 @@ def _too_long(record: Record, rows: Sequence[Row], slow_s: float) -> list[tuple[
 
 
 def _vips(record: Record) -> dict[str, str]:
-    """name -> address."""
+    """The address of each VIP, by name."""
     return {name: str(vip.address) for name, vip in record.spec.cluster.vips.items()}
 
 
 def _errors(data: Data) -> tuple[str, ...]:
-    """Of what ``write_health`` wrote, what must not be; first what is known to be so."""
+    """The errors that ``write_health`` recorded, with the certain ones first."""
     found = sorted(map(finding_from_data, objects(data, "findings")),
                    key=lambda finding: finding.summary.startswith(UNKNOWN))
     return tuple(str(finding) for finding in found if finding.severity is Severity.ERROR)
 
 
 def _expected(sentences: Sequence[str], effect: Verdict, seen: Seen) -> list[Verdict]:
-    """Of a fault that was not there nothing follows."""
+    """Expectations are unknown if the fault is not confirmed."""
     if effect.truth is True:
         return [parse(text).verdict(seen) for text in sentences]
     return [Verdict(text, None, effect.because) for text in sentences]
@@ -116,7 +118,7 @@ def _evidence(record: Record, drill: Drill, observed: Observed, said_meanwhile: 
     address, elsewhere = spec.address, record.elsewhere
     was = role(drill.fault.target, address, drill.fault.unit, named=spec.named,
                node_role=drill.fault.role).was
-    is_holder = drill.fault.target is Target.VIP_HOLDER and not spec.named   # of which its samples tell
+    is_holder = drill.fault.target is Target.VIP_HOLDER and not spec.named   # its samples show that
     who = "each" if len(targets) > 1 else "it"
     return Evidence(
         history=record.history, timeline=record.timeline, targets=targets, address=address,
@@ -140,15 +142,17 @@ def _evidence(record: Record, drill: Drill, observed: Observed, said_meanwhile: 
 
 
 def _silent_until_s(record: Record, healed_s: float, *, blocks: bool) -> float:
-    """When the first fault's machines may speak again: once that was taken away. Those that Pacemaker can
-    fence are turned on again, but not before they are found to be lost."""
+    """When the first fault's targets may be back.
+
+    That is the undo or, if Pacemaker can fence and reboot them, the earliest detection.
+    """
     if blocks or "membership" not in record.spec.cluster.layers:
         return healed_s
     return min(healed_s, record.timeline.injected_s + LEAST_DETECTION_S)
 
 
 def _views(record: Record, *, complete: bool) -> tuple[Mapping[str, Sequence[View]], float]:
-    """What the members of the database said, and how long two may differ; nothing where there are none."""
+    """Galera's views, and how long two may differ. Empty without Galera."""
     said, apart_s = record.sampling.views(DATABASE), record.spec.views_apart_s
     if not complete and any(said.values()):
         timers = derivation_of(record.spec).timers
@@ -157,21 +161,21 @@ def _views(record: Record, *, complete: bool) -> tuple[Mapping[str, Sequence[Vie
 
 
 def _as_written(result: Result) -> Observed:
-    """Of a run of before it was kept: as far as its verdict tells."""
+    """For a run without ``observed.json``: what its stored verdict implies."""
     effect = result.verdicts[0]
     hit = effect.truth is True
     whole = next((item for item in result.verdicts if item.question == WHOLE_AGAIN),
                  Verdict(WHOLE_AGAIN, None, NOT_KEPT))
     return Observed(
-        (result.target,), Sight(hit, "its verdict of then confirms the fault" if hit else effect.because),
+        (result.target,), Sight(hit, "its stored verdict confirms the fault" if hit else effect.because),
         whole.truth, whole.because, finished=True, redundancy=result.redundancy, steps=result.steps)
 
 
 def _as_far_as_kept(anew: Sequence[Verdict], written: Sequence[Verdict]) -> tuple[Verdict, ...]:
-    """With every question that was asked then. What cannot be judged again is unknown, but a no stays one."""
+    """Include every stored check. One that cannot be re-evaluated is unknown, unless it had failed."""
     asked = {verdict.question for verdict in anew}
-    noes = {verdict.question: replace(verdict, because=f"as it was judged then: {verdict.because}")
+    failed = {verdict.question: replace(verdict, because=f"from the stored verdict: {verdict.because}")
             for verdict in written if verdict.truth is False}
     gone = (Verdict(item.question, None, NOT_KEPT) for item in written if item.question not in asked)
-    return tuple(noes.get(verdict.question, verdict) if verdict.because == NOT_KEPT else verdict
+    return tuple(failed.get(verdict.question, verdict) if verdict.because == NOT_KEPT else verdict
                  for verdict in (*anew, *gone))

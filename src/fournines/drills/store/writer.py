@@ -1,21 +1,19 @@
-"""The folder of a run: everything its verdict rests on, written as it becomes known.
+"""Writes a run folder, which has all the evidence for the run's verdict.
 
-    spec.json       the drill, the cluster, what its machines are, the timers in force and what they foresee
-    history.jsonl   what clients asked and were answered
-    samples.jsonl   which node held the address, as the nodes saw it, in the time of their own clocks
-    timeline.json   when what happened, every fault that was made, and the clocks of the nodes compared with
-                    that of the clients
-    observed.json   what was seen of the fault, what every node had of the clients' writes at the end,
-                    what was on it before and after, and how busy a lab's computer was
-    before.json     the cluster before, and after.json after; during.json where the fault lets nobody serve
-    console-NODE    the end of what the target wrote to its console
-    journal-NODE    what the engines wrote into their journals, where the promise was not seen kept
-    clients.log     what the clients' process complained of
-    verdict.json    the result, which follows from what is above and can be found anew (``drill judge``)
-    report.html     all of it for people
-    undo.json       while the fault is there: what takes it away again
+    spec.json       the drill, the cluster, its machines, the effective timers and their prediction
+    history.jsonl   the clients' requests and their outcomes
+    samples.jsonl   each node's VIPs, volumes and quorum views, on its own clock
+    timeline.json   the phases, every injection, and the nodes' clock offsets
+    observed.json   the fault's effect, the writes read back, each node's state, and the lab host's CPU load
+    before.json     the cluster's health; likewise after.json, and during.json if the cluster must not serve
+    console-NODE    the end of the target's console
+    journal-NODE    the daemons' journals, unless the verdict is kept
+    clients.log     the client process's stderr
+    verdict.json    the result, which ``drill judge`` can compute again from the files above
+    report.html     the report
+    undo.json       the undo, while the fault is present
 
-The folder of a series has those of its runs in it, its ``series.json``, ``report.html`` and ``junit.xml``.
+The folder of a series has its runs' folders, ``series.json``, ``report.html`` and ``junit.xml``.
 """
 
 from __future__ import annotations
@@ -38,14 +36,14 @@ JUNIT = "junit.xml"
 
 
 class RunFolder:
-    """``name`` is the run's: UTC time and drill."""
+    """The folder of one run. Its name is the UTC time and the drill."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
 
     @classmethod
     def create(cls, runs: Path, drill: str, now: datetime | None = None) -> RunFolder:
-        """A new folder below ``runs``, which is made where it is missing."""
+        """A new folder below ``runs``, which is created if necessary."""
         stamp = (now or datetime.now(UTC)).strftime("%Y%m%dT%H%M%SZ")
         for number in range(1, 100):
             path = runs / (f"{stamp}-{drill}" if number == 1 else f"{stamp}-{drill}-{number}")
@@ -73,13 +71,15 @@ class RunFolder:
         return self.path / "clients.log"
 
     def write(self, name: str, data: object, *, indent: int | None = 1) -> None:
-        """``data`` as JSON; dataclasses become objects, what JSON does not know becomes text. With ``indent``
-        None in one line, for what is long and nobody reads."""
+        """Write ``data`` as JSON. Dataclasses become objects, and other types text.
+
+        ``indent=None`` writes one line.
+        """
         text = json.dumps(data, indent=indent, default=_plain, ensure_ascii=False)
         write_durably(self.path / name, text.encode() + b"\n", READABLE)
 
     def write_health(self, name: str, health: Health) -> None:
-        """What the cluster looked like."""
+        """The findings and probe values of a health check."""
         gone = {node: why.reason for node, why in health.snapshot.gone.items()}
         self.write(name, {"findings": [finding.as_data() for finding in health.findings],
                           "values": {node: dict(values) for node, values in health.snapshot.values.items()},
@@ -90,36 +90,39 @@ class RunFolder:
         write_durably(self.path / f"console-{node}.log", text.encode(errors="replace"), READABLE)
 
     def write_journal(self, node: str, text: str) -> None:
-        """What its engines said; for its reader alone, as on the node."""
+        """A node's journal, readable only by the owner as on the node."""
         write_durably(self.path / f"journal-{node}.log", text.encode(errors="replace"))
 
     def arm(self, undos: Sequence[Intervention]) -> None:
-        """Write down, durably and before the faults, what takes them away: whoever comes after a killed
-        runner finds it. Data, never code."""
+        """Record the undos durably before the injection, for the next run if this one is killed.
+
+        They are data, never code.
+        """
         self.write(UNDO, [undo.as_data() for undo in undos])
 
     def disarm(self) -> None:
-        """The fault is gone."""
+        """Record that the fault has been undone."""
         (self.path / UNDO).unlink(missing_ok=True)
 
 
 def armed(runs: Path) -> dict[Path, tuple[Intervention, ...]]:
-    """Faults that a killed runner has left, in a run below ``runs`` or below a series there: run folder ->
-    what takes them away. Earlier versions knew one fault at a time. Raises ``DrillError`` where such a file
-    is not what ``arm`` wrote."""
+    """The pending undos of killed runs below ``runs``, also within a series, by run folder.
+
+    Older versions wrote one undo instead of a list. Raises ``DrillError`` for an invalid file.
+    """
     found = {}
     for path in sorted((*runs.glob(f"*/{UNDO}"), *runs.glob(f"*/*/{UNDO}"))):
         try:
             written = json.loads(path.read_text())
             found[path.parent] = tuple(map(from_data, written if isinstance(written, list) else [written]))
         except (ValueError, KeyError, TypeError, AttributeError) as problem:
-            raise DrillError(f"{path} does not say how to heal: {problem}",
-                             hint="repair what is broken ('fournines status'), remove the file") from None
+            raise DrillError(f"{path} is not a valid undo: {problem}",
+                             hint="undo the fault yourself, then remove the file") from None
     return found
 
 
 def broken_by(run: Path) -> tuple[str, bool] | None:
-    """The name of the cluster that a run broke, and whether that was in a lab; None where it is not known."""
+    """The name of a run's cluster, and whether it was a lab. None if that is unknown."""
     try:
         spec = json.loads((run / SPEC).read_text())
         return str(spec["cluster"]["name"]), bool(spec["machines"])

@@ -1,4 +1,4 @@
-"""Budget: what a failure costs of the time that a promise of 99.99 % leaves in a year. Pure."""
+"""What a failure costs of the downtime that 99.99% availability allows in a year."""
 
 from __future__ import annotations
 
@@ -12,21 +12,19 @@ ALLOWED_S = YEAR_S * (1 - AVAILABILITY)   # 52.6 minutes
 
 @dataclass(frozen=True, slots=True)
 class Cost:
-    """Of one failure as one path felt it: all of its gaps together, at least and at most (infinite where no
-    end was seen)."""
+    """The bounds of the sum of one path's gaps. The upper bound is infinite if a gap had no end."""
 
     lower_s: float
     upper_s: float
 
     @property
     def share(self) -> float:
-        """The most that it can have taken of a year's allowance; 1 is all of it."""
+        """Its largest possible share of a year's downtime budget, from 0 to 1."""
         return self.upper_s / ALLOWED_S
 
     @property
     def times_a_year(self) -> int | None:
-        """How often it may happen before the allowance is gone, if nothing else ever fails. None where the
-        cost has no known end, or was too small to be seen."""
+        """How many such failures use up the budget. None if there was no gap, or a gap without an end."""
         if not self.upper_s or math.isinf(self.upper_s):
             return None
         return int(ALLOWED_S // self.upper_s)

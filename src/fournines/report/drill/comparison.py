@@ -1,7 +1,6 @@
-"""Several runs side by side: for each drill and client path the longest gap of every run. Pure.
+"""Compares runs: the longest gap of each run, by drill and client path.
 
-Of few runs the 95th percentile is the worst: it is the smallest gap that 95 % of the runs did not exceed, and
-never a figure between two that were measured.
+The 95th percentile is by nearest rank, so for few runs it equals the worst.
 """
 
 from __future__ import annotations
@@ -20,34 +19,35 @@ NONE: Mapping[str, Sequence[str]] = {}
 
 @dataclass(frozen=True, slots=True)
 class Cell:
-    """One path in one run: the most that its longest gap can have been, and what was refused or lost.
-    ``lost`` is None where nothing is written, or where it could not be read back."""
+    """One path in one run."""
 
     longest_s: float
+    """The upper bound of its longest gap."""
     failed: int
     unknown: int
     lost: int | None
+    """None if the path writes nothing, or could not be read back."""
     truth: bool | None
 
 
 @dataclass(frozen=True, slots=True)
 class ComparedRun:
-    """``cells`` in the order of the group's paths; None where the run did not have the path. ``when`` is the
-    part of the run's name that is not the drill's."""
+    """One run in a comparison."""
 
     name: str
     when: str
+    """The run's name without the drill's."""
     target: str
     recover_within_s: float
     truth: bool | None
     because: str
     cells: tuple[Cell | None, ...]
+    """In the order of the group's paths. None for a path that the run did not have."""
 
 
 @dataclass(frozen=True, slots=True)
 class PathSummary:
-    """One path over all runs that had it. Infinite where a gap had no end; ``lost`` is None where no run
-    could say, ``unread`` how many that write could not."""
+    """One path over all runs that had it. Times are infinite for a gap without an end."""
 
     path: str
     median_s: float
@@ -56,43 +56,45 @@ class PathSummary:
     failed: int
     unknown: int
     lost: int | None
+    """None if no run has a count."""
     unread: int
+    """The number of runs whose writes could not be read back."""
 
 
 @dataclass(frozen=True, slots=True)
 class Group:
-    """The runs of one drill; gaps of different faults are never put into one figure. ``without_result`` is
-    why each of those came to none that did not come to a verdict: they count as not good."""
+    """The runs of one drill. Gaps of different faults are never combined."""
 
     drill: str
     runs: tuple[ComparedRun, ...]
     paths: tuple[PathSummary, ...]
     without_result: tuple[str, ...] = ()
+    """The reason for each run without a verdict. These runs do not count as passed."""
 
     @property
     def count(self) -> int:
-        """All runs, those without a result too."""
+        """All runs, including those without a result."""
         return len(self.runs) + len(self.without_result)
 
     @property
     def coverage(self) -> float:
-        """The share of such failures of which these runs show, with 95 % confidence, that they go well."""
+        """The lower bound of the success rate, with 95% confidence."""
         return at_least(self.kept(True), self.count)
 
     @property
     def flake_rate(self) -> float:
-        """The share of runs that did not end as most did: 0 where all ended alike, however that was."""
+        """The share of runs whose verdict differs from the most common one."""
         ends = [self.kept(True), self.kept(False), self.kept(None) + len(self.without_result)]
         return 1 - max(ends) / self.count if self.count else 0.0
 
     def kept(self, truth: bool | None) -> int:
-        """How many runs came to this verdict."""
+        """The number of runs with this verdict."""
         return sum(run.truth is truth for run in self.runs)
 
 
 @dataclass(frozen=True, slots=True)
 class Comparison:
-    """Everything."""
+    """One group for each drill."""
 
     groups: tuple[Group, ...]
 
@@ -105,7 +107,10 @@ class Comparison:
 
 
 def compare(views: Sequence[RunView], without_result: Mapping[str, Sequence[str]] = NONE) -> Comparison:
-    """The runs in the order given. ``without_result``: drill -> why runs of it came to no verdict."""
+    """Group the runs in the given order.
+
+    ``without_result`` has each drill's reasons for runs without a verdict.
+    """
     drills = dict.fromkeys((*(view.drill for view in views), *without_result))
     return Comparison(tuple(_group(drill, [view for view in views if view.drill == drill],
                                    tuple(without_result.get(drill, ()))) for drill in drills))
@@ -143,7 +148,7 @@ def percentile(values: Sequence[float], share: float) -> float:
 
 
 def _with_words(group: dict[str, object]) -> dict[str, object]:
-    """Truths as they are written everywhere: true, false, unknown."""
+    """Write each truth as true, false or unknown."""
     def worded(value: object) -> object:
         match value:
             case dict():

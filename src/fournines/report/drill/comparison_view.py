@@ -1,4 +1,4 @@
-"""Several runs on the screen: for each drill one row for every client path, and the verdicts of the runs."""
+"""Prints a comparison of runs in the terminal."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ _STYLES = {True: GOOD, False: BAD, None: DOUBTFUL}
 
 
 def show_comparison(console: Console, comparison: Comparison) -> None:
-    """Each drill by itself: its runs, then every path over all of them."""
+    """For each drill: its runs, then each path's statistics."""
     for group in comparison.groups:
         kept = ", ".join(f"{PROMISE[truth]} {group.kept(truth)}" for truth in (True, False, None))
-        console.print(line((group.drill, STRONG), f"  {count(group.count, 'run')}; the promise: {kept}"))
+        console.print(line((group.drill, STRONG), f"  {count(group.count, 'run')}: {kept}"))
         if group.runs:
             console.print(_runs(group))
         for run in group.runs:
@@ -32,7 +32,7 @@ def show_comparison(console: Console, comparison: Comparison) -> None:
 
 
 def _runs(group: Group) -> Table:
-    table = _table("run", "target", "promise", *(path.path for path in group.paths))
+    table = _table("run", "target", "verdict", *(path.path for path in group.paths))
     for run in group.runs:
         table.add_row(run.when, run.target, Text(PROMISE[run.truth], style=_STYLES[run.truth]),
                       *(_longest(cell) for cell in run.cells))

@@ -1,4 +1,4 @@
-"""How numbers and truths are said in a report."""
+"""Formats numbers and verdicts for reports."""
 
 from __future__ import annotations
 
@@ -12,20 +12,20 @@ from fournines.report.console import count, seconds
 from fournines.report.drill.budget import AVAILABILITY, Cost
 from fournines.report.drill.comparison import Group
 
-LATE_S = 1.0   # a fault that is being made may leave a path served for some tenths of a second
+LATE_S = 1.0   # during an injection, a path may still be served for a moment
 
 PROMISE: Mapping[bool | None, str] = {True: "kept", False: "broken", None: "unknown"}
 ANSWER: Mapping[bool | None, str] = {True: "yes", False: "no", None: "unknown"}
 STYLE: Mapping[bool | None, str] = {True: "good", False: "bad", None: "doubtful"}
 HEADLINE: Mapping[bool | None, str] = {
-    True: "The promise was kept.",
-    False: "The promise was broken.",
-    None: "Whether the promise was kept is not known."}
+    True: "The recovery target was met.",
+    False: "The recovery target was missed, or a check failed.",
+    None: "It is unknown whether the recovery target was met."}
 
 SERIES_HEADLINE: Mapping[bool | None, str] = {
-    True: "The promise was kept every time.",
-    False: "The promise was broken.",
-    None: "Whether the promise was kept every time is not known."}
+    True: "The recovery target was met every time.",
+    False: "The recovery target was missed, or a check failed.",
+    None: "It is unknown whether the recovery target was met every time."}
 
 
 def bounds(lower_s: float, upper_s: float) -> str:
@@ -38,7 +38,7 @@ def bounds(lower_s: float, upper_s: float) -> str:
 
 
 def at_most(upper_s: float) -> str:
-    """The most that a gap can have been."""
+    """The upper bound of a gap."""
     if math.isinf(upper_s):
         return "no end seen"
     return seconds(upper_s) if upper_s else "none seen"
@@ -50,14 +50,14 @@ def moment(from_fault_s: float) -> str:
 
 
 def share(cost: Cost) -> str:
-    """``0.18 %`` of a year's allowance."""
+    """The share of a year's downtime budget, such as ``0.18 %``."""
     if math.isinf(cost.share):
         return "not known"
     return f"{100 * cost.share:.2f} %"
 
 
 def times(cost: Cost) -> str:
-    """How often a year it may happen."""
+    """How many such failures fit in a year's budget."""
     found = cost.times_a_year
     if found is not None:
         return f"{found} times"
@@ -65,7 +65,7 @@ def times(cost: Cost) -> str:
 
 
 def lost(rows: Sequence[Row]) -> str:
-    """What became of the acknowledged writes of all paths."""
+    """A sentence about the acknowledged writes of all paths."""
     writing = [row for row in rows if row.acknowledged is not None]
     if not writing:
         return "Nothing was written."
@@ -82,25 +82,27 @@ def lost(rows: Sequence[Row]) -> str:
 
 
 def shows(group: Group) -> str:
-    """What the runs of one drill show, and what they do not."""
+    """The confidence bound and the flake rate of one drill's runs."""
     good = group.kept(True)
-    bound = f"with 95 % confidence that at least {100 * group.coverage:.1f} % of such failures go well" \
+    bound = f"a success rate of at least {100 * group.coverage:.1f} % (95 % confidence)" \
         if good else "nothing"
-    return (f"{good} good of {count(group.count, 'run')} shows {bound}; to show {100 * AVAILABILITY:g} % "
-            f"takes {runs_to_show(AVAILABILITY)} good ones in a row. "
+    return (f"{good} of {count(group.count, 'run')} passed, which shows {bound}. "
+            f"Showing {100 * AVAILABILITY:g} % takes {runs_to_show(AVAILABILITY)} passes in a row. "
             f"Flake rate {100 * group.flake_rate:.0f} %.")
 
 
 def served_again(row: Row) -> str:
-    """From the fault to the first good answer after the longest gap that it made."""
+    """From the fault to the first good response after its longest gap."""
     if row.first_success_s is None:
         return "no gap"
     return "never" if math.isinf(row.first_success_s) else seconds(row.first_success_s)
 
 
 def late_gaps(rows: Sequence[Row]) -> str:
-    """Why a path is served again so much later than its gap was long: that gap did not begin with the fault.
-    Empty where all did."""
+    """Names the paths whose longest gap began well after the fault, which explains a late recovery.
+
+    Empty if there are none.
+    """
     began_s = {row.path: row.first_success_s - row.gap_upper_s for row in rows
                if row.first_success_s is not None and math.isfinite(row.first_success_s)}
     late = [f"{path} after {seconds(at_s)}" for path, at_s in began_s.items() if at_s > LATE_S]
@@ -115,7 +117,7 @@ def redundant(redundancy: Redundancy) -> str:
 
 
 def served_and_whole(result: Result) -> str:
-    """Time to first success of the slowest path beside time to full redundancy."""
+    """When the slowest path was served again, and when redundancy was restored."""
     waited_s = [row.first_success_s for row in result.rows if row.first_success_s is not None]
     slowest_s = max(waited_s, default=0.0)
     served = "not again on every path" if math.isinf(slowest_s) else \

@@ -1,8 +1,7 @@
-"""Runs as JUnit XML, for continuous integration: a suite for each run, a test case for each verdict.
+"""Writes runs as JUnit XML, with a suite for each run and a test case for each verdict.
 
-True is a case that passed, false a failure. Unknown is an *error*, not a case that was skipped: programs
-count skipped cases as good, and unknown is never a pass. A finding breaks no promise: it is a case that
-passed and says what was noticed.
+True is a pass and false is a failure. Unknown is an error, because CI systems count a skipped case as a
+success. A warning is a passed case with its text.
 """
 
 from __future__ import annotations
@@ -16,7 +15,7 @@ from fournines.report.drill.run_view import RunView
 
 
 def junit(views: Sequence[RunView], series: Sequence[Series] = ()) -> str:
-    """The whole document. What came to no verdict in ``series``, and what they stopped before, is unknown."""
+    """The XML document. Drills of ``series`` without a verdict, and those that never ran, are errors."""
     unknown = {each.folder.resolve().name: found for each in series if (found := _without_verdict(each))}
     everything = [verdict for view in views for verdict in _examined(view)]
     everything += [verdict for found in unknown.values() for verdict in found]
@@ -41,7 +40,7 @@ def junit(views: Sequence[RunView], series: Sequence[Series] = ()) -> str:
 
 
 def _examined(view: RunView) -> list[Verdict]:
-    """The verdicts, and after them what was noticed."""
+    """The verdicts, then the warnings."""
     return [*view.verdicts, *(
         Verdict(": ".join(filter(None, (str(finding.where), finding.summary))), True,
                 f"{finding.severity}: {finding.detail}", (finding.remedy,)) for finding in view.findings)]

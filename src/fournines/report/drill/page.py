@@ -1,4 +1,4 @@
-"""The page: view data to one self-contained HTML file, with style and pictures inside and no script."""
+"""Renders reports as self-contained HTML files, with inline style and charts and no script."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def comparison_page(comparison: Comparison) -> str:
 
 
 def series_page(view: SeriesView) -> str:
-    """A series: one line for each drill, with a link to its run's page, and each drill's figures."""
+    """A series: a linked row for each run, and each drill's statistics."""
     return _environment().get_template("series.html").render(view=view)
 
 

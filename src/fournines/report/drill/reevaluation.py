@@ -1,4 +1,4 @@
-"""A run judged again beside the verdict that was written: what is another answer now."""
+"""The differences between a run's stored verdict and its re-evaluation."""
 
 from __future__ import annotations
 
@@ -14,29 +14,31 @@ from fournines.report.console import BAD, DOUBTFUL, GOOD, STRONG, line
 from fournines.report.drill.formatting import ANSWER, PROMISE, bounds
 
 _STYLES = {True: GOOD, False: BAD, None: DOUBTFUL}
-_UNASKED, _UNNOTICED = "not asked", "not noticed"
+_UNASKED, _UNNOTICED = "not checked", "not reported"
 
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """``what`` was ``then``, and is ``now``; ``because`` says why where there is a reason."""
+    """One result that differs."""
 
     what: str
     then: str
     now: str
     because: str = ""
+    """The reason for the new result, if there is one."""
 
 
 @dataclass(frozen=True, slots=True)
 class JudgedAgain:
-    """``then`` is None where the run had come to no verdict."""
+    """A run's stored result and its new one."""
 
     then: Result | None
+    """None if the run had no verdict."""
     now: Result
 
     @property
     def changes(self) -> tuple[Change, ...]:
-        """Of every verdict, then of the gaps, then of what was noticed."""
+        """The changed verdicts, gaps and warnings."""
         if self.then is None:
             return ()
         return (*_of_verdicts(self.then, self.now), *_of_gaps(self.then.rows, self.now.rows),
@@ -49,7 +51,7 @@ class JudgedAgain:
 
 
 def _of_verdicts(then: Result, now: Result) -> Iterator[Change]:
-    """A question that is new, and whose answer is yes, changes nothing."""
+    """A new check that passes is no change."""
     before = {verdict.question: verdict for verdict in then.verdicts}
     after = {verdict.question: verdict for verdict in now.verdicts}
     for question, verdict in after.items():
@@ -83,7 +85,7 @@ def _of_findings(then: Sequence[Finding], now: Sequence[Finding]) -> Iterator[Ch
 
 
 def show_judged_again(console: Console, found: JudgedAgain) -> None:
-    """The verdict of then and of now, and below it what made the difference."""
+    """The old and the new verdict, then the differences."""
     truth = found.now.verdict.truth
     was = "no verdict" if found.then is None else PROMISE[found.then.verdict.truth]
     console.print(line((found.now.folder.resolve().name, STRONG), f": was {was}, is ",

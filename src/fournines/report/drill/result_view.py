@@ -1,4 +1,4 @@
-"""What a drill found out, on the screen: one row for each client path, and the verdicts."""
+"""Prints drills and their results in the terminal."""
 
 from __future__ import annotations
 
@@ -11,10 +11,11 @@ from rich.table import Table
 from rich.text import Text
 
 from fournines.drills.analysis.result import Result, Row
+from fournines.drills.catalog import plain_name
 from fournines.drills.model.drill import Drill
 from fournines.drills.model.settings import CONNECTION, TASKS
 from fournines.drills.observe.pacemaker_log import shown
-from fournines.drills.run.suites import Suite
+from fournines.drills.run.suites import SUITE_ALIASES, Suite
 from fournines.report.cluster.tables import show_findings
 from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line, seconds
 from fournines.report.drill.formatting import late_gaps, served_again, served_and_whole
@@ -22,36 +23,41 @@ from fournines.report.drill.formatting import late_gaps, served_again, served_an
 Cell: TypeAlias = str | Text
 _PROMISE = {True: ("kept", GOOD), False: ("broken", BAD), None: ("unknown", DOUBTFUL)}
 _COLUMNS = ("client path", "longest gap", "served again", "on return", "failed", "unknown", "slow",
-            "acknowledged", "lost", "promise")
+            "acknowledged", "lost", "verdict")
 _BESIDE_THE_GAP = 2
 _WITHOUT_A_ROW = (*TASKS, f"{CONNECTION} stays", "`")   # these checks are shown even if they pass
 
 
 def show_drills(console: Console, drills: Iterable[Drill]) -> None:
-    """What can be run."""
+    """The catalog."""
     for drill in drills:
         needs = ", ".join(sorted(drill.needs))
-        console.print(line((drill.name, STRONG), f"  {drill.summary}"))
-        console.print(line((f"    target {drill.fault.target.value}; needs {needs}", QUIET)))
+        name = plain_name(drill.name)
+        also = f"; also {drill.name}" if name != drill.name else ""
+        console.print(line((name, STRONG), f"  {drill.summary}"))
+        console.print(line((f"    target {drill.fault.target.value}; needs {needs}{also}", QUIET)))
 
 
 def show_roles(console: Console, roles: Mapping[str, str]) -> None:
-    """Whom a drill can be redirected at; ``roles`` maps each word to its meaning."""
-    for word, meaning in {"NODE": "the controller of that name", **roles}.items():
+    """The values of ``--on``. ``roles`` maps each to its meaning."""
+    for word, meaning in {"NODE": "the node of that name", **roles}.items():
         console.print(line(("--on ", QUIET), (word, STRONG), f"  {meaning}"))
 
 
 def show_suites(console: Console, suites: Iterable[Suite]) -> None:
-    """The named sets."""
+    """The built-in suites."""
+    aliases = {original: plain for plain, original in SUITE_ALIASES.items()}
     for suite in suites:
         drills = count(sum(item.times for item in suite.items), "drill")
-        console.print(line(("suite ", QUIET), (suite.name, STRONG), f"  {suite.summary} ({drills})"))
+        also = f"; also {suite.name}" if suite.name in aliases else ""
+        console.print(line(("suite ", QUIET), (aliases.get(suite.name, suite.name), STRONG),
+                           f"  {suite.summary} ({drills}{also})"))
 
 
 def show_result(console: Console, result: Result) -> None:
-    """The table, every verdict that is not plainly good, the run folder."""
-    console.print(line((result.drill, STRONG), f" on {result.target}; the promise: "
-                       f"within {seconds(result.recover_within_s)}"))
+    """The table, every check that did not pass, and the run folder."""
+    console.print(line((result.drill, STRONG), f" on {result.target}; recovery target: "
+                       f"{seconds(result.recover_within_s)}"))
     table = Table(box=None, header_style=QUIET, padding=(0, 2, 0, 0))
     predicts = any(row.predicted_upper_s is not None for row in result.rows)
     for column in _with(_COLUMNS, "predicted", predicts):
@@ -72,11 +78,11 @@ def show_result(console: Console, result: Result) -> None:
     show_findings(console, result.findings)
     word, style = _PROMISE[result.verdict.truth]
     console.print(line("verdict: ", (word, style)))
-    console.print(f"everything about it: {result.folder}")
+    console.print(f"run folder: {result.folder}")
 
 
 def _show_steps(console: Console, result: Result) -> None:
-    """What Pacemaker did, in the order in which it ended."""
+    """Pacemaker's steps, in the order of their end."""
     table = Table(box=None, header_style=QUIET, padding=(0, 2, 0, 0))
     for column in ("after the fault", "node", "began", "ended", "took"):
         table.add_column(column)
@@ -99,7 +105,7 @@ def _with(cells: tuple[Cell, ...], predicted: Cell, predicts: bool) -> tuple[Cel
 
 
 def _predicted(row: Row) -> str:
-    """The bounds that follow from the timers, for this fault on this path."""
+    """The bounds that the timers predict for this path."""
     if row.predicted_upper_s is None:
         return "-"
     return f"{f'{row.predicted_lower_s:.2f} to ' if row.predicted_lower_s else 'up to '}" \
@@ -107,7 +113,7 @@ def _predicted(row: Row) -> str:
 
 
 def _gap(upper_s: float) -> str:
-    """The most that the gap can have been."""
+    """The upper bound of a gap."""
     if math.isinf(upper_s):
         return "no end seen"
     return seconds(upper_s) if upper_s else "none"

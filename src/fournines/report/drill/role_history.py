@@ -1,4 +1,4 @@
-"""Who held what only one may hold at a time: each VIP, each volume, and the writer's role. Pure."""
+"""Which node held each singleton role during a run: each VIP, each volume, and the database writer."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ WRITER = "the writer's role"
 
 @dataclass(frozen=True, slots=True)
 class Span:
-    """Of a node, between two moments that are counted from the fault."""
+    """A period on one node, in seconds from the fault."""
 
     node: str
     start_s: float
@@ -25,17 +25,20 @@ class Span:
 
 @dataclass(frozen=True, slots=True)
 class Seat:
-    """``name`` is an address, a volume, or ``WRITER``. ``held`` is when a node certainly held it, in order;
-    ``unseen`` when one did not say whether it does."""
+    """The history of one role."""
 
     name: str
+    """An address, a volume, or ``WRITER``."""
     held: tuple[Span, ...]
+    """When a node certainly held it, in order."""
     unseen: tuple[Span, ...] = ()
+    """When a node sent no samples."""
 
 
 def seats(run: Recorded) -> tuple[Seat, ...]:
-    """The clients' address, each other VIP and volume that anybody was seen to hold, and the writer where
-    inserts say who took them."""
+    """The service VIP, every other VIP and volume that a node held, and the writer if inserts name their
+    server.
+    """
     found = [_sampled(run, what, samples)
              for what, samples in {run.spec.address: run.samples, **run.elsewhere}.items()]
     writer = _writer(run)
@@ -52,8 +55,10 @@ def _sampled(run: Recorded, what: str, samples: Mapping[str, Sequence[Sample]]) 
 
 
 def _writer(run: Recorded) -> Seat:
-    """By the inserts that each database acknowledged, as long as no client would call the pause between two a
-    gap. Each node by itself: two that wrote at once are shown so."""
+    """From each member's acknowledged inserts, joining pauses that are too short to be gaps.
+
+    Two concurrent writers show as overlapping spans.
+    """
     taken = sorted((item.result, item.done_s - run.timeline.injected_s)
                    for path in INSERTS for item in run.history.of(path)
                    if item.outcome is Outcome.OK and item.result and item.done_s is not None)

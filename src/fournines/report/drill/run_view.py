@@ -1,4 +1,4 @@
-"""One run as the values that its report shows. Pure: numbers here, words and markup in the page."""
+"""The values that a run's report shows. Words and markup are in the template."""
 
 from __future__ import annotations
 
@@ -30,31 +30,35 @@ from fournines.report.drill.untested import Untested, untested
 
 @dataclass(frozen=True, slots=True)
 class Prediction:
-    """What the timers foresee for a path: the bounds, the waits that make the upper one, and how the measured
-    gap agrees."""
+    """The predicted gap of a path."""
 
     lower_s: float
     upper_s: float
     waits: str
+    """The terms of the upper bound, in words."""
     agreement: Agreement
+    """How the measured gap compares."""
 
 
 @dataclass(frozen=True, slots=True)
 class PathGap:
-    """One gap. ``start_s`` counts from the fault; ``on_return``: it began while the cluster became whole."""
+    """One gap."""
 
     start_s: float
+    """Seconds from the fault."""
     lower_s: float
     upper_s: float
     requests: int
     on_return: bool
+    """Whether it began after the undo."""
 
 
 @dataclass(frozen=True, slots=True)
 class PathView:
-    """One client path. ``row`` is what was judged when the drill ran; the rest is read from the history."""
+    """One client path."""
 
     row: Row
+    """The stored result. The other fields are computed from the history."""
     prediction: Prediction | None
     gaps: tuple[PathGap, ...]
     cost: Cost
@@ -62,12 +66,12 @@ class PathView:
 
     @property
     def longest(self) -> tuple[float, float]:
-        """Bounds of its longest gap, whenever it was."""
+        """The bounds of its longest gap, during the fault or after it."""
         return max((self.row.gap_upper_s, self.row.gap_lower_s),
                    (self.row.return_upper_s, self.row.return_lower_s))[::-1]
 
     def as_data(self) -> dict[str, object]:
-        """Plain data; infinities are still in it."""
+        """Plain data, which may still contain infinities."""
         return {**asdict(self), "row": self.row.as_data(),
                 "cost": {**asdict(self.cost), "share_of_a_year": self.cost.share,
                          "times_a_year": self.cost.times_a_year}}
@@ -75,24 +79,24 @@ class PathView:
 
 @dataclass(frozen=True, slots=True)
 class Moments:
-    """Seconds from the fault. ``whole_s`` is None where the cluster was not seen to become whole again."""
+    """The phases of the run, in seconds from the fault."""
 
     began_s: float
     healed_s: float
     ended_s: float
     whole_s: float | None
+    """When the cluster was healthy again. None if it was not."""
 
 
 @dataclass(frozen=True, slots=True)
 class RunView:
-    """Everything. ``deeds`` are the faults that were made, in seconds from the first. ``timers`` come with
-    their derivation where ``no_derivation`` is empty, else as bare values. ``steps`` are what Pacemaker did,
-    where it runs; ``findings`` what was noticed and breaks no promise."""
+    """Everything in a run's report."""
 
     name: str
     drill: str
     summary: str
     deeds: tuple[Deed, ...]
+    """The injections, in seconds from the first."""
     target: str
     address: str
     cluster: str
@@ -105,31 +109,34 @@ class RunView:
     paths: tuple[PathView, ...]
     seats: tuple[Seat, ...]
     timers: tuple[TimerRow, ...]
+    """With their formulas, unless ``no_derivation`` gives a reason against that."""
     no_derivation: str
     untested: Untested
     notes: tuple[str, ...]
     redundancy: Redundancy | None = None
     steps: tuple[TakeoverStep, ...] = ()
+    """The steps of Pacemaker's failover, if any."""
     findings: tuple[Finding, ...] = ()
+    """Warnings that do not affect the verdict."""
 
     @property
     def hit(self) -> tuple[str, ...]:
-        """The nodes that anything was done to."""
+        """The nodes that got a fault."""
         return tuple(dict.fromkeys(deed.target for deed in self.deeds))
 
     @property
     def overloaded(self) -> bool:
-        """Whether the lab's computer had no processor to spare during a gap that was too long."""
+        """Whether the lab host had no idle CPU during a gap that was too long."""
         return any(finding.summary == OVERLOADED for finding in self.findings)
 
     @property
     def worst(self) -> PathView | None:
-        """The path with the longest gap; None where no path had one."""
+        """The path with the longest gap. None if there was no gap."""
         found = max(self.paths, key=lambda path: path.longest[::-1], default=None)
         return found if found is not None and found.longest[1] else None
 
     def as_data(self) -> dict[str, object]:
-        """Plain data for ``--json``; null where a gap has no end, and where a truth is not known."""
+        """Plain data for ``--json``, with null for a gap without an end."""
         plain = {**asdict(self), "verdict": self.verdict.as_data(),
                  "verdicts": [item.as_data() for item in self.verdicts],
                  "paths": [path.as_data() for path in self.paths],
@@ -144,7 +151,7 @@ def run_view(run: Recorded) -> RunView:
     zero_s = run.timeline.injected_s
     whole = any(item.question == WHOLE_AGAIN and item.truth is True for item in run.result.verdicts)
     ended_s = run.timeline.ended_s - zero_s
-    whole_s = run.result.redundancy.upper_s if run.result.redundancy else ended_s   # clients go on after it
+    whole_s = run.result.redundancy.upper_s if run.result.redundancy else ended_s   # clients run longer
     return RunView(
         name=run.name, drill=run.result.drill, summary=run.spec.summary,
         deeds=tuple(replace(deed, injected_s=deed.injected_s - zero_s, undone_s=deed.undone_s - zero_s)

@@ -1,4 +1,4 @@
-"""A series of drills as the values that its summary shows, and that summary on the screen."""
+"""The summary of a series, as values and in the terminal."""
 
 from __future__ import annotations
 
@@ -27,18 +27,21 @@ _STYLES = {True: GOOD, False: BAD, None: DOUBTFUL}
 
 @dataclass(frozen=True, slots=True)
 class AttemptView:
-    """One drill of the series. ``path`` had the longest gap, which lasted ``longest_s`` at most; empty where
-    no path had any. ``lost`` is None where nothing is known of writes. ``page`` is the run's, from the
-    series' folder. ``redundant_s``: from the fault until everything was there again, None where unknown.
-    ``overloaded``: see ``RunView``."""
+    """One drill of the series."""
 
     attempt: Attempt
     path: str = ""
+    """The path with the longest gap. Empty if there was no gap."""
     longest_s: float = 0.0
+    """The upper bound of that gap."""
     lost: int | None = None
+    """None if nothing is known about writes."""
     page: str = ""
+    """The run's report, relative to the series' folder."""
     redundant_s: float | None = None
+    """From the fault to full redundancy. None if unknown."""
     overloaded: bool = False
+    """See ``RunView``."""
 
     def as_data(self) -> dict[str, object]:
         """Plain data; null where a gap has no end."""
@@ -49,12 +52,13 @@ class AttemptView:
 
 @dataclass(frozen=True, slots=True)
 class SeriesView:
-    """Everything. ``runs`` are those that came to a verdict."""
+    """Everything in a series' report."""
 
     series: Series
     attempts: tuple[AttemptView, ...]
     comparison: Comparison
     runs: tuple[RunView, ...]
+    """The runs that have a verdict."""
 
     @property
     def verdict(self) -> Verdict:
@@ -62,11 +66,11 @@ class SeriesView:
 
     @property
     def rows(self) -> tuple[Row, ...]:
-        """Those of all runs."""
+        """The rows of all runs."""
         return tuple(path.row for run in self.runs for path in run.paths)
 
     def kept(self, truth: bool | None) -> int:
-        """How many of the drills that were run ended so."""
+        """The number of drills with this verdict."""
         return sum(item.attempt.truth is truth for item in self.attempts)
 
     def as_data(self) -> dict[str, object]:
@@ -79,12 +83,12 @@ class SeriesView:
 
 
 def recorded_runs(series: Series) -> dict[int, Recorded]:
-    """Number -> the run, of all that came to a verdict. Raises ``DrillError`` where one cannot be read."""
+    """Each run with a verdict, by its number. Raises ``DrillError`` if one cannot be read."""
     return {item.number: read_run(series.folder / item.folder) for item in series.attempts if item.folder}
 
 
 def series_view(series: Series, recorded: Mapping[int, Recorded]) -> SeriesView:
-    """``recorded``: number -> run."""
+    """``recorded`` has the runs by number."""
     views = {number: run_view(run) for number, run in recorded.items()}
     without: dict[str, list[str]] = {}
     for item in series.attempts:
@@ -105,8 +109,10 @@ def _attempt(item: Attempt, view: RunView | None) -> AttemptView:
 
 
 def show_series(console: Console, view: SeriesView) -> None:
-    """The figures of what was run several times; of one run there are no statistics. Then what should stay on
-    the screen: one line for each drill, why any did not keep the promise, the writes, the verdict."""
+    """Statistics for the drills that ran more than once.
+
+    Then a row for each run, the reasons for those that did not pass, and the verdict.
+    """
     show_comparison(console, Comparison(tuple(group for group in view.comparison.groups if group.count > 1)))
     console.print(_table(view.attempts))
     for item in view.attempts:
@@ -128,7 +134,7 @@ def show_series(console: Console, view: SeriesView) -> None:
 
 def _table(attempts: Sequence[AttemptView]) -> Table:
     table = Table(box=None, header_style=QUIET, padding=(0, 2, 0, 0))
-    for column in ("", "drill", "target", "promise", "longest gap", "of", "whole after", "lost"):
+    for column in ("", "drill", "target", "verdict", "longest gap", "of", "healthy after", "lost"):
         table.add_column(column, overflow="fold")
     for item in attempts:
         attempt = item.attempt

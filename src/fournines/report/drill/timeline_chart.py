@@ -1,8 +1,8 @@
-"""The timeline of a run as pictures: a small SVG for each client path and for each node, on one time axis.
+"""Draws a run's timeline: a small SVG for each client path and each node, on one time axis.
 
-The SVG holds shapes only and is stretched to whatever width there is; all words stand beside it in the page,
-at positions in percent. So the same picture is legible on a phone, on a wide screen and on paper, and needs
-no JavaScript. What a shape is, is said by its class; colours are the style sheet's.
+An SVG has only shapes and stretches to any width. Its labels are HTML, positioned in percent. So it is
+legible on a phone, a wide screen and paper, without JavaScript. Shapes have classes, and the style sheet
+colours them.
 """
 
 from __future__ import annotations
@@ -21,19 +21,19 @@ from fournines.drills.store.reader import Recorded
 from fournines.report.drill.role_history import Seat
 from fournines.report.drill.run_view import RunView
 
-WIDTH, HEIGHT = 1000, 100     # of the drawing; what they are on a screen the page decides
+WIDTH, HEIGHT = 1000, 100     # SVG units; the page sets the displayed size
 FLOOR_S = 0.001               # the bottom of the logarithmic scale of latencies
 TOP = 28                      # above it are the lanes
 LANES = {"failed": 0, "unknown": 9, "slow": 18}
 LANE_HEIGHT = 7
 MOST_TICKS = 7
-NEAR_PERCENT = 2.0            # two numbers nearer than that cannot be told apart
+NEAR_PERCENT = 2.0            # closer labels would overlap
 _STEPS_S = (1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1200, 1800, 3600)
 
 
 @dataclass(frozen=True, slots=True)
 class Mark:
-    """Words beside a picture: where (in percent of its width or height), and what."""
+    """A label at a position, in percent of the chart's width or height."""
 
     at: float
     text: str
@@ -41,30 +41,33 @@ class Mark:
 
 @dataclass(frozen=True, slots=True)
 class Panel:
-    """One picture with its name, what it shows in words, and the marks of its own scale."""
+    """One chart."""
 
     name: str
     svg: Markup
     words: str
+    """Its text alternative."""
     scale: tuple[Mark, ...] = ()
+    """The labels of its vertical axis."""
 
 
 @dataclass(frozen=True, slots=True)
 class Chart:
-    """``events`` are numbered, from 1, on the axis and in the list beside it. ``steps`` have an axis of their
-    own, ``step_ticks``, from the fault to the end of the last of them. ``holders``: for each seat a panel of
-    each node."""
+    """All charts of a run."""
 
     ticks: tuple[Mark, ...]
     events: tuple[Mark, ...]
+    """Numbered from 1, on the axis and in the list beside it."""
     paths: tuple[Panel, ...]
     holders: Mapping[str, tuple[Panel, ...]]
+    """For each singleton role, a panel per node."""
     steps: tuple[Panel, ...]
     step_ticks: tuple[Mark, ...]
+    """The axis of ``steps``, from the fault to the end of the last step."""
 
 
 class Axis:
-    """Seconds from the fault -> x."""
+    """Maps seconds from the fault to x coordinates."""
 
     def __init__(self, start_s: float, end_s: float) -> None:
         self.start_s, self.end_s = start_s, max(end_s, start_s + 1.0)
@@ -77,7 +80,7 @@ class Axis:
         return round(100 * self.x(moment_s) / WIDTH, 2)
 
     def ticks(self) -> tuple[Mark, ...]:
-        """A few round moments."""
+        """A few ticks at round times."""
         length_s = self.end_s - self.start_s
         step_s = next((step for step in _STEPS_S if length_s / step <= MOST_TICKS), _STEPS_S[-1])
         first, last = math.ceil(self.start_s / step_s), math.floor(self.end_s / step_s)
@@ -101,10 +104,10 @@ def chart(run: Recorded, view: RunView) -> Chart:
 
 
 def _events(axis: Axis, view: RunView) -> tuple[Mark, ...]:
-    """Those that would stand on one another share a number."""
+    """Events that would overlap share a number."""
     moments = view.moments
-    end = ((moments.whole_s, "the cluster is whole again") if moments.whole_s is not None
-           else (moments.ended_s, "the drill stops waiting; the cluster was not seen to be whole again"))
+    end = ((moments.whole_s, "the cluster is healthy again") if moments.whole_s is not None
+           else (moments.ended_s, "the drill stops waiting; the cluster did not become healthy"))
     found: list[Mark] = []
     happened = [*((deed.injected_s, f"{deed.what}, {deed.target}") for deed in view.deeds),
                 *((deed.undone_s, f"{deed.undo}, {deed.target}") for deed in view.deeds)]
@@ -118,7 +121,7 @@ def _events(axis: Axis, view: RunView) -> tuple[Mark, ...]:
 
 
 def _windows(axis: Axis, view: RunView) -> str:
-    """While any fault was there, and while the cluster became whole after it."""
+    """Shades the periods of each fault and of the recovery."""
     shapes, healed_s = "", 0.0
     for deed in sorted(view.deeds, key=lambda deed: deed.injected_s):
         if shapes and deed.injected_s > healed_s:
@@ -163,7 +166,7 @@ def _line(kind: str, y: int) -> str:
 
 
 def _bars(kind: str, places: Sequence[tuple[float, int]]) -> str:
-    """A bar for each request up to its latency, and above it, where it was not good, a tick in its lane."""
+    """A bar for each request's latency, and a tick in a lane above it if the request was not good."""
     bars = "".join(f"M{x:g} {HEIGHT}V{y}" for x, y in places)
     drawn = f'<path class="{kind}" d="{bars}"/>'
     if kind in LANES:
@@ -183,7 +186,7 @@ def _y(latency_s: float, top_s: float) -> int:
 
 
 def _top_s(operations: Iterable[Operation]) -> float:
-    """The power of ten, of at least ten seconds, that no latency exceeds."""
+    """The smallest power of ten, from 10 s, that no latency exceeds."""
     worst_s = max((item.latency_s or 0.0 for item in operations), default=0.0)
     return float(10 ** max(1, math.ceil(math.log10(max(worst_s, 1.0)))))
 
@@ -197,42 +200,42 @@ def _level(level_s: float) -> str:
 
 
 def _holder_panels(seat: Seat, nodes: Sequence[str], axis: Axis, windows: str) -> tuple[Panel, ...]:
-    """A database may call its host by another name than the cluster file does."""
+    """A database's host name may differ from the node's name in the cluster file."""
     names = dict.fromkeys((*nodes, *(span.node for span in seat.held)))
     return tuple(_holder_panel(seat, node, axis, windows) for node in names)
 
 
 def _holder_panel(seat: Seat, node: str, axis: Axis, windows: str) -> Panel:
-    """When the node certainly held the seat, and when it did not speak."""
+    """When the node certainly held the role, and when it sent no samples."""
     held, unseen = ([(span.start_s, span.end_s) for span in spans if span.node == node]
                     for spans in (seat.held, seat.unseen))
     shapes = windows + "".join(_rect(axis, "unseen", *span) for span in unseen)
     shapes += "".join(_rect(axis, "held", *span) for span in held)
     said = _times("was seen to hold", seat.name, held)
-    blind = _times("did not say whether it holds", seat.name, unseen)
+    blind = _times("sent no samples of", seat.name, unseen)
     return Panel(node, _svg(10, shapes), f"{node} {said or f'was never seen to hold {seat.name}'}"
                                          f"{blind and f'; it {blind}'}")
 
 
 def _step_panel(step: TakeoverStep, axis: Axis) -> Panel:
-    """When Pacemaker was at it."""
+    """The duration of one of Pacemaker's steps."""
     return Panel(step.what, _svg(10, _rect(axis, "step", step.began_s, step.ended_s)),
                  f"{step.what} on {step.node} from {step.began_s:.1f} to {step.ended_s:.1f} s")
 
 
 def _times(what: str, seat: str, spans_s: Sequence[tuple[float, float]]) -> str:
-    """Empty where there are none. Seconds from the fault."""
+    """The spans in words, in seconds from the fault. Empty if there are none."""
     said = " and ".join(f"from {start_s:.1f} to {end_s:.1f} s" for start_s, end_s in spans_s)
     return said and f"{what} {seat} {said}"
 
 
 def _rect(axis: Axis, kind: str, start_s: float, end_s: float) -> str:
-    """As high as the picture; never so narrow that it cannot be seen."""
+    """A full-height rectangle, at least wide enough to be visible."""
     x, width = axis.x(start_s), axis.x(end_s) - axis.x(start_s)
     return f'<rect class="{kind}" x="{x:g}" y="0" width="{max(width, 1.5):g}" height="100%"/>'
 
 
 def _svg(height: int, shapes: str) -> Markup:
-    """Only numbers and the names of classes are in it. The page gives it its words."""
+    """It contains only numbers and class names, so it needs no escaping."""
     return Markup(f'<svg viewBox="0 0 {WIDTH} {height}" preserveAspectRatio="none" aria-hidden="true" '  # noqa: S704
                   f'focusable="false">{shapes}</svg>')

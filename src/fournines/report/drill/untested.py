@@ -1,4 +1,4 @@
-"""What a run did not test: what no lab can show, and the single failures that were not injected. Pure."""
+"""What a run did not test: the limits of a lab, and the single failures that were not injected."""
 
 from __future__ import annotations
 
@@ -11,40 +11,40 @@ from fournines.drills.store.reader import Recorded
 
 CONTAINERS_CANNOT_SHOW = (
     ("Unflushed disk writes survive the power loss",
-     "the page cache belongs to the computer that hosts the lab, which kept its power. Whether a database "
+     "the page cache belongs to the lab host, which kept its power. Whether a database "
      "flushes before it acknowledges cannot be tested there."),
-    ("Clocks are shared", "no clock can be set wrong in one machine."),
-    ("A frozen machine's kernel goes on",
-     "it is that of the lab's computer, and acknowledges packets for the machine that executes nothing. A "
-     "computer that hangs as a whole is silent, which its peers notice sooner."),
-    ("The processors are shared",
-     "a load in one machine slows the others. Figures are pessimistic on a small computer."),
+    ("Clocks are shared", "one machine's clock cannot be changed."),
+    ("A frozen machine's kernel keeps running",
+     "it is the lab host's kernel. The lab blocks the machine's traffic to compensate, and drops what a "
+     "network card would have buffered."),
+    ("The CPUs are shared",
+     "load on one machine slows the others, so figures are pessimistic on a small host."),
     ("Real-time scheduling is rationed",
-     "what runs ahead of all others (Keepalived, Galera's group thread) has a few percent of each processor "
-     "where the computer's kernel wants a budget for it."),
+     "real-time threads (Keepalived, Galera's group communication) get a few percent of each CPU if the "
+     "host's kernel requires a real-time budget."),
     ("Kernel modules that the host lacks", "DRBD and a watchdog are not there."),
 )
 OWN_KERNELS_CANNOT_SHOW = (
     ("The disk's own write cache", "what the kernel handed to the disk survives."),
-    ("The link light",
-     "a pulled cable passes nothing, but the interface inside stays up, as behind a second switch. What "
-     "watches the link's state, and not its traffic, does not notice."),
-    ("All of the processor", "of its registers the machines have those up to AVX-512."),
+    ("Loss of carrier",
+     "a cut link passes nothing, but the machine's interface stays up, as behind a second switch. Software "
+     "that monitors only the link state does not notice."),
+    ("Newer CPU extensions", "the machines have no registers beyond AVX-512."),
     ("Speed",
      "starting a process takes about ten times as long. Resource agents and boots are slower, so failover "
      "figures are pessimistic."),
 )
 NO_LAB_CAN_SHOW = (
-    ("Switches", "those of the lab learn addresses at once; a real one may add time after an address has "
+    ("Switches", "the lab's bridges learn addresses at once; a real one may add time after an address has "
                  "moved."),
 )
-"""As docs/explanation/what-the-lab-shows.md says at length; a test compares the two."""
-_CONTAINER, _OWN_KERNEL = "nspawn", "uml"   # as a lab's drivers are called
+"""The docs on the lab list the same limits."""
+_CONTAINER, _OWN_KERNEL = "nspawn", "uml"   # the names of the lab's drivers
 
 
 @dataclass(frozen=True, slots=True)
 class NotInjected:
-    """A single failure that the timers are made for, and the paths that it would hit."""
+    """A single failure that the timers cover, and the paths that it would affect."""
 
     fault: str
     paths: tuple[str, ...]
@@ -52,7 +52,7 @@ class NotInjected:
 
 @dataclass(frozen=True, slots=True)
 class Elsewhere:
-    """``nodes`` are those that ``what`` was not done to."""
+    """An injection, and the nodes that did not get it."""
 
     what: str
     nodes: tuple[str, ...]
@@ -60,25 +60,29 @@ class Elsewhere:
 
 @dataclass(frozen=True, slots=True)
 class Limit:
-    """What some machines cannot show, ``of`` whom a sentence says, and why not."""
+    """What one kind of machine cannot show."""
 
     of: str
+    """A sentence that names the machines."""
     points: tuple[tuple[str, str], ...] = ()
+    """Each limit and its reason."""
 
 
 @dataclass(frozen=True, slots=True)
 class Untested:
-    """``limits`` are those of the place; ``elsewhere`` is what else could have been hit, for each thing that
-    was done; ``unwatched`` are paths of the very failure that was injected which no client took."""
+    """What a run says nothing about."""
 
     limits: tuple[Limit, ...]
+    """The limits of its environment."""
     not_injected: tuple[NotInjected, ...]
     elsewhere: tuple[Elsewhere, ...]
+    """For each injection, the other nodes."""
     unwatched: tuple[str, ...]
+    """Paths that the injected failure affects and that no client took."""
 
 
 def untested(run: Recorded, chains: Sequence[Chain]) -> Untested:
-    """Of one run; ``chains`` are all that are foreseen for such a cluster."""
+    """``chains`` are all timer chains of such a cluster."""
     injected = run.spec.chain
     watched = {name for path in run.history.paths for name in CHAIN_PATHS.get(path, ())}
     faults = dict.fromkeys(chain.fault for chain in chains if chain.fault != injected)
@@ -93,14 +97,14 @@ def untested(run: Recorded, chains: Sequence[Chain]) -> Untested:
 def limits(machines: Mapping[str, str] | None) -> tuple[Limit, ...]:
     """``machines`` as in ``spec.Spec``."""
     if machines is None:
-        return (Limit("The run does not say what its machines were. Containers of a lab share one computer "
+        return (Limit("The run does not say what its machines were. Lab containers share one host "
                       "and one kernel, and cannot show this:", (*CONTAINERS_CANNOT_SHOW, *NO_LAB_CAN_SHOW)),)
     if not machines:
         return (Limit("The machines were real hosts, not those of a lab."),)
     shared, own = (", ".join(name for name, driver in machines.items() if driver == kind)
                    for kind in (_CONTAINER, _OWN_KERNEL))
-    found = (Limit(f"Containers, which share one computer and one kernel: {shared}.", CONTAINERS_CANNOT_SHOW),
-             Limit(f"With kernels of their own, on one computer: {own}.", OWN_KERNELS_CANNOT_SHOW))
+    found = (Limit(f"Containers, which share one host and one kernel: {shared}.", CONTAINERS_CANNOT_SHOW),
+             Limit(f"With kernels of their own, on one host: {own}.", OWN_KERNELS_CANNOT_SHOW))
     there = [limit for limit, names in zip(found, (shared, own), strict=True) if names]
     return (*there, Limit("All of them, in the lab's network:", NO_LAB_CAN_SHOW))
 

@@ -36,7 +36,7 @@ class Brokers:
 
 
 async def finished(brokers: Brokers, monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """The deletions that were asked for."""
+    """The deletions that were attempted."""
     monkeypatch.setattr(amqp, "connected", brokers.connected)
     monkeypatch.setattr(amqp, "RETRY_S", 0.001)
     monkeypatch.setattr(amqp, "DRAIN_TIMEOUT_S", 0.01)
@@ -45,11 +45,10 @@ async def finished(brokers: Brokers, monkeypatch: pytest.MonkeyPatch) -> list[st
     return brokers.asked
 
 
-async def test_a_deletion_that_is_cut_is_asked_for_again(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_an_interrupted_deletion_is_retried(monkeypatch: pytest.MonkeyPatch) -> None:
     assert await finished(Brokers(losses=2), monkeypatch) == ["run_1"] * 3
 
 
-async def test_where_no_broker_confirms_it_the_client_ends_all_the_same(
-        monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_the_client_ends_without_a_confirmed_deletion(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(amqp, "DELETE_TIMEOUT_S", 0.05)
     assert await finished(Brokers(losses=float("inf")), monkeypatch)

@@ -1,4 +1,4 @@
-"""Two stations on a real bridge, and a client that asks them who they are."""
+"""ARP requests on a real bridge with two responders."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ eth1\t000200C0\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0
 
 def test_the_interface_is_that_of_the_network() -> None:
     assert interface_to(IPv4Address("192.0.2.100"), ROUTES) == "eth1"
-    with pytest.raises(ValueError, match="in no network"):
+    with pytest.raises(ValueError, match="not on a network"):
         interface_to(IPv4Address("198.51.100.1"), ROUTES)   # a gateway's answers are not the holder's
 
 
@@ -66,9 +66,9 @@ def ask(client: str) -> list[str]:
     return found
 
 
-def test_everybody_who_answers_is_heard(stations: tuple[str, str, str]) -> None:
+def test_every_responder_is_recorded(stations: tuple[str, str, str]) -> None:
     client, one, other = stations
-    assert ask(client) == ["fail", "", "nobody answered"]
+    assert ask(client) == ["fail", "", "no reply"]
     ip("-n", one, "address", "add", "192.0.2.100/24", "dev", "eth0")
     assert ask(client) == ["ok", "02:00:00:00:00:01", ""]
     ip("-n", other, "address", "add", "192.0.2.100/24", "dev", "eth0")

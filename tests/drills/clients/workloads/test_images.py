@@ -1,4 +1,4 @@
-"""Against a Glance of a page: makes, takes, gives, lists and removes images; and can be wrong on purpose."""
+"""The upload client against a minimal Glance that can misbehave on purpose."""
 
 from __future__ import annotations
 
@@ -102,8 +102,7 @@ class SlowGlance(Glance):
         return await super().handle_async_request(request)
 
 
-async def test_more_left_over_than_there_is_time_for_holds_no_drill_up(
-        monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_many_leftovers_do_not_delay_the_start(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(images, "TIDY_S", 1.0)
     glance = SlowGlance()
     glance.names = {image: f"{PREFIX} run_0 {image}" for image in "abc"}
@@ -111,7 +110,7 @@ async def test_more_left_over_than_there_is_time_for_holds_no_drill_up(
     assert list(glance.names) == ["b", "c"]
 
 
-async def test_other_bytes_are_told(glance: Glance, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_corrupt_data_is_reported(glance: Glance, monkeypatch: pytest.MonkeyPatch) -> None:
     upload = workload(glance, [])
     await upload.start()
     real = glance._answer
@@ -125,8 +124,9 @@ async def test_other_bytes_are_told(glance: Glance, monkeypatch: pytest.MonkeyPa
 
 
 @pytest.mark.parametrize("status", [204, 404])
-async def test_what_is_not_there_right_after_it_was_stored_is_told(
-        glance: Glance, monkeypatch: pytest.MonkeyPatch, status: int) -> None:
+async def test_an_image_missing_right_after_its_upload_is_reported(glance: Glance,
+                                                                   monkeypatch: pytest.MonkeyPatch,
+                                                                   status: int) -> None:
     upload = workload(glance, [])
     await upload.start()
     real = glance._answer
@@ -142,8 +142,10 @@ async def test_what_is_not_there_right_after_it_was_stored_is_told(
 @pytest.mark.parametrize(("problem", "error"), [
     (httpx.ReadTimeout("silent"), HttpError.NO_ANSWER),
     (httpx.ConnectError("gone"), HttpError.NOT_CONNECTED)])
-async def test_what_was_stored_is_acknowledged_also_where_its_node_dies_before_it_is_read(
-        glance: Glance, monkeypatch: pytest.MonkeyPatch, problem: httpx.HTTPError, error: HttpError) -> None:
+async def test_an_upload_stays_acknowledged_if_its_download_fails(glance: Glance,
+                                                                  monkeypatch: pytest.MonkeyPatch,
+                                                                  problem: httpx.HTTPError,
+                                                                  error: HttpError) -> None:
     upload = workload(glance, [])
     await upload.start()
     real = glance._answer
@@ -159,14 +161,14 @@ async def test_what_was_stored_is_acknowledged_also_where_its_node_dies_before_i
 
 
 @pytest.mark.parametrize("refused", ["POST images", "PUT file"])
-async def test_what_is_refused_is_not_acknowledged(glance: Glance, refused: str) -> None:
+async def test_a_refused_upload_is_not_acknowledged(glance: Glance, refused: str) -> None:
     upload = workload(glance, [])
     await upload.start()
     glance.refuses = {refused}
     assert (await upload.attempt("5-0")).outcome is Outcome.FAIL
 
 
-async def test_what_cannot_be_read_back_is_not_missing(glance: Glance) -> None:
+async def test_an_unreadable_image_is_not_missing(glance: Glance) -> None:
     events: list[Mapping[str, object]] = []
     upload = workload(glance, events)
     await upload.start()

@@ -49,7 +49,7 @@ async def cache() -> AsyncIterator[Cache]:
     server.close()
 
 
-async def test_each_exchange_tells_what_it_replaced(cache: Cache) -> None:
+async def test_each_exchange_returns_the_previous_value(cache: Cache) -> None:
     workload = MemcachedWorkload("127.0.0.1", cache.port, "k", "cache", 0.1)
     answers = [await workload.attempt(value) for value in ("a", "b")]
     cache.items.clear()
@@ -59,7 +59,7 @@ async def test_each_exchange_tells_what_it_replaced(cache: Cache) -> None:
     await workload.finish()
 
 
-async def test_what_is_not_stored_was_refused(cache: Cache) -> None:
+async def test_not_stored_is_a_failure(cache: Cache) -> None:
     cache.stores = False
     workload = MemcachedWorkload("127.0.0.1", cache.port, "k", "cache", 0.1)
     answer = await workload.attempt("a")
@@ -67,7 +67,7 @@ async def test_what_is_not_stored_was_refused(cache: Cache) -> None:
     await workload.finish()
 
 
-async def test_a_cache_that_hangs_leaves_it_open(cache: Cache, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_hung_cache_gives_an_unknown_outcome(cache: Cache, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(memcached, "REPLY_TIMEOUT_S", 0.2)
     workload = MemcachedWorkload("127.0.0.1", cache.port, "k", "cache", 0.1)
     cache.hangs = True
@@ -77,6 +77,6 @@ async def test_a_cache_that_hangs_leaves_it_open(cache: Cache, monkeypatch: pyte
     await workload.finish()
 
 
-async def test_a_cache_that_is_away_was_not_asked() -> None:
+async def test_an_unreachable_cache_is_a_failure() -> None:
     answer = await MemcachedWorkload("127.0.0.1", 1, "k", "cache", 0.1).attempt("a")
     assert (answer.outcome, answer.sent_s) == (Outcome.FAIL, None)

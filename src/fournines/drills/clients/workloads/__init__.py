@@ -1,1 +1,1 @@
-"""What clients do during a drill: one file per client path, all of them through the VIP."""
+"""The clients of a drill, with one file for each client path."""

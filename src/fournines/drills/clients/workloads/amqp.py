@@ -1,8 +1,7 @@
-"""AMQP through the VIP: persistent, mandatory messages to a durable queue, confirmed; a consumer takes them
-all.
+"""Publishes persistent, mandatory messages with confirms to a durable queue, and consumes them.
 
-One connection for publishing and one for consuming, as services have. A publisher whose confirm does not come
-gives its connection up; the next probe opens a new one, and all that wait for it share it.
+Like a service, it has one connection for each direction. The publisher closes its connection after a missing
+confirm. The next probe opens a new one, which all waiting probes share.
 """
 
 from __future__ import annotations
@@ -25,16 +24,16 @@ from fournines.drills.model.settings import AmqpSettings
 
 RETRY_S = 0.2
 DRAIN_TIMEOUT_S = 30.0
-DELETE_TIMEOUT_S = 20.0   # both within what a client has for its end
-QUIET_S = 1.0          # nothing came for so long, and the broker says that nothing is left
+DELETE_TIMEOUT_S = 20.0   # both must fit in the client's time to finish
+QUIET_S = 1.0          # without a delivery, before an empty queue counts as drained
 HANDSHAKE_TIMEOUT_S = 5.0
 _BROKEN = (aiormq.exceptions.AMQPError, OSError, RuntimeError, EOFError)
-"""aiormq says RuntimeError and its own InvalidStateError for a channel that closed a moment ago."""
+"""aiormq raises RuntimeError or its InvalidStateError for a channel that has just closed."""
 
 
 @asynccontextmanager
 async def connected(settings: AmqpSettings) -> AsyncIterator[AbstractConnection]:
-    """A connection that is closed whatever happens, without waiting for a peer that is gone."""
+    """A connection that is always closed afterwards, without waiting for a dead peer."""
     async with asyncio.timeout(HANDSHAKE_TIMEOUT_S):
         connection = await aio_pika.connect(
             host=settings.host, port=settings.port, login=settings.user, password=settings.password,
@@ -53,7 +52,7 @@ async def _close(connection: AbstractConnection) -> None:
 
 
 class _Publisher:
-    """One connection at a time, opened by whoever needs it first."""
+    """One connection at a time, opened by the first probe that needs it."""
 
     def __init__(self, settings: AmqpSettings) -> None:
         self._settings = settings
@@ -82,7 +81,7 @@ class _Publisher:
                 raise
 
     def give_up(self, channel: AbstractChannel) -> None:
-        """Let go of the connection that ``channel`` belongs to, if it is still the current one."""
+        """Close the connection of ``channel``, if it is still the current one."""
         if self._current is not None and self._current[1] is channel:
             self._close_later(self._current[0])
             self._current = None
@@ -100,7 +99,7 @@ class _Publisher:
 
 @dataclass(slots=True)
 class AmqpWorkload:
-    """``emit`` takes the events of the consumer. See ``workload.Workload``."""
+    """``emit`` gets the consumer's events. See ``workload.Workload``."""
 
     settings: AmqpSettings
     emit: Emit
@@ -167,8 +166,10 @@ class AmqpWorkload:
         self.emit({"event": "received", "path": self.path, "value": value, "t_done": self._last_received_s})
 
     async def finish(self) -> None:
-        """Wait until the queue is empty and the consumer has been quiet; then delete it. In any case: of one
-        that is left the next drill would miss the consumer, when the broker gives up whoever was cut off."""
+        """Drain the queue, then delete it in any case.
+
+        If it stayed, the next drill would report a lost consumer once the broker drops the old connection.
+        """
         empty = False
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(DRAIN_TIMEOUT_S):
@@ -183,8 +184,11 @@ class AmqpWorkload:
         await self._delete()
 
     async def _delete(self) -> None:
-        """Until a broker confirms it. One that is lost halfway leaves a quorum queue without replicas, and so
-        a cluster that is not whole; nothing ends that but to delete it again, which takes 5 s."""
+        """Retry until a broker confirms.
+
+        An interrupted deletion leaves a quorum queue without replicas, which makes the cluster unhealthy
+        until it is deleted again. That takes 5 s.
+        """
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(DELETE_TIMEOUT_S):
                 while True:
@@ -195,8 +199,10 @@ class AmqpWorkload:
                     await asyncio.sleep(RETRY_S)
 
     async def _is_drained(self) -> bool:
-        """A consumer whose connection died, and whom the broker takes for connected, may hold messages that
-        do not count as left: they come back once the broker has given it up."""
+        """A dead consumer that the broker still counts may hold unacknowledged messages.
+
+        They are not in the message count, and are requeued when the broker drops that consumer.
+        """
         await asyncio.sleep(RETRY_S)
         try:
             async with connected(self.settings) as connection:

@@ -1,7 +1,7 @@
-"""Who answers for the VIP: an ARP request from the clients' own network, and every station that replies.
+"""Sends ARP requests for the VIP and records every MAC address that replies.
 
-That two nodes hold an address may harm nobody for long; that two *answer* for it does at once. Needs a raw
-socket, and a network that the address is in.
+Two nodes can hold an address for a while without harm, but two that answer ARP disrupt clients at once. This
+needs a raw socket on the VIP's network.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _HEADER = 14
 
 @dataclass(slots=True)
 class ArpWorkload:
-    """See ``workload.Workload``. ``result`` are the stations that replied, joined by commas."""
+    """``result`` is the MAC addresses that replied, joined by commas. See ``workload.Workload``."""
 
     host: str
     path: str
@@ -35,7 +35,7 @@ class ArpWorkload:
     _kept: socket.socket | None = None
 
     async def start(self) -> None:
-        """Nothing that others have to wait for."""
+        """Nothing to prepare."""
 
     async def attempt(self, value: str) -> Reply:
         """See ``workload.Workload``."""
@@ -43,26 +43,26 @@ class ArpWorkload:
         try:
             link = await self._link()
         except (OSError, ValueError) as problem:
-            return Reply(Outcome.UNKNOWN, None, f"cannot ask: {type(problem).__name__}")
+            return Reply(Outcome.UNKNOWN, None, f"cannot send: {type(problem).__name__}")
         wanted = socket.inet_aton(self.host)
         mine = link.getsockname()[4]
         loop = asyncio.get_running_loop()
-        stations: set[str] = set()
+        responders: set[str] = set()
         try:
             link.send(_BROADCAST + mine + struct.pack("!H", ETH_P_ARP) + _ARP.pack(
-                1, 0x0800, 6, 4, REQUEST, mine, b"\0" * 4, b"\0" * 6, wanted))   # a probe, as RFC 5227 has it
+                1, 0x0800, 6, 4, REQUEST, mine, b"\0" * 4, b"\0" * 6, wanted))   # an ARP probe (RFC 5227)
             async with asyncio.timeout(LISTEN_S):
                 while True:
                     frame = await loop.sock_recv(link, 2048)
-                    if station := _station(frame, wanted):
-                        stations.add(station)
+                    if responder := _responder(frame, wanted):
+                        responders.add(responder)
         except TimeoutError:
             pass
         except OSError as problem:
-            return Reply(Outcome.UNKNOWN, sent_s, f"cannot ask: {type(problem).__name__}")
-        if not stations:
-            return Reply(Outcome.FAIL, sent_s, "nobody answered")
-        return Reply(Outcome.OK, sent_s, result=",".join(sorted(stations)))
+            return Reply(Outcome.UNKNOWN, sent_s, f"cannot send: {type(problem).__name__}")
+        if not responders:
+            return Reply(Outcome.FAIL, sent_s, "no reply")
+        return Reply(Outcome.OK, sent_s, result=",".join(sorted(responders)))
 
     async def finish(self) -> None:
         """Close the socket."""
@@ -75,8 +75,8 @@ class ArpWorkload:
         return self._kept
 
 
-def _station(frame: bytes, wanted: bytes) -> str:
-    """The hardware address in a reply about the address that is wanted; empty for every other frame."""
+def _responder(frame: bytes, wanted: bytes) -> str:
+    """The MAC address in an ARP reply for ``wanted``. Empty for any other frame."""
     if len(frame) < _HEADER + _ARP.size:
         return ""
     *_, operation, hardware, protocol, _, _ = _ARP.unpack_from(frame, _HEADER)
@@ -84,7 +84,7 @@ def _station(frame: bytes, wanted: bytes) -> str:
 
 
 def _open(host: str) -> socket.socket:
-    """On the interface whose own network the address is in. Raises ValueError where there is none."""
+    """A socket on the interface that is on the address's network. Raises ValueError if there is none."""
     link = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(ETH_P_ARP))
     try:
         link.bind((interface_to(IPv4Address(host), Path("/proc/net/route").read_text()), ETH_P_ARP))
@@ -96,10 +96,10 @@ def _open(host: str) -> socket.socket:
 
 
 def interface_to(address: IPv4Address, routes: str) -> str:
-    """From the kernel's table of routes: hexadecimal, in the byte order of the machine."""
+    """``routes`` is ``/proc/net/route``, whose addresses are hexadecimal in host byte order."""
     for line in routes.splitlines()[1:]:
         name, destination, gateway, *_, mask, _, _, _ = line.split()
         network, bits = (int.from_bytes(bytes.fromhex(word)[::-1], "big") for word in (destination, mask))
         if int(gateway, 16) == 0 and bits and int(address) & bits == network:
             return name
-    raise ValueError(f"{address} is in no network of this computer")
+    raise ValueError(f"{address} is not on a network of this host")

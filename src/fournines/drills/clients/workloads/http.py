@@ -1,5 +1,4 @@
-"""HTTP through the VIP: a Keystone token, the listings of other services. Connections are kept alive, and
-nothing is asked twice."""
+"""HTTP requests through the VIP, with keep-alive and without retries."""
 
 from __future__ import annotations
 
@@ -17,14 +16,14 @@ HTTP_TIMEOUT = httpx.Timeout(REPLY_TIMEOUT_S, connect=CONNECT_TIMEOUT_S)
 
 
 def client() -> httpx.AsyncClient:
-    """As many connections as there can be probes under way; no proxy of the environment."""
+    """A client without a connection limit. It ignores the environment's proxy settings."""
     return httpx.AsyncClient(timeout=HTTP_TIMEOUT, trust_env=False, follow_redirects=False,
                              limits=httpx.Limits(max_connections=None, max_keepalive_connections=20))
 
 
 async def ask(web: httpx.AsyncClient, method: str, url: str, wanted: int, *, body: object = None,
               headers: Mapping[str, str] | None = None) -> Reply:
-    """One request, judged by its status."""
+    """One request. Its status decides the outcome."""
     sent_s = time.monotonic()
     try:
         answer = await web.request(method, url, json=body, headers=dict(headers or {}))
@@ -35,7 +34,7 @@ async def ask(web: httpx.AsyncClient, method: str, url: str, wanted: int, *, bod
 
 
 def unanswered(problem: httpx.HTTPError, sent_s: float) -> Reply:
-    """What a request came to that got no answer."""
+    """The outcome of a request without a response."""
     match problem:
         case httpx.ConnectError() | httpx.ConnectTimeout() | httpx.PoolTimeout():
             error = HttpError.NOT_CONNECTED
@@ -61,5 +60,5 @@ async def authenticate(web: httpx.AsyncClient, keystone: KeystoneSettings) -> ht
 
 
 def scope(keystone: KeystoneSettings) -> dict[str, object]:
-    """The project, as Keystone wants it."""
+    """The project scope of a Keystone login."""
     return {"project": {"name": keystone.project, "domain": {"name": keystone.domain}}}

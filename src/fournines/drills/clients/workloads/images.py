@@ -1,7 +1,7 @@
-"""Images through the VIP: make one, upload its bytes, download them again and compare.
+"""Creates an image, uploads its data, downloads it and compares.
 
-What was acknowledged is downloaded once more when all is over, by its name: whichever node took it, it has to
-be there, once, and whole.
+At the end, each acknowledged image is downloaded again by name. It must exist exactly once and be intact,
+whichever node stored it.
 """
 
 from __future__ import annotations
@@ -23,21 +23,23 @@ from fournines.drills.model.settings import KeystoneSettings
 
 SIZE = 16 * 1024
 AT_ONCE = 4
-TIDY_S = 5.0   # to find what others left, and again to remove it: a client has 15 s for its start
+TIDY_S = 5.0   # to list leftovers, and again to delete them; the start may take 15 s
 CREATED, STORED, DOWNLOADED = 201, 204, 200
-NOTHING_THERE = (204, 404)   # of what was stored a moment ago: no bytes, or no image
+NOTHING_THERE = (204, 404)   # an image without data, or no image
 PREFIX = "fournines-drill"
 
 
 @dataclass(slots=True)
 class ImageWorkload:
-    """``run`` makes the names unique; ``url`` is Glance's, without the version. ``emit`` takes what the
-    uploads have left. See ``workload.Workload``."""
+    """See ``workload.Workload``."""
 
     url: str
+    """Glance's URL, without the version."""
     keystone: KeystoneSettings
     run: str
+    """Makes the image names unique."""
     emit: Emit
+    """Gets the final state of each upload."""
     path: str
     period_s: float
     op: str = "upload"
@@ -46,8 +48,10 @@ class ImageWorkload:
     _values: list[str] = field(default_factory=list)
 
     async def start(self) -> None:
-        """Log in, and remove what drills that were killed, or very long, have left. That may be more than
-        there is time for: the next drill goes on with it."""
+        """Log in, and delete images left by killed or very long drills.
+
+        The next drill continues if time runs out.
+        """
         self._token = await log_in(self._web, self.keystone)
         left: dict[str, str] = {}
         with contextlib.suppress(TimeoutError):
@@ -59,17 +63,16 @@ class ImageWorkload:
                 await self._remove(left)
 
     async def attempt(self, value: str) -> Reply:
-        """See ``workload.Workload``. What Glance has said to have stored is acknowledged; ``result`` says
-        what came back of it."""
+        """The upload is acknowledged when Glance has stored it. ``result`` describes the download."""
         sent_s = time.monotonic()
         self._values.append(value)
         try:
-            made = await self._ask("POST", "", json={
+            made = await self._request("POST", "", json={
                 "name": self._name(value), "disk_format": "raw", "container_format": "bare"})
             if made.status_code != CREATED:
                 return _refused(made, CREATED, sent_s)
             image = str(made.json()["id"])
-            stored = await self._ask("PUT", f"/{image}/file", content=content_of(self.run, value),
+            stored = await self._request("PUT", f"/{image}/file", content=content_of(self.run, value),
                                      headers={"Content-Type": "application/octet-stream"})
             if stored.status_code != STORED:
                 return _refused(stored, STORED, sent_s)
@@ -78,27 +81,27 @@ class ImageWorkload:
         return await self._read_at_once(image, value, sent_s)
 
     async def _read_at_once(self, image: str, value: str, sent_s: float) -> Reply:
-        """What came back of an upload that was acknowledged, and stays so where nobody answers any more."""
+        """Download an acknowledged upload. It stays acknowledged even if this fails."""
         try:
-            got = await self._ask("GET", f"/{image}/file")
+            got = await self._request("GET", f"/{image}/file")
         except httpx.HTTPError as problem:
             return replace(unanswered(problem, sent_s), outcome=Outcome.OK)
         if got.status_code in NOTHING_THERE:
             return Reply(Outcome.OK, sent_s, f"status {got.status_code}", NOT_AT_ONCE)
         if got.status_code != DOWNLOADED:
-            return Reply(Outcome.OK, sent_s, f"status {got.status_code}")   # it is stored all the same
+            return Reply(Outcome.OK, sent_s, f"status {got.status_code}")   # still acknowledged
         same = got.content == content_of(self.run, value)
         return Reply(Outcome.OK, sent_s, result="same" if same else OTHER_BYTES)
 
     async def finish(self) -> None:
-        """Look what became of each upload, and remove them."""
+        """Record the state of each upload, then delete the images."""
         try:
             found = {image: name async for image, name in self._listed(self._name(""))}
         except (httpx.HTTPError, ValueError, KeyError):
             found = None
         gate = asyncio.Semaphore(AT_ONCE)
 
-        async def look(value: str) -> None:
+        async def check(value: str) -> None:
             async with gate:
                 ids = [] if found is None else [image for image, name in found.items()
                                                 if name == self._name(value)]
@@ -106,7 +109,7 @@ class ImageWorkload:
                 self.emit({"event": "image", "path": self.path, "value": value, "copies": len(ids),
                            "state": state.value})
 
-        await asyncio.gather(*map(look, self._values))
+        await asyncio.gather(*map(check, self._values))
         await self._remove(found or {})
         await self._web.aclose()
 
@@ -114,20 +117,20 @@ class ImageWorkload:
         if not ids:
             return ImageState.MISSING
         try:
-            got = await self._ask("GET", f"/{ids[0]}/file")
+            got = await self._request("GET", f"/{ids[0]}/file")
         except httpx.HTTPError:
             return ImageState.UNREAD
-        if got.status_code == STORED:   # a record without bytes: its upload never ended
+        if got.status_code == STORED:   # an image without data: its upload never finished
             return ImageState.MISSING
         if got.status_code != DOWNLOADED:
             return ImageState.UNREAD
         return ImageState.GOOD if got.content == content_of(self.run, value) else ImageState.CORRUPT
 
     async def _listed(self, prefix: str) -> AsyncIterator[tuple[str, str]]:
-        """Id and name of every image whose name begins so. Raises httpx.HTTPError, KeyError, ValueError."""
+        """The ID and name of every image with that prefix. Raises httpx.HTTPError, KeyError or ValueError."""
         page = "?limit=100&sort=created_at:desc"
         while page:
-            answer = await self._ask("GET", page)
+            answer = await self._request("GET", page)
             answer.raise_for_status()
             data = answer.json()
             for item in data["images"]:
@@ -141,21 +144,21 @@ class ImageWorkload:
         async def remove(image: str) -> None:
             async with gate:
                 with contextlib.suppress(httpx.HTTPError):   # the next drill removes it
-                    await self._ask("DELETE", f"/{image}")
+                    await self._request("DELETE", f"/{image}")
 
         await asyncio.gather(*map(remove, images))
 
     def _name(self, value: str) -> str:
         return f"{PREFIX} {self.run} {value}"
 
-    async def _ask(self, method: str, what: str, *, json: object = None, content: bytes | None = None,
+    async def _request(self, method: str, what: str, *, json: object = None, content: bytes | None = None,
                    headers: dict[str, str] | None = None) -> httpx.Response:
         return await self._web.request(method, f"{self.url}/v2/images{what}", json=json, content=content,
                                        headers={"X-Auth-Token": self._token, **(headers or {})})
 
 
 def content_of(run: str, value: str) -> bytes:
-    """The bytes of an image: its own, and the same for everybody who asks."""
+    """The data of an image, derived from its name."""
     return hashlib.shake_128(f"{run} {value}".encode()).digest(SIZE)
 
 

@@ -1,7 +1,7 @@
-"""A Keystone token through the VIP: POST /v3/auth/tokens.
+"""Requests Keystone tokens through the VIP.
 
-Each probe turns the token of one log-in into a new one: that takes the same way through Keystone, database
-and cache as a log-in does, without the quarter of a second of CPU that hashing a password is meant to cost.
+Each probe exchanges one token for a new one. That uses Keystone, the database and the cache like a password
+login, without the 0.25 s of CPU for the password hash.
 """
 
 from __future__ import annotations

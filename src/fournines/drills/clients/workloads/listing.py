@@ -1,5 +1,5 @@
-"""A listing through the VIP, which asks Keystone and the service's database as well: one image, one volume,
-one network."""
+"""Lists one resource of a service through the VIP, which also exercises Keystone and the service's database.
+"""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ DONE = 200
 
 @dataclass(slots=True)
 class ListingWorkload:
-    """``url`` is that of the listing; ``{project}`` in it stands for the project's ID. See
-    ``workload.Workload``."""
+    """See ``workload.Workload``."""
 
     url: str
+    """The listing's URL. ``{project}`` stands for the project's ID."""
     keystone: KeystoneSettings
     path: str
     period_s: float

@@ -1,7 +1,7 @@
-"""memcached through the VIP: read what a key holds, then set it to a unique value, on one connection.
+"""Reads a memcached key and sets it to a unique value, on one connection through the VIP.
 
-A cache may forget. What it may not is answer with a value that a later one has replaced, as a server does
-that was away and comes back with what it knew.
+A cache may forget a value. It must not return one that was replaced, as a server does that comes back with
+old data.
 """
 
 from __future__ import annotations
@@ -20,24 +20,25 @@ LINE_LIMIT = 4096
 
 @dataclass(slots=True)
 class MemcachedWorkload:
-    """``key`` is the run's own; ``_asking`` because the protocol has no numbers: one at a time. See
-    ``workload.Workload``."""
+    """See ``workload.Workload``."""
 
     host: str
     port: int
     key: str
+    """This run's key."""
     path: str
     period_s: float
     op: str = "exchange"
     _streams: tuple[asyncio.StreamReader, asyncio.StreamWriter] | None = None
-    _asking: asyncio.Lock = field(default_factory=asyncio.Lock)
+    _busy: asyncio.Lock = field(default_factory=asyncio.Lock)
+    """The protocol has no request IDs, so probes take turns."""
 
     async def start(self) -> None:
-        """Nothing to prepare: a cache that is away keeps nobody from working."""
+        """Nothing to prepare. Services work without a cache, so the drill does not wait for it."""
 
     async def attempt(self, value: str) -> Reply:
-        """See ``workload.Workload``. The time in the queue counts, and sends nothing."""
-        async with self._asking:
+        """Waiting for the lock counts as latency, but not as sent."""
+        async with self._busy:
             sent_s: float | None = None
             try:
                 async with asyncio.timeout(CONNECT_TIMEOUT_S):
@@ -71,7 +72,7 @@ class MemcachedWorkload:
         return Reply(Outcome.OK, sent_s, result=before)
 
     async def finish(self) -> None:
-        """Let go of the connection."""
+        """Close the connection."""
         if self._streams is not None:
             writer, self._streams = self._streams[1], None
             writer.close()

@@ -1,7 +1,7 @@
-"""The paths that clients take, each with the workload on it.
+"""Builds the workload of each client path.
 
-Their libraries take longer to load than everything else of a drill: only what is asked for is loaded, and
-only by the process of the clients.
+The client libraries are slow to import, so only the client process imports them, and only those that it
+needs.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""SQL through the VIP: one transaction and its COMMIT, on a standing connection or on a new one.
+"""One SQL transaction per probe through the VIP, on a pooled connection or on a new one.
 
-Standing connections are kept as an application's pool keeps them: a probe takes one that is idle, opens
-another where none is, and gives it back unless it broke. PyMySQL blocks, so each probe has a thread.
+As in an application's pool, a probe takes an idle connection or opens one, and returns it unless it broke.
+PyMySQL blocks, so each probe has a thread.
 """
 
 from __future__ import annotations
@@ -22,12 +22,15 @@ from fournines.drills.clients.workloads.workload import CONNECT_TIMEOUT_S, REPLY
 from fournines.drills.model.operation import Outcome
 from fournines.drills.model.settings import SqlSettings
 
-THREADS = 96   # period 0.1 s and probes of at most 7 s: none waits for a thread
+THREADS = 96   # enough for a period of 0.1 s and probes of at most 7 s
 
 
 def connect(settings: SqlSettings) -> Connection[pymysql.cursors.Cursor]:
-    """In clear, as the services do. Only to be ready for TLS, PyMySQL would read all of the computer's
-    authorities for every connection: 40 ms of a processor that the cluster may be using to recover."""
+    """Without TLS, like the services.
+
+    Otherwise PyMySQL loads the host's CA certificates for every connection, which takes 40 ms of CPU that the
+    cluster may need to recover.
+    """
     return pymysql.connect(
         host=settings.host, port=settings.port, user=settings.user, password=settings.password,
         database=settings.database, connect_timeout=max(1, round(CONNECT_TIMEOUT_S)),
@@ -54,8 +57,7 @@ class Pool:
             self._idle.append(connection)
 
     def close(self) -> tuple[int, int, int]:
-        """Try every idle connection once, then drop it: how many work, how many say that they are broken, and
-        how many say nothing until the time-out, as whoever takes one next would find out. Blocks."""
+        """Ping and close every idle connection. Returns how many work, are closed, and time out. Blocks."""
         with self._lock:
             idle, self._idle = self._idle, []
         with ThreadPoolExecutor(max(1, len(idle))) as at_once:
@@ -64,7 +66,7 @@ class Pool:
 
 
 def _works(connection: Connection[pymysql.cursors.Cursor]) -> bool | None:
-    """None where nothing says."""
+    """None if the ping times out."""
     began_s = time.monotonic()
     try:
         connection.ping(reconnect=False)
@@ -76,18 +78,20 @@ def _works(connection: Connection[pymysql.cursors.Cursor]) -> bool | None:
 
 
 def _drop(connection: Connection[pymysql.cursors.Cursor]) -> None:
-    """Without a farewell, which could hang on a broken connection."""
+    """Close without sending QUIT, which could hang on a broken connection."""
     with contextlib.suppress(pymysql.err.Error, OSError):
         connection._force_close()   # type: ignore[attr-defined]
 
 
 @dataclass(slots=True)
 class SqlWorkload:
-    """``standing`` keeps its connections. ``emit`` takes what became of them in the end."""
+    """See ``workload.Workload``."""
 
     settings: SqlSettings
     emit: Emit
+    """Gets the final state of the pool."""
     standing: bool
+    """Whether connections are pooled."""
     path: str
     period_s: float
     transaction: Transaction = field(default_factory=Insert)
@@ -99,7 +103,7 @@ class SqlWorkload:
         return self.transaction.op
 
     async def start(self) -> None:
-        """Make the run's tables, and open the first connection."""
+        """Create the run's tables, and open the first connection."""
         self._pool = Pool(self.settings) if self.standing else None
         self._threads = self._threads or ThreadPoolExecutor(THREADS, self.path)
         await asyncio.get_running_loop().run_in_executor(self._threads, self._make_tables)
@@ -149,6 +153,6 @@ class SqlWorkload:
 
 
 def _code(problem: Exception) -> str:
-    """MariaDB's or the client's number of the error; the texts differ from one to the next."""
+    """The error number of MariaDB or the client. The texts vary."""
     number = problem.args[0] if problem.args and isinstance(problem.args[0], int) else 0
     return str(number) if number else type(problem).__name__

@@ -1,4 +1,4 @@
-"""A TCP connection to the VIP, opened and closed: the way there, and nothing behind it."""
+"""Opens and closes a TCP connection to the VIP. This tests the route, and no backend."""
 
 from __future__ import annotations
 
@@ -41,4 +41,4 @@ class TcpWorkload:
         return Reply(Outcome.OK, sent_s)
 
     async def finish(self) -> None:
-        """Nothing is kept."""
+        """Nothing to release."""

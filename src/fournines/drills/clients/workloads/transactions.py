@@ -1,7 +1,7 @@
-"""What a SQL probe does between BEGIN and COMMIT. Each has tables of its own in the drills' database.
+"""The transactions of the SQL probes. Each has its own tables in the drills' database.
 
-The exchange and the transfer lock what they read (``FOR UPDATE``): MariaDB's REPEATABLE READ loses updates
-without, on one healthy node already, and that is no fault of any failover.
+The exchange and the transfer read with ``FOR UPDATE``. Without it, MariaDB's REPEATABLE READ loses updates
+even on one healthy node.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ _ENGINE = "ENGINE=InnoDB"
 
 
 class Transaction(Protocol):
-    """``op`` is what the history calls it; ``tables`` are those it makes, as endings of the run's table."""
+    """``op`` is its name in the history. ``tables`` are the suffixes of its tables."""
 
     @property
     def op(self) -> str: ...
@@ -25,16 +25,16 @@ class Transaction(Protocol):
     def tables(self) -> tuple[str, ...]: ...
 
     def create(self, cursor: Cursor, table: str) -> None:
-        """Make the tables, if they are not there."""
+        """Create the tables unless they exist."""
         ...
 
     def work(self, cursor: Cursor, table: str, value: str) -> str:
-        """Everything before COMMIT; what the probe's ``result`` is if that is acknowledged."""
+        """Run everything before COMMIT. Returns the probe's ``result``."""
         ...
 
 
 class Insert:
-    """One unique value; gives back which node's database took it."""
+    """Inserts a unique value, and returns the host name of the server."""
 
     op = "insert"
     tables = ("",)
@@ -49,7 +49,7 @@ class Insert:
 
 
 class Exchange:
-    """Put a unique value into a register, and give back the one that it replaces."""
+    """Stores a unique value in a register, and returns the previous one."""
 
     op = "exchange"
     tables = ("_register",)
@@ -67,7 +67,7 @@ class Exchange:
 
 
 class Transfer:
-    """Move money between two accounts, and write that into a ledger, all of it or nothing."""
+    """Moves an amount between two accounts and records it in a ledger, atomically."""
 
     op = "transfer"
     tables = ("_ledger", "_accounts")
@@ -93,7 +93,7 @@ class Transfer:
 
 
 def transfer_of(value: str) -> tuple[int, int, int]:
-    """Giver, taker and amount of the transfer of that name (``3-17``): the same for everybody who asks."""
+    """The source account, destination account and amount, derived from a value such as ``3-17``."""
     number = int(value.rpartition("-")[2])
     giver = number % ACCOUNTS
     taker = (giver + 1 + number // ACCOUNTS % (ACCOUNTS - 1)) % ACCOUNTS

@@ -1,4 +1,4 @@
-"""Workload: what a client does again and again on one path, as one probe at a time is asked of it."""
+"""The interface of a client path."""
 
 from __future__ import annotations
 
@@ -10,23 +10,25 @@ from fournines.drills.model.operation import Outcome
 
 CONNECT_TIMEOUT_S = 2.0
 REPLY_TIMEOUT_S = 5.0
-"""What a sane client waits: a connection is there at once or not at all; an answer may take a moment."""
+"""A typical client's timeouts."""
 Emit = Callable[[Mapping[str, object]], None]
 
 
 @dataclass(frozen=True, slots=True)
 class Reply:
-    """What came of one probe. ``sent_s`` is None where nothing was sent. ``error`` is a class of errors,
-    ``result`` what an acknowledged one gave back, where its checker asks for that."""
+    """The result of one probe."""
 
     outcome: Outcome
     sent_s: float | None = None
+    """None if nothing was sent."""
     error: str = ""
+    """The class of the error."""
     result: str = ""
+    """What an acknowledged request returned, if a checker needs it."""
 
 
 class Workload(Protocol):
-    """One path. Probes run side by side: one that hangs must not keep the next from being sent."""
+    """One client path. Probes run concurrently, and one that hangs must not delay the next."""
 
     @property
     def path(self) -> str: ...
@@ -38,13 +40,13 @@ class Workload(Protocol):
     def period_s(self) -> float: ...
 
     async def start(self) -> None:
-        """Prepare what the probes need. Any exception means that it is not serving yet."""
+        """Prepare the probes. Any exception means that the path is not served yet."""
         ...
 
     async def attempt(self, value: str) -> Reply:
-        """One probe. Never raises but when cancelled; ends by itself within its timeouts."""
+        """One probe. It ends within its timeouts, and raises only if it is cancelled."""
         ...
 
     async def finish(self) -> None:
-        """After the last probe: take in what is still under way, then let go of everything."""
+        """After the last probe: collect what is still pending, and release everything."""
         ...
