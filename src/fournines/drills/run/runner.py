@@ -105,19 +105,15 @@ class _Run:
 
     async def run(self, whole: Health | None) -> Result:
         with watching_processors(is_lab=bool(self._place.made_of)) as processors:
-            try:
-                if whole is None:
+            if whole is None:
+                with self._unknown_if_starved(processors):
                     await self._await_health()
-                else:
-                    self._folder.write_health(BEFORE, whole)
-                if self._place.tenant is not None:
-                    self._settings = replace(self._settings, tenant=await self._place.tenant(self._tell))
+            else:
+                self._folder.write_health(BEFORE, whole)
+            if self._place.tenant is not None:
+                self._settings = replace(self._settings, tenant=await self._place.tenant(self._tell))
+            with self._unknown_if_starved(processors):
                 began_s = await self._experiment(processors)
-            except (DrillError, Refused) as problem:
-                if self._starved(processors):
-                    raise HostSaturated(f"the drill could not start while {OVERLOADED}: {problem.message}",
-                                        hint=REMEDY) from None
-                raise
         result = judged(self._folder.path)
         self._folder.write(VERDICT, result.as_data())
         if result.verdict.truth is not True:
@@ -125,11 +121,18 @@ class _Run:
             await keep_journals(self._place.nodes, self._folder, time.monotonic() - began_s)
         return result
 
-    def _starved(self, processors: Sequence[Reading]) -> bool:
-        """Whether a saturated host can explain why no fault was injected. Not if an invariant is violated."""
-        if self._striker.deeds or self._violated or not processors:
-            return False
-        return is_saturated(processors, Window(processors[0].at_s, processors[-1].at_s))
+    @contextmanager
+    def _unknown_if_starved(self, processors: Sequence[Reading]) -> Iterator[None]:
+        """An error before the fault is ``HostSaturated`` on a saturated host, unless an invariant failed."""
+        began_s = time.monotonic()
+        try:
+            yield
+        except (DrillError, Refused) as problem:
+            if (self._striker.deeds or self._violated
+                    or not is_saturated(processors, Window(began_s, time.monotonic()))):
+                raise
+            raise HostSaturated(f"the drill could not start while {OVERLOADED}: {problem.message}",
+                                hint=REMEDY) from None
 
     async def _await_health(self) -> None:
         def keep(health: Health) -> None:
