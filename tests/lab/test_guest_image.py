@@ -139,7 +139,7 @@ def test_the_guest_configures_itself_takes_devices_and_survives_a_power_cycle(gu
         assert f"{METADATA} via {METADATA_PORT} " in routes
         assert guest.ssh(f"ping -c1 -w30 {ROUTER} >/dev/null; "
                          f"curl -s http://{METADATA}/2009-04-04/meta-data/instance-id") == "i-1"
-        eventually(lambda: guest.ssh("sudo blkid -L config-2 -o device || true") == "/dev/sr0", "the CD-ROM")
+        eventually(lambda: guest.ssh("blkid -L config-2 -o device || true") == "/dev/sr0", "the CD-ROM")
         assert "iso9660" in guest.ssh("cat /proc/filesystems")
 
         run(["truncate", "--size=16M", str(guest.folder / "volume")])
