@@ -1,1 +1,1 @@
-"""What node scripts of several layers import; shipped_library.py says where it goes."""
+"""Modules that the node scripts of several layers import. ``shipped_library.py`` installs them."""

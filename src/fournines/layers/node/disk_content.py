@@ -1,7 +1,7 @@
-"""What is on a block device, found out without a write, and a file system where nothing is: for the node
-scripts of the layers that make volumes.
+"""Inspect a block device without writing to it, and create a file system on a blank one.
 
-Shipped, see ``shipped_library.py``; standard library only.
+Used by the node scripts of the layers that create volumes, and installed by ``shipped_library.py``. Standard
+library only.
 """
 
 from __future__ import annotations
@@ -16,13 +16,13 @@ from collections.abc import Iterator
 
 TOOL_TIMEOUT_S, MKFS_TIMEOUT_S = 60.0, 900.0
 BLOCK = 4096
-PIECE = 1 << 20         # what a whole disk is read by
-EDGE = 1 << 20          # read whole at both ends, where file systems, LVM, RAID and DRBD have their labels
-SAMPLES = 256           # blocks in between
+PIECE = 1 << 20         # the read size for a full scan
+EDGE = 1 << 20          # read in full at both ends, where file systems, LVM, RAID and DRBD keep labels
+SAMPLES = 256           # blocks sampled in between
 
 
 class Refused(Exception):
-    """What was asked for would not be safe, or has no sense here."""
+    """The requested operation is unsafe or does not apply."""
 
 
 def tool(*argv: str, check: bool = True, timeout_s: float = TOOL_TIMEOUT_S) -> str:
@@ -38,7 +38,7 @@ def tool(*argv: str, check: bool = True, timeout_s: float = TOOL_TIMEOUT_S) -> s
 
 
 def offsets(size: int) -> Iterator[int]:
-    """Of the blocks that are looked at: all at both ends, and some everywhere between."""
+    """The offsets of the sampled blocks: all blocks near both ends, and evenly spaced ones between."""
     blocks, edge = size // BLOCK, EDGE // BLOCK
     if blocks <= 2 * edge + SAMPLES:
         yield from (number * BLOCK for number in range(blocks))
@@ -50,7 +50,7 @@ def offsets(size: int) -> Iterator[int]:
 
 
 class Disk:
-    """A block device, read past the page cache: what DRBD writes below is not seen through it."""
+    """A block device opened with O_DIRECT. The page cache would hide what DRBD writes underneath it."""
 
     def __init__(self, path: str) -> None:
         self._path = path
@@ -65,7 +65,7 @@ class Disk:
         os.close(self._descriptor)
 
     def block(self, offset: int, size: int = BLOCK) -> bytes:
-        """Those bytes; fewer at the end of the disk. ``size`` is ``PIECE`` at most."""
+        """Read ``size`` bytes, or fewer at the end of the disk. ``size`` is at most ``PIECE``."""
         count = os.preadv(self._descriptor, [memoryview(self._buffer)[:size]], offset)
         return self._buffer[:count]
 
@@ -76,7 +76,7 @@ class Disk:
         return next((offset for offset in sampled if self.block(offset) != blank), None)
 
     def is_zero(self, within_s: float) -> bool:
-        """Whether every byte of it is zero; False also where it could not be read in that time."""
+        """Whether every byte is zero. Also False if the scan takes longer than ``within_s``."""
         blank, deadline = bytes(PIECE), time.monotonic() + within_s
         for offset in range(0, self.size, PIECE):
             piece = self.block(offset, PIECE)
@@ -86,13 +86,13 @@ class Disk:
 
 
 def signatures(path: str) -> list[str]:
-    """What wipefs finds on it, such as ``ext4`` or ``LVM2_member``; it writes nothing with -n."""
+    """The signatures that wipefs finds, such as ``ext4`` or ``LVM2_member``."""
     found = json.loads(tool("wipefs", "--no-act", "--json", path) or "{}").get("signatures", [])
     return [str(each.get("type")) for each in found]
 
 
 def holds(path: str) -> str:
-    """``blank``; ``DRBD metadata``; or what else is there."""
+    """``blank``, ``DRBD metadata``, or a description of other content."""
     if not stat.S_ISBLK(os.stat(path).st_mode):
         return f"{path} is no block device"
     found = signatures(path)
@@ -106,7 +106,7 @@ def holds(path: str) -> str:
 
 
 def file_system(path: str) -> str:
-    """``xfs``; empty where the first block is blank; else ``unknown``."""
+    """``xfs``, an empty string if the first block is blank, or ``unknown``."""
     with Disk(path) as disk:
         block = disk.block(0)
     if block.startswith(b"XFSB"):
@@ -122,7 +122,8 @@ def xfs_bytes(path: str) -> int:
 
 
 def in_use(path: str) -> str:
-    """Who has it; empty for nobody: opened exclusively it is refused while mounted or part of another."""
+    """The error of an exclusive open, or an empty string. It fails while the device is mounted or is part of
+    another device."""
     try:
         os.close(os.open(path, os.O_RDONLY | os.O_EXCL))
     except OSError as error:
@@ -131,7 +132,7 @@ def in_use(path: str) -> str:
 
 
 def make_file_system(path: str, kind: str, *options: str) -> None:
-    """On a device that is proven to be blank at this moment."""
+    """Create a file system, after checking once more that the device is blank."""
     found = holds(path)
     if found != "blank":
         raise Refused(f"{path} holds {found}: no file system was made")

@@ -1,6 +1,6 @@
-%% What broker_guard.py asks its broker; prints its Answer as one JSON object. Evaluated by erl_call(1).
-%% Of a broker that boots, RabbitMQ may be asked nothing but the boot state, see status.erl; what its processes
-%% wait for, and whom it reaches, the virtual machine tells.
+%% The query of broker_guard.py, evaluated by erl_call(1). It prints the fields of Answer as one JSON object.
+%% A booting RabbitMQ may only be queried for its boot state (see status.erl), so stack traces and connections
+%% come from the VM.
 Names = fun(Nodes) -> lists:join(", ", [io_lib:format("\"~s\"", [Node]) || Node <- Nodes]) end,
 case rabbit_boot_state:get() of
     ready ->

@@ -1,36 +1,35 @@
 #!/usr/bin/python3
-"""Restarts this node's broker when it serves alone, waits though it could go on, never ends its start, or
-alone is short of memory; stops it while its disk alone is full.
+"""Watchdog that restarts or stops this node's broker in states that RabbitMQ does not leave by itself.
 
     broker_guard.py ADDRESS:PORT POLL_S BROKER MEMBER...
 
-A node that is silent for longer than net_ticktime (frozen, starved) is given up by the others. When it wakes,
-RabbitMQ sees its peers before it has counted itself as a minority: it does not pause, and serves alone with
-its half of a partitioned Mnesia until somebody restarts it. Under ``pause_minority`` a broker that is ready
-without a majority is wrong, so it is restarted, and joins the others; but not where it reaches others and
-none of those serves, for then it is the last that does.
+Serving in a minority. The other brokers declare a frozen or starved node down after net_ticktime. When it
+wakes, RabbitMQ sees its peers before it has counted itself as a minority, so it does not pause and keeps
+serving its side of a partitioned Mnesia. A restart makes it rejoin. It is not restarted if it reaches other
+brokers and none of them serves, because it is then the last one serving.
 
-Two that do not hear each other while others hear both pause both, until the *entire* cluster is together: of
-three, the third is left without a majority for as long as the cut lasts. The senior of the two, by the order
-of the MEMBERs, is restarted, and goes on with the third; the junior waits.
+Partial partition. Two brokers that cannot reach each other, while a third reaches both, both pause until the
+entire cluster is connected. That leaves the third without a majority. The one that comes first among the
+MEMBERs has priority: it is restarted and joins the third. The other stays paused.
 
-A broker that comes back from its pause agrees with the others on the names and locks that Erlang keeps
-(``global``), which after a partition may wait for ever: RabbitMQ tries to end that with messages that Erlang
-25.1 and newer do not understand (rabbitmq-server pull request 5438, in 3.11). Such a broker serves nobody,
-and is killed. So is one that waits for Mnesia's tables while a majority serves, which has them. And one whose
-start after a pause has failed: its virtual machine stays, so systemd takes it for running.
+Stuck boot. After a pause, a broker synchronizes Erlang's ``global`` names and locks, which can hang forever.
+RabbitMQ's workaround sends messages that Erlang 25.1 and later do not understand (rabbitmq-server pull
+request 5438, fixed in 3.11). Such a broker is killed. So is a broker that waits for Mnesia tables while a
+majority serves, and one whose start after a pause has failed: its VM keeps running, so systemd does not
+notice.
 
-Where packets are lost, two may part for a moment while both reach the third, and none of them pauses. Their
-databases stay apart, what one of them declares the other never learns, and nobody ends it. Or they are
-together again, and one notes a partition that is over: ``rabbitmqctl cluster_status`` shows it until a broker
-goes. Once all serve, those that were apart for some time are restarted, one after the other. One that serves
-alone does not count: it is about to go, and the others, which are apart from it only, have to stay.
+Unhealed partition. Under packet loss, two brokers can disconnect briefly while both reach the third, and none
+pauses. Their databases stay split, so each misses what the other declares. Or they reconnect, and
+``rabbitmqctl cluster_status`` shows a stale partition until a broker stops. Once all brokers serve, those
+that stayed partitioned are restarted one at a time. A partition from a broker that serves in a minority does
+not count: that broker is about to be restarted, and the others must stay up.
 
-One broker whose disk is short holds back the publishers of all. Where all serve and the others have plenty of
-room it is stopped, which ends its alarm, and started when its disk has room again. Where theirs are filling
-too, messages are the cause, and holding publishers back is the cure. The same with memory, which a restart
-frees; but not while it has messages of which no other has a copy, nor where its start has not helped.
-Shipped as /usr/lib/fournines/broker_guard.py, with its question beside it; standard library only.
+Resource alarms. A disk alarm on one broker blocks publishers on all. If all serve and the others have plenty
+of space, the broker is stopped, which clears the alarm, and is started when it has space again. If their
+disks are filling too, messages are the cause and blocking publishers is correct. A memory alarm is handled by
+a restart, unless the broker holds unreplicated messages or the last restart did not help.
+
+Installed as /usr/lib/fournines/broker_guard.py, beside broker_guard.erl. Standard library only.
 """
 
 from __future__ import annotations
@@ -46,18 +45,18 @@ from pathlib import Path
 
 UNIT = "rabbitmq-server.service"
 KILL = ("kill", "--signal=KILL", "--kill-who=all")
-STRIKES = 2   # once may be the moment before a minority pauses itself, or others are together again
-SOONER = 1 / 3   # of a poll, while every publisher waits: two whole ones are longer than the promise
-HUNG_S = 30   # RabbitMQ itself does something after 20 s; a question of this kind is answered in moments
-APART_S = 10  # RabbitMQ may pause or restart one by itself, and forget what it noted
-AWAY_S = 180  # a senior that is restarted is reached by nobody meanwhile, and a start may take minutes
+STRIKES = 2   # a single poll may come just before a minority pauses or the others reconnect
+SOONER = 1 / 3   # of the interval, while publishers are blocked: two full polls exceed the recovery target
+HUNG_S = 30   # RabbitMQ's own workaround starts after 20 s; normally the wait is brief
+APART_S = 10  # RabbitMQ may pause or restart a broker by itself, which clears the partition
+AWAY_S = 180  # a higher-priority broker is unreachable while it restarts, which can take minutes
 ASK_TIMEOUT_S, RESTART_TIMEOUT_S = 6, 700
 DATA = Path("/var/lib/rabbitmq/mnesia")
-SHORT = Path("/run/fournines-broker-short-of-disk")   # while it is stopped for that: the bytes that it needs
-ROOM = 1.1   # of its reserve: a start writes, too
+SHORT = Path("/run/fournines-broker-short-of-disk")   # exists while stopped; holds the bytes needed
+ROOM = 1.1   # times the disk reserve, because a start also writes
 QUESTION = Path(__file__).with_suffix(".erl").read_text(encoding="utf-8")
-# A broker that is told to stop goes on serving for seconds. So it is marked first, and then the others are
-# asked: of two that do so at once, at least one sees the other's mark. That ends with the virtual machine.
+# A stopping broker keeps serving for seconds. So a broker marks itself first and then queries the others: if
+# two do so at once, at least one sees the other's mark. The mark disappears with the VM.
 TURN = """
 persistent_term:put(fournines_leaving, true),
 Stays = fun(Node) -> rpc:call(Node, persistent_term, get, [fournines_leaving, false], 1000) =:= false
@@ -66,51 +65,57 @@ Turn = lists:all(Stays, rabbit_nodes:all() -- [node()]),
 persistent_term:put(fournines_leaving, Turn),
 io:format("~s", [Turn]).
 """
-WAS_APART = "was apart from the others, and all serve"
+WAS_APART = "was partitioned from the others, and all serve"
 
 
 @dataclass(frozen=True)
 class Answer:
-    """What a broker says of itself, and whose virtual machines it has ``reached``. One that serves: how many
-    it sees ``running``, of how many ``members``, how many of those that it reached are ``serving``, how many
-    of these are ``astray``: not known to see a majority; who of them all is ``apart``: does not see one that
-    serves, or notes a partition; it ``lacks`` a reserve of so many bytes on its disk, or is ``swollen`` with
-    anything but messages of its own, while nothing else is short anywhere. One that does not: whether it
-    waits for an agreement about names, is ``loading`` tables, has ``paused`` itself or ``failed`` to start,
-    how many are ``serving``, and who is ``beyond``: reached by those that it reached.
-    """
+    """The output of broker_guard.erl."""
 
     running: int | None = None
+    """How many members it sees running. None if it is not serving."""
     members: int = 0
+    """The size of the cluster."""
     serving: int = 0
+    """How many of the brokers that it reaches are serving."""
     astray: int = 0
+    """How many of those are not known to see a majority."""
     apart: Collection[str] = ()
+    """The serving brokers that do not see another serving broker, or that record a partition."""
     lacks: int = 0
+    """Its disk reserve in bytes, if it has the only disk alarm and the others have headroom. Otherwise 0."""
     swollen: bool = False
+    """It has the only memory alarm, the others have headroom, and it holds no unreplicated messages."""
     agreeing: bool = False
+    """It is waiting to synchronize Erlang's global names."""
     loading: bool = False
+    """It is waiting for Mnesia tables."""
     paused: bool = False
+    """It has paused itself."""
     failed: bool = False
+    """Its start has failed."""
     reached: Collection[str] = ()
+    """The Erlang nodes that it is connected to."""
     beyond: Collection[str] = ()
+    """The Erlang nodes that those are connected to. Only reported while it is not serving."""
 
     @property
     def alone(self) -> bool:
-        """It serves without a majority, and is not the last that does."""
+        """It serves without a majority, and is not the last broker serving."""
         return (self.running is not None and 2 * self.running <= self.members
                 and (self.serving > 0 or not self.reached))
 
     @property
     def in_the_way(self) -> bool:
-        """It alone holds publishers back, and the others are a majority that sees itself without it."""
+        """Only this broker blocks publishers, and the others are a connected majority without it."""
         return ((self.lacks > 0 or self.swollen) and self.serving + 1 == self.members == self.running
                 and not self.apart and 2 * self.serving > self.members)
 
 
 def evaluate(address: str, expressions: str) -> str:
-    """What the broker prints of them; empty where it does not answer.
+    """Evaluate Erlang expressions in the broker and return the output, or nothing if it does not respond.
 
-    The name given to erl_call is always the same: each new one would stay in the broker's table of atoms.
+    erl_call always uses the same node name, because each new name would stay in the broker's atom table.
     """
     argv = ["erl_call", "-address", address, "-h", "fournines_guard", "-timeout", "5",
             "-fetch_stdout", "-no_result_term", "-e"]
@@ -123,7 +128,7 @@ def evaluate(address: str, expressions: str) -> str:
 
 
 def ask(address: str) -> Answer:
-    """What it says; nothing where it does not answer."""
+    """Query the broker's state. The result has only defaults if it does not respond."""
     try:
         return Answer(**json.loads(evaluate(address, QUESTION)))
     except (ValueError, TypeError):
@@ -131,13 +136,14 @@ def ask(address: str) -> Answer:
 
 
 def take_turn(address: str) -> bool:
-    """Whether all others serve and stay; then none of them has its turn until this one is back."""
+    """Claim the right to restart. It succeeds if all other brokers serve and none is restarting, and blocks
+    their claims until this broker is back."""
     return evaluate(address, TURN).strip() == "true"
 
 
 @dataclass
 class Watch:
-    """What was seen of ``broker`` so far; ``brokers`` are all members, the seniors first."""
+    """The history of polls of ``broker``. ``brokers`` are all members, highest priority first."""
 
     broker: str
     brokers: Sequence[str]
@@ -154,7 +160,7 @@ class Watch:
         return self.brokers[:self.brokers.index(self.broker)]
 
     def wrong(self, answer: Answer, now_s: float) -> str:
-        """Why it has to be restarted; empty where it has not. Seen once is not enough for any reason."""
+        """The reason for a restart, or an empty string. No reason applies after a single poll."""
         heard = {self.broker, *answer.reached} & {*self.brokers}
         enough = answer.paused and 2 * len(heard) > len(self.brokers)
         unheard = [each for each in self._seniors if each not in heard]
@@ -175,7 +181,7 @@ class Watch:
         if self.strikes >= STRIKES and answer.failed:
             return "has failed to start again, and systemd does not know"
         if self.strikes >= STRIKES:
-            return f"waits, though it reaches {', '.join(sorted(answer.reached))} and is senior to the rest"
+            return f"waits, though it reaches {', '.join(sorted(answer.reached))} and outranks the rest"
         if self.heir_since_s is not None and now_s - self.heir_since_s >= AWAY_S:
             away_s = now_s - self.heir_since_s
             return f"waits, though nobody has reached {', '.join(unheard)} for {away_s:.0f} s"
@@ -184,8 +190,8 @@ class Watch:
         return self._hung(answer, now_s)
 
     def _hung(self, answer: Answer, now_s: float) -> str:
-        """What its start waits for in vain. Tables that are only large cost one restart: the guard waits for
-        the end of that."""
+        """What the boot is stuck on, or an empty string. Tables that are merely large cost only one restart,
+        because the watchdog waits for that restart to finish."""
         self.agreeing_since_s = _since(self.agreeing_since_s, answer.agreeing, now_s)
         to_be_had = answer.loading and 2 * answer.serving > len(self.brokers)
         self.loading_since_s = _since(self.loading_since_s, to_be_had, now_s)
@@ -198,34 +204,38 @@ class Watch:
 
 
 def _since(before_s: float | None, true: bool, now_s: float) -> float | None:
-    """Since when it is so; None where it is not."""
+    """When the condition became true, or None if it is false."""
     if not true:
         return None
     return now_s if before_s is None else before_s
 
 
 def restart(*, in_good_order: bool) -> None:
-    """Good order is for a member of the majority. One that is hung would be asked for it in vain, for a
-    minute and a half; one that serves alone would go on taking clients meanwhile (20 s were seen)."""
+    """Restart the broker, gracefully only if it belongs to the majority.
+
+    A hung broker would ignore a graceful stop for 90 s. A broker in a minority would keep accepting clients
+    meanwhile (20 s were observed).
+    """
     if not in_good_order:
         systemctl(*KILL)
     systemctl("restart")
 
 
 def stop() -> None:
-    """At once: in good order it would write to its full disk, and hold publishers back for as long as that
-    takes (15 s were seen). systemd is told first, or it would start it again."""
+    """Kill the broker and keep it stopped. A graceful stop would write to the full disk and block publishers
+    meanwhile (15 s were observed). systemd is told first, or it would restart the broker."""
     systemctl("stop", "--no-block")
     systemctl(*KILL)
 
 
 def systemctl(*words: str) -> None:
-    """Of the broker's unit; what comes of it the next look shows."""
+    """Run systemctl on the broker's unit. The next poll shows the result."""
     subprocess.run(["systemctl", *words, UNIT], check=False, timeout=RESTART_TIMEOUT_S)
 
 
 def has_room_again(short: Path, data: Path) -> bool:
-    """False too where it was not stopped for its disk. That is in a file, which outlasts this process."""
+    """Whether the broker was stopped for a disk alarm and now has enough space. The file ``short`` records
+    the stop, so that it outlasts this process."""
     try:
         return shutil.disk_usage(data).free >= ROOM * int(short.read_text(encoding="ascii"))
     except (OSError, ValueError):
@@ -233,7 +243,7 @@ def has_room_again(short: Path, data: Path) -> bool:
 
 
 def main(arguments: list[str]) -> int:
-    """Watches until it is ended."""
+    """Poll until terminated."""
     address, poll_s, broker, *brokers = arguments
     watch = Watch(broker, brokers)
     while True:

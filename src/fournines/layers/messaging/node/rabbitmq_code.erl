@@ -1,6 +1,7 @@
-%% RabbitMQ's own code, loaded at once before it starts; evaluated by Erlang as it boots. RabbitMQ would load each of
-%% its 950 modules when it first asks for it, and for each Erlang stands still and copies its tables: half of the time
-%% of a start (measured with RabbitMQ 3.10 and Erlang 25). What is not found here is loaded when it is asked for.
+%% Load all of RabbitMQ's modules in one step. Erlang evaluates this at boot, before RabbitMQ starts.
+%% Otherwise each of 950 modules is loaded on first use, and Erlang pauses to copy its code tables each time.
+%% That is half of the start time (measured with RabbitMQ 3.10 and Erlang 25). Modules not found here are
+%% still loaded on demand.
 Modules =
     fun Modules([], Found) -> lists:append(maps:values(Found));
         Modules([Name | Rest], Found) when is_map_key(Name, Found) -> Modules(Rest, Found);
@@ -12,7 +13,7 @@ Modules =
                 _ -> Modules(Rest, Found#{Name => []})
             end
     end,
-%% What starts the port mapper, and rabbitmqctl stop, are other Erlangs with the same environment.
+%% The VM that starts epmd, and that of rabbitmqctl stop, inherit the same environment.
 case init:get_argument(boot) of
     {ok, [["start_sasl"]]} -> code:ensure_modules_loaded(Modules([rabbit, rabbitmq_prelaunch, mnesia], #{}));
     _ -> not_the_broker

@@ -1,14 +1,15 @@
 #!/usr/bin/python3
-"""All modules of the broker's code in one directory, as links, which Erlang is told to look into first.
+"""Link all of the broker's modules into one directory, which Erlang searches first.
 
-    rabbitmq_code.py make       makes the directory
-    rabbitmq_code.py current    exit code 0 where it is as the installed packages would have it, else 1
+    rabbitmq_code.py make       create the directory
+    rabbitmq_code.py current    exit with 0 if it matches the installed packages, else 1
 
-RabbitMQ loads each module when it is first used, and looks for it in the directory of every plugin, enabled
-or not: 52,000 files that are not there, each looked for by another thread. Found at the first look, a start
-takes a fifth of the processor time (measured with RabbitMQ 3.10 and Erlang 25). After an update of the
-packages a link may lead nowhere, and the module is found as before.
-Shipped as /usr/lib/fournines/rabbitmq_code.py; standard library only.
+RabbitMQ loads each module on first use and searches the directory of every plugin, enabled or not. That makes
+52,000 failed lookups, each handed to another thread. With the links, a start takes a fifth of the CPU time
+(measured with RabbitMQ 3.10 and Erlang 25). After a package upgrade a link may dangle, and Erlang then falls
+back to the normal search.
+
+Installed as /usr/lib/fournines/rabbitmq_code.py. Standard library only.
 """
 
 from __future__ import annotations
@@ -21,12 +22,12 @@ from pathlib import Path
 
 CODE = Path("/usr/lib/fournines/erlang")
 SOURCES = ("/usr/lib/erlang/lib/*/ebin", "/usr/lib/rabbitmq/lib/rabbitmq_server-*/plugins/*/ebin")
-# Erlang refuses modules of these from anywhere else, and has loaded them by then.
+# Erlang refuses to load these applications from another directory, and has already loaded them.
 ITS_OWN = ("kernel-", "stdlib-", "compiler-")
 
 
 def modules(root: Path = Path("/")) -> dict[str, str]:
-    """File name -> where it is; of two the one that Erlang would find first."""
+    """Map file names to paths. Of two files with one name, take the one that Erlang would find first."""
     found: dict[str, str] = {}
     for pattern in SOURCES:
         for directory in sorted(root.glob(pattern.lstrip("/"))):
@@ -39,12 +40,12 @@ def modules(root: Path = Path("/")) -> dict[str, str]:
 
 
 def present(directory: Path) -> dict[str, str]:
-    """What is linked there now."""
+    """The links that the directory has now."""
     return {path.name: os.readlink(path) for path in directory.iterdir()} if directory.is_dir() else {}
 
 
 def make(directory: Path, wanted: dict[str, str]) -> None:
-    """Beside the old one, then in its place: a broker may start at any moment."""
+    """Build a new directory and swap it in, because a broker may start at any moment."""
     fresh = directory.with_name(f"{directory.name}.new")
     old = directory.with_name(f"{directory.name}.old")
     for left in (fresh, old):

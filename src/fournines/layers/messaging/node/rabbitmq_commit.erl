@@ -1,8 +1,9 @@
-%% What a client was told to be made, as a queue, is there after a loss of power. Evaluated by Erlang as the one broker
-%% of pattern active-passive boots. Mnesia writes the transaction that makes a queue, and a moment later, from another
-%% process, that it was committed. RabbitMQ's process mnesia_sync puts on the disk what is written by then. If that is
-%% the first alone, Mnesia takes the transaction back when it starts again, and all that the queue held is gone. So
-%% mnesia_sync waits, whenever it is asked, until that other process has written what it was told before.
+%% Make confirmed declarations, such as a new queue, survive a power loss. Erlang evaluates this when the
+%% active-passive broker boots.
+%% Mnesia logs the transaction, and another process logs the commit record a moment later. RabbitMQ's
+%% mnesia_sync syncs whatever is logged at that point. Without the commit record, Mnesia rolls the transaction
+%% back at the next start, and the queue's messages are lost. This hook makes mnesia_sync wait for pending
+%% commit records first.
 Committed =
     fun (State, {in, {'$gen_call', _, sync}}, _) -> mnesia_recover:sync(), State;
         (State, _, _) -> State

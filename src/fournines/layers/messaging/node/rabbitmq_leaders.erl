@@ -1,8 +1,10 @@
-%% Channels are told who leads a quorum queue now. Evaluated by Erlang as a broker of a cluster boots. A new leader tells
-%% the channels that have published to its queue. One whose first message came while there was none is unknown to it, keeps
-%% asking the lost one, and nacks every message until that broker is back (rabbitmq-server pull request 9221; 3.10 has
-%% no fix). So when a queue's record names another leader, this broker's channels that use it get the same word from us.
-%% A channel may be waiting for the lost broker and answer late: each has a process of its own, which looks the leader up then.
+%% Tell channels about a quorum queue's new leader. Erlang evaluates this when a clustered broker boots.
+%% A new leader notifies only the channels that have published to its queue. It does not know a channel that
+%% first published during the election. That channel keeps sending to the lost leader and nacks every message
+%% until that broker returns (rabbitmq-server pull request 9221; 3.10 has no fix). So when a queue's record
+%% names a new leader, this hook sends the same notification to the local channels that use the queue.
+%% A channel that waits for the lost broker may reply late. Each therefore gets its own process, which looks
+%% up the leader after the reply.
 Tell =
     fun (Channel, Moved) ->
             Used = (catch gen_server2:call(Channel, list_queue_states, infinity)),
@@ -10,7 +12,7 @@ Tell =
              || is_list(Used), Name <- Used, is_map_key(Name, Moved), {ok, Queue} <- [rabbit_amqqueue:lookup(Name)],
                 amqqueue:get_type(Queue) =:= rabbit_quorum_queue]
     end,
-%% A lost broker has led many queues: what moves within 100 ms is told at once.
+%% A lost broker led many queues, so changes within 100 ms are batched.
 Listen =
     fun Listen(Moved) ->
             receive
@@ -34,7 +36,8 @@ Subscribe =
             {ok, _} = mnesia:subscribe({table, rabbit_queue, detailed}),
             Listen(#{})
     end,
-%% A minority stops Mnesia and starts it again. A broker that boots may be asked nothing but its state, see status.erl.
+%% A pause restarts Mnesia, which ends the subscription. A booting broker may only be queried for its boot
+%% state; see status.erl.
 Attend =
     fun Attend() ->
             case catch rabbit_boot_state:get() of

@@ -1,7 +1,7 @@
-%% What this broker says of itself, as one JSON object on standard output: {"state": "ready", ...}.
-%% Evaluated inside the running broker by erl_call(1): milliseconds, where rabbitmqctl starts a whole Erlang VM.
-%% Until the broker is ready nothing but its boot state may be asked: most functions of RabbitMQ 3.10 load the
-%% feature flags on first use, and a caller that does so while the broker boots deadlocks the boot for good.
+%% Print the broker's status as one JSON object: {"state": "ready", ...}.
+%% erl_call(1) evaluates this inside the broker in milliseconds, whereas rabbitmqctl starts an Erlang VM.
+%% Until the broker is ready, only its boot state may be read. Most functions of RabbitMQ 3.10 load the
+%% feature flags on first use, and doing so during the boot deadlocks it permanently.
 %% Only local state is read. In RabbitMQ 4.0, rabbit_nodes:all_running and rabbit_amqqueue:list call every
 %% member, and wait up to 10 s for one that is down.
 case rabbit_boot_state:get() of
@@ -22,8 +22,8 @@ case rabbit_boot_state:get() of
                                            State =:= leader orelse State =:= follower],
                        Serving =:= [] andalso rabbit_amqqueue:exists(amqqueue:get_name(Q))
                    end,
-        %% A queue is known before it has its replicas, and a replica neither leads nor follows while a leader is
-        %% elected: silent is what stays so for a second.
+        %% A queue exists before its replicas do, and a replica is neither leader nor follower during an
+        %% election. Report only replicas that stay in such a state for a second.
         Silent = fun Look(Qs, Again) ->
                      case lists:filter(Unserved, Qs) of
                          Left when Left =:= []; Again =:= 0 -> Left;
