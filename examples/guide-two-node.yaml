@@ -1,6 +1,6 @@
-# The guide's own two nodes, with its names and addresses: MySQL and RabbitMQ on DRBD, each with its address on
-# one node at a time, and fenced. Try it on this machine:  fournines lab up examples/guide-two-node.yaml
-# Two nodes cannot tell a lost partner from a lost network: one of them is powered off, and comes back.
+# The two nodes of the OpenStack HA Guide, with its names and addresses: MySQL and RabbitMQ on DRBD, each with
+# a VIP, and fencing. Try it on this host:  fournines lab up examples/guide-two-node.yaml
+# Two nodes cannot tell a failed peer from a failed network, so in a partition one is fenced and reboots.
 cluster: guide
 release: zed
 
@@ -8,13 +8,13 @@ recovery:
   recover_within: 30s
 
 networks:
-  # The router of that network: of two nodes the one that does not reach it knows that its own cable is lost.
+  # A node that cannot reach the gateway knows that its own link is down.
   management:  {cidr: 192.168.42.0/24, switch: sw-a, gateway: 192.168.42.1}
-  replication: {cidr: 10.0.42.0/24,    switch: sw-b}    # DRBD, and the second link of the heartbeats
+  replication: {cidr: 10.0.42.0/24,    switch: sw-b}    # DRBD, and Corosync's second link
 
 vips:
   mysql:    192.168.42.101
-  rabbitmq: 192.168.42.100       # the guide's resource; the 192.168.42.102 of its services is nobody's
+  rabbitmq: 192.168.42.100       # as in the HA Guide's resource; its services name .102, which no node has
 
 nodes:
   - {name: node1, management: 192.168.42.82, replication: 10.0.42.100}
@@ -22,7 +22,7 @@ nodes:
 
 layers:
   host: {}
-  membership: {fencing: lab}     # on your machines name their BMCs: docs/layers/membership.md
+  membership: {fencing: lab}     # on real hosts, list the BMCs: docs/layers/membership.md
   storage:
     resources:
       - {name: mysql,    minor: 0, port: 7700, disk: /dev/data/mysql,    mount: /var/lib/mysql}

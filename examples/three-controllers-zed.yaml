@@ -1,4 +1,4 @@
-# three-controllers.yaml on Debian 12 with OpenStack Zed, which stays supported with the services that it has.
+# three-controllers.yaml on Debian 12 with OpenStack Zed, which supports fewer services.
 cluster: demo
 release: zed
 recovery:                       # every timer is derived from it (fournines render --explain)
@@ -19,5 +19,5 @@ layers:
   messaging:    {pattern: active-active}
   cache:        {}
   loadbalancer: {}
-  images:       {}              # one replicated directory, so an image is there whichever node took the upload
+  images:       {}              # a replicated directory, so every node has every uploaded image
   api:          {services: [keystone, glance]}

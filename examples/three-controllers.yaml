@@ -20,5 +20,5 @@ layers:
   messaging:    {pattern: active-active}
   cache:        {}
   loadbalancer: {}
-  images:       {}              # one replicated directory, so an image is there whichever node took the upload
+  images:       {}              # a replicated directory, so every node has every uploaded image
   api:          {services: [keystone, glance]}

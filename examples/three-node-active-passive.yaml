@@ -1,6 +1,6 @@
-# Three nodes where Pacemaker runs what may run once only, and fences a node before its work goes elsewhere: powered off
-# through its BMC. Database, broker and cache are clusters of their own and need no shared disk; the APIs are all where
-# their address is, Neutron's network controller has a node too. Try it on this machine:
+# Three nodes where Pacemaker runs the singleton services, and fences a node through its BMC before moving
+# them. The database, broker and cache run on all nodes and need no shared disk. The APIs move together with
+# their VIP, and Neutron's agents form a second group. Try it on this host:
 #   fournines lab up examples/three-node-active-passive.yaml
 cluster: active-passive
 release: zed
@@ -10,11 +10,11 @@ recovery:
 
 networks:
   management:  {cidr: 192.168.42.0/24, switch: sw-a}
-  replication: {cidr: 10.0.42.0/24,    switch: sw-b}    # Galera, and the second link of the heartbeats
+  replication: {cidr: 10.0.42.0/24,    switch: sw-b}    # Galera, and Corosync's second link
 
 vips:
-  internal: 192.168.42.101       # Keepalived's, before HAProxy: database and broker
-  api:      192.168.42.103       # Pacemaker's, with the APIs
+  internal: 192.168.42.101       # Keepalived and HAProxy, for the database and the broker
+  api:      192.168.42.103       # Pacemaker, for the APIs
 
 nodes:
   - {name: node1, management: 192.168.42.81, replication: 10.0.42.101, rack: r1, power: pdu-a}
@@ -31,9 +31,9 @@ layers:
   api:
     pattern: active-passive
     services: [keystone, glance, cinder, neutron, ceilometer-central]
-  network: {}                    # external_interface: eth2 leads out of the cloud
+  network: {}                    # add external_interface: eth2 for an external network
   membership:
-    fencing: lab                 # the power switches of a lab; on your machines, name theirs:
+    fencing: lab                 # the lab's virtual BMCs; on real hosts, list the fence devices:
     # fencing:
     #   - agent: fence_redfish
     #     parameters: {username: fournines, ssl_secure: true}
@@ -41,8 +41,8 @@ layers:
     #       node1: {ip: 192.168.43.81, systems_uri: /redfish/v1/Systems/1}
     #       node2: {ip: 192.168.43.82, systems_uri: /redfish/v1/Systems/1}
     #       node3: {ip: 192.168.43.83, systems_uri: /redfish/v1/Systems/1}
-    #     secrets: {password: bmc}          # given once: FOURNINES_SECRET_FENCING_BMC=... fournines apply
-    #   - agent: fence_apc                  # tried where the BMC does not answer, as when its power is gone too
+    #     secrets: {password: bmc}          # set once: FOURNINES_SECRET_FENCING_BMC=... fournines apply
+    #   - agent: fence_apc                  # the fallback if the BMC does not respond, e.g. after a power loss
     #     level: 2
     #     parameters: {ip: 192.168.43.90, username: fournines}
     #     nodes: {node1: {plug: 1}, node2: {plug: 2}, node3: {plug: 3}}

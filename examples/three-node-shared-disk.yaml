@@ -1,7 +1,7 @@
-# Three nodes that all reach the disks of a storage array: MySQL and RabbitMQ on one of them each, with address and
-# disk, and fenced before another takes over. Nothing is mirrored by the nodes, and no two of them write at once.
-# Try it on this machine:  fournines lab up examples/three-node-shared-disk.yaml
-# The array has to be without a single point of failure itself, and so has the way to it (multipath).
+# Three nodes attached to a storage array. MySQL and RabbitMQ each run on one node, with a VIP and a shared
+# disk. A node is fenced before another takes over, so a disk never has two writers. Nothing is replicated.
+# Try it on this host:  fournines lab up examples/three-node-shared-disk.yaml
+# The array and the paths to it (multipath) must have no single point of failure.
 cluster: shared-disk
 release: zed
 
@@ -10,7 +10,7 @@ recovery:
 
 networks:
   management:  {cidr: 192.168.42.0/24, switch: sw-a}
-  replication: {cidr: 10.0.42.0/24,    switch: sw-b}    # the second link of the heartbeats
+  replication: {cidr: 10.0.42.0/24,    switch: sw-b}    # Corosync's second link
 
 vips:
   mysql:    192.168.42.101
@@ -23,9 +23,9 @@ nodes:
 
 layers:
   host: {}
-  membership: {fencing: lab}     # on your machines name their BMCs: docs/layers/membership.md
+  membership: {fencing: lab}     # on real hosts, list the BMCs: docs/layers/membership.md
   san:
-    volumes:                     # on your machines name the disks by what follows them: /dev/disk/by-id/wwn-...
+    volumes:                     # on real hosts, use stable names: /dev/disk/by-id/wwn-...
       - {name: mysql,    disk: /dev/san/mysql,    mount: /var/lib/mysql}
       - {name: rabbitmq, disk: /dev/san/rabbitmq, mount: /var/lib/rabbitmq/mnesia}
   database:  {pattern: active-passive, vip: mysql, buffer_pool_mib: 128}

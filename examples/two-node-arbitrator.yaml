@@ -1,6 +1,6 @@
-# Two nodes and an arbitrator: a third machine that runs nothing and gives its vote to one side when the two
-# lose each other. So one alone has a majority, and may go on or begin without the other; the lost one is fenced
-# all the same. Try it on this machine:  fournines lab up examples/two-node-arbitrator.yaml
+# Two nodes and an arbitrator: a third machine that runs no services and gives its vote to one side of a
+# partition. One node can then keep or gain quorum without the other, which is still fenced.
+# Try it on this host:  fournines lab up examples/two-node-arbitrator.yaml
 cluster: arbitrated
 release: zed
 
@@ -9,7 +9,7 @@ recovery:
 
 networks:
   management:  {cidr: 192.168.42.0/24, switch: sw-a}
-  replication: {cidr: 10.0.42.0/24,    switch: sw-b}    # the second link of the heartbeats
+  replication: {cidr: 10.0.42.0/24,    switch: sw-b}    # Corosync's second link
 
 vips:
   internal: 192.168.42.101
@@ -22,5 +22,5 @@ nodes:
 layers:
   host: {}
   membership:
-    fencing: lab                 # on your machines name their BMCs: docs/layers/membership.md
-    # arbitrator: 192.0.2.10     # instead of a node: a corosync-qnetd that others run
+    fencing: lab                 # on real hosts, list the BMCs: docs/layers/membership.md
+    # arbitrator: 192.0.2.10     # instead of a node: an existing corosync-qnetd

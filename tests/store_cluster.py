@@ -1,7 +1,7 @@
-"""A small cluster of fake nodes with two layers: a replicated store, and a front that needs it.
+"""A small cluster of fake nodes with two layers: a replicated store, and a front end that needs it.
 
 A store member is ready when its unit runs and was started with a configuration without the word ``broken``.
-The world remembers every moment at which fewer than two of three members were ready because of a restart.
+``World.violations`` records every restart of a member while another was not ready.
 """
 
 from __future__ import annotations
@@ -46,7 +46,8 @@ def text_at(key: str) -> Callable[[JsonValue], object]:
 
 @dataclass(frozen=True, slots=True)
 class StoreSpec:
-    """Settings of the store; ``line`` goes into its configuration, ``owner`` says whose the nodes are."""
+    """The store's settings. ``line`` goes into its configuration, and ``owner`` into the file that claims a
+    node."""
 
     line: str = "size = 1"
     owner: str = "us"
@@ -167,7 +168,7 @@ class World:
         return make_plan(blueprint, await observe(self.nodes, blueprint.probes), mask)
 
     def changes(self) -> list[Request]:
-        """What the nodes were asked to change; forgets it."""
+        """The changing requests that the nodes have received since the last call."""
         asked = [request for node in self.nodes.values() for request in node.changing()
                  if request not in (STATE, ACCOUNT)]
         for node in self.nodes.values():

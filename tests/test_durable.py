@@ -22,7 +22,7 @@ def test_new_file_has_the_content_and_the_mode_whatever_the_umask(tmp_path: Path
     assert (tmp_path / "plan.json").stat().st_mode & 0o777 == 0o644
 
 
-def test_replacing_keeps_readers_on_the_whole_old_file(tmp_path: Path) -> None:
+def test_replacing_keeps_readers_on_the_complete_old_file(tmp_path: Path) -> None:
     path = tmp_path / "state"
     write_durably(path, b"old" * 1000)
     with path.open("rb") as reader:
@@ -40,7 +40,7 @@ def test_a_failed_write_leaves_nothing_beside_the_old_content(tmp_path: Path) ->
     assert [entry.name for entry in tmp_path.iterdir()] == ["occupied"]
 
 
-def test_a_write_that_runs_out_of_room_leaves_the_old_file(tmp_path: Path) -> None:
+def test_a_write_to_a_full_disk_leaves_the_old_file(tmp_path: Path) -> None:
     path = tmp_path / "state"
     write_durably(path, b"old")
     soft, hard = resource.getrlimit(resource.RLIMIT_FSIZE)
@@ -71,7 +71,7 @@ def test_a_file_where_the_directory_should_be_is_an_error(tmp_path: Path) -> Non
 
 
 def test_devices_and_pipes_are_written_in_place(tmp_path: Path) -> None:
-    """As by ``--out /dev/stdout``; root would put a file in the place of /dev/null."""
+    """As with ``--out /dev/stdout``. Otherwise root would replace /dev/null with a regular file."""
     pipe = tmp_path / "pipe"
     os.mkfifo(pipe)
     reader = os.open(pipe, os.O_RDONLY | os.O_NONBLOCK)

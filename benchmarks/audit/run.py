@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""How long an audit of much takes on one core: a haproxy.cfg of 10 MB, and 1,000 files.
+"""Audit time on one core, for a 10 MB haproxy.cfg and for 1,000 files.
 
     PYTHONPATH=src python benchmarks/audit/run.py
 
-Whole processes of ``fournines audit --json``, bound to one processor, in seconds of that processor and of the
-clock. The last line is ``10 MB in N s, 1000 files in M s`` (processor).
+Each measurement is a new process of ``fournines audit --json``, pinned to one CPU, and reports CPU and
+wall-clock time. The last line is ``10 MB in N s, 1000 files in M s``, in CPU time.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ BACKEND = """backend service-{0}
 
 
 def audited(path: Path) -> tuple[float, float]:
-    """Seconds of the processor, and of the clock."""
+    """CPU seconds and wall-clock seconds."""
     before, begun = resource.getrusage(resource.RUSAGE_CHILDREN), time.monotonic()
     done = subprocess.run([sys.executable, "-m", "fournines", "audit", str(path), "--json"], check=False,
                           stdout=subprocess.DEVNULL, env=os.environ | {"PYTHONPATH": str(ROOT / "src")})
@@ -49,7 +49,7 @@ def large(directory: Path) -> Path:
 
 
 def many(directory: Path) -> int:
-    """The rendered files of the example's first node as those of many: 1,000 that are read."""
+    """Copy the first example node's rendered files to many nodes, until the audit has 1,000 to read."""
     from fournines.audit.formats import reader_of
 
     source = ROOT / "tests" / "golden" / "rendered" / "three-controllers" / "ctl1"
@@ -70,12 +70,12 @@ def main() -> None:
     os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
     with tempfile.TemporaryDirectory() as name:
         large_s, large_clock_s = audited(large(Path(name)))
-        print(f"haproxy.cfg of {LARGE_BYTES / 1e6:.1f} MB: {large_s:.1f} s of the processor, "
-              f"{large_clock_s:.1f} s")
+        print(f"haproxy.cfg of {LARGE_BYTES / 1e6:.1f} MB: {large_s:.1f} s of CPU, "
+              f"{large_clock_s:.1f} s elapsed")
     with tempfile.TemporaryDirectory() as name:
         count = many(Path(name))
         many_s, many_clock_s = audited(Path(name))
-        print(f"{count} files: {many_s:.1f} s of the processor, {many_clock_s:.1f} s")
+        print(f"{count} files: {many_s:.1f} s of CPU, {many_clock_s:.1f} s elapsed")
     print(f"10 MB in {large_s:.1f} s, {count} files in {many_s:.1f} s")
 
 

@@ -1,8 +1,7 @@
-"""All nodes lose their power at once while clients write, several times: seconds until everything serves
-again without a person, and what of the acknowledged writes is lost.
+"""Power off all nodes at once while clients write. Measure the time to automatic recovery, and lost writes.
 
-The cables go first and everything on the nodes dies; the host's page cache stays, so this shows recovery, not
-whether writes were flushed. Needs root; the lab of the example is built first. Usage: run.py [TIMES]
+The links go down first, then all processes are killed. The host's page cache survives, so this does not show
+whether writes were flushed. Needs root, and builds the example's lab first. Usage: run.py [TIMES]
 """
 
 from __future__ import annotations
@@ -31,35 +30,36 @@ ROOT = Path(__file__).resolve().parents[2]
 EXAMPLE = ROOT / "examples" / "three-controllers.yaml"
 FOURNINES = ROOT / ".venv" / "bin" / "fournines"
 WRITING_S = 5.0
-DARK_S = 3.0
+OFF_S = 3.0
 TIMEOUT_S = 300.0
-LOOK_AGAIN_S = 2.0
+POLL_S = 2.0
 
 
 def main() -> int:
-    """Black out, print a line each, then how often everything came back and what was lost."""
+    """Print one line per blackout, then the totals."""
     times = int(sys.argv[1]) if len(sys.argv) > 1 else 5
     subprocess.run([FOURNINES, "lab", "up", EXAMPLE], check=True)
     opened = open_cluster(EXAMPLE)
-    whole, lost = [], 0
+    recovered_s, lost = [], 0
     for number in range(1, times + 1):
         with tempfile.TemporaryDirectory() as scratch:
             seconds, acknowledged, gone = asyncio.run(_blackout(opened, Path(scratch), f"blackout_{number}"))
         lost += gone
         if seconds is not None:
-            whole.append(seconds)
+            recovered_s.append(seconds)
         shown = "not healthy" if seconds is None else f"healthy again after {seconds:.1f} s"
         print(f"blackout {number}: {shown}; {acknowledged} writes acknowledged, {gone} lost", flush=True)
-    if whole:
-        median, worst = statistics.median(whole), max(whole)
+    if recovered_s:
+        median, worst = statistics.median(recovered_s), max(recovered_s)
         print(f"until every invariant holds: median {median:.1f} s, worst {worst:.1f} s")
     print(f"acknowledged writes lost: {lost}")
-    print(f"recovered {len(whole)} of {times}")
-    return 0 if len(whole) == times and not lost else 1
+    print(f"recovered {len(recovered_s)} of {times}")
+    return 0 if len(recovered_s) == times and not lost else 1
 
 
 async def _blackout(opened: Opened, scratch: Path, run_name: str) -> tuple[float | None, int, int]:
-    """Seconds from power on until every invariant holds (None: not in time), writes acknowledged, lost."""
+    """Seconds from power-on until every invariant holds (None on timeout), acknowledged writes, lost writes.
+    """
     store = opened.store()
     lab = Lab(opened.cluster)
     settings = clients_of(opened.cluster, opened.timers, opened.secrets(store))(run_name)
@@ -70,12 +70,12 @@ async def _blackout(opened: Opened, scratch: Path, run_name: str) -> tuple[float
                 await clients.ready()
                 await asyncio.sleep(WRITING_S)
                 await asyncio.gather(*(asyncio.to_thread(machine.power_off) for machine in lab.machines))
-                await asyncio.sleep(DARK_S)
+                await asyncio.sleep(OFF_S)
                 began = time.monotonic()
                 await asyncio.gather(*(asyncio.to_thread(machine.power_on) for machine in lab.machines))
                 seconds = None
                 while seconds is None and time.monotonic() < began + TIMEOUT_S:
-                    await asyncio.sleep(LOOK_AGAIN_S)
+                    await asyncio.sleep(POLL_S)
                     if not (await health()).broken:
                         seconds = time.monotonic() - began
                 await clients.stop()

@@ -1,4 +1,4 @@
-"""Runs of drills as they are kept: a line of JSON each, so that the runs of many evenings make one table."""
+"""Recorded drill runs, one JSON line each, so that runs from several sittings can form one table."""
 
 from __future__ import annotations
 
@@ -15,24 +15,28 @@ from fournines.drills.store.reevaluate import judged
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """``example``: the cluster file. ``gaps_s``: for each client path the longest gap at most, None where no
-    end was seen; ``refused``: its requests that were refused; ``unanswered``: those that got no answer in
-    time, or one that says nothing; None of runs of before that was kept. ``truth``: whether the promise was
-    kept, None where that is not known. ``additions_s``: how long a million additions took just before, for a
-    computer that others share is not equally quick every hour; None of runs of before that was measured."""
+    """One drill run. The field names are the keys of the ``.jsonl`` files."""
 
     at: str
     example: str
+    """The name of the cluster file in examples/."""
     drill: str
     profile: str
     target: str
     truth: bool | None
+    """Whether the recovery target was met. None if unknown."""
     gaps_s: Mapping[str, float | None]
+    """The upper bound of each client path's longest gap. None if the gap did not end."""
     refused: Mapping[str, int]
+    """Each path's failed requests."""
     lost: int
+    """Acknowledged writes that were lost."""
     folder: str
     unanswered: Mapping[str, int] | None = None
+    """Each path's requests that timed out or had an unknown outcome. None in older records."""
     additions_s: float | None = None
+    """The time for a million additions just before the run, because a shared host's speed varies. None in
+    older records."""
 
     @property
     def kept(self) -> bool:
@@ -40,7 +44,7 @@ class Run:
 
     @classmethod
     def of(cls, example: str, profile: str, at: str, result: Mapping[str, Any]) -> Run:
-        """From what ``drill run --json`` prints."""
+        """From the output of ``drill run --json``."""
         rows = result["rows"]
         return cls(at, example, result["drill"], profile, result["target"],
                    {"true": True, "false": False}.get(result["verdict"]["truth"]),
@@ -49,8 +53,8 @@ class Run:
                    sum(row["lost"] or 0 for row in rows), result["folder"],
                    {row["path"]: row["unknown"] for row in rows})
 
-    def judged_again(self, root: Path) -> Run:
-        """By the checkers of this version, where its folder is still there below ``root``; else as it was."""
+    def reevaluated(self, root: Path) -> Run:
+        """Re-evaluate with the current checkers, if the run's folder still exists below ``root``."""
         folder = root / self.folder
         if not folder.is_dir():
             return self
@@ -58,18 +62,18 @@ class Run:
         return replace(now, folder=self.folder, additions_s=self.additions_s)
 
     def gap_s(self, path: str) -> float:
-        """Infinite where no end was seen."""
+        """Infinite if the gap did not end."""
         gap_s = self.gaps_s[path]
         return math.inf if gap_s is None else gap_s
 
-    def told(self) -> str:
+    def line(self) -> str:
         gaps = "  ".join(f"{path} {seconds(self.gap_s(path))}" for path in self.gaps_s)
         kept = {True: "kept", False: "broken", None: "unknown"}[self.truth]
         return f"{self.profile}, {self.drill}: {kept}: {gaps}   {self.folder}"
 
 
 def million_additions_s() -> float:
-    """Processor time: what else runs here is no part of it, a slower processor is."""
+    """CPU time, which shows the CPU's speed regardless of other load."""
     began_s, total = time.process_time(), 0
     for number in range(1_000_000):
         total += number
@@ -81,12 +85,12 @@ def seconds(value_s: float) -> str:
 
 
 def keep(run: Run, file: Path) -> None:
-    """Add it at the end."""
+    """Append a run to the file."""
     with file.open("a", encoding="utf-8") as kept:
         kept.write(json.dumps(asdict(run)) + "\n")
 
 
 def read(file: Path) -> Iterator[Run]:
-    """All of a file."""
+    """All runs in the file."""
     for line in file.read_text(encoding="utf-8").splitlines():
         yield Run(**json.loads(line))

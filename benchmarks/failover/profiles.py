@@ -1,4 +1,4 @@
-"""Profiles: what others ship, read from ``profiles.yaml`` and told as overrides of a cluster file."""
+"""The timers of other projects, read from ``profiles.yaml`` as overrides for a cluster file."""
 
 from __future__ import annotations
 
@@ -18,18 +18,20 @@ _LISTENERS = ("api", "database", "cache", "messaging")
 
 @dataclass(frozen=True, slots=True)
 class Profile:
-    """``overrides``: timer to value as written in a cluster file; ``balance`` is that of the load balancer;
-    ``left_out``: what they do not tell."""
+    """One project's timers."""
 
     name: str
     source: str
     overrides: Mapping[str, str]
+    """Timer name to value, as written in a cluster file."""
     balance: str
+    """HAProxy's balance algorithm."""
     left_out: tuple[str, ...]
+    """Differences of that project which timers cannot express."""
 
 
 def read_profiles(timers: Timers) -> dict[str, Profile]:
-    """All by name, ours (without overrides) first. ValueError where the file names what is no timer."""
+    """All profiles by name, ours first. Raises ValueError for an unknown timer."""
     tables = YAML(typ="safe").load(_FILE.read_text(encoding="utf-8"))
     defaults = tables.pop(_DEFAULTS)
     profiles = {OURS: Profile(OURS, "the cluster file", {}, "", ())}
@@ -44,7 +46,7 @@ def read_profiles(timers: Timers) -> dict[str, Profile]:
 
 
 def _named(each: str, defaults: Mapping[str, str], profile: str) -> list[tuple[str, str]]:
-    """The defaults of that name, or of that component."""
+    """The component defaults for one timer or for a whole component."""
     found = [(key, value) for key, value in defaults.items() if key == each or key.startswith(f"{each}.")]
     if not found:
         raise ValueError(f"{_FILE.name}: {profile}: no component default is called {each}")
@@ -52,13 +54,13 @@ def _named(each: str, defaults: Mapping[str, str], profile: str) -> list[tuple[s
 
 
 def _spread(values: Mapping[str, str]) -> Iterator[tuple[str, str]]:
-    """Patterns first, so that a listener's own value has the last word."""
+    """Expand patterns first, so that a listener's own value overrides them."""
     for name, value in sorted(values.items(), key=lambda item: "*" not in item[0]):
         for listener in _LISTENERS if "*" in name else ("",):
             yield name.replace("*", listener), str(value)
 
 
 def _resolved(values: Mapping[str, str]) -> dict[str, str]:
-    """With ``inter`` replaced by the listener's own."""
+    """Replace the value ``inter`` with the listener's check interval."""
     return {name: values[f"{name.rpartition('.')[0]}.inter"] if value == "inter" else value
             for name, value in values.items()}

@@ -1,7 +1,11 @@
-# What others ship, as overrides of our timers: renderings of the published defaults of those projects, not their
-# deployed output. Everything else (who writes, sessions ended where a member is marked down, GETs that are sent again, no
-# fail-back of the VIP) stays ours, so that what differs between two profiles is their timers, and which member of
-# an API gets the next request (`balance`), and nothing else.
+# Other projects' timers as overrides of ours. They come from each project's published defaults, not from a
+# deployment. Everything else stays as in Fournines: the single writer, closing sessions to a server marked
+# down, retrying GETs, and no VIP failback. Profiles therefore differ only in their timers and in `balance`.
+#
+# `values` is what the project sets. `defaults` is what it leaves at the `component defaults` below. `left
+# out` lists differences that timers cannot express: for example, a VIP that Pacemaker moves in that project
+# is moved by Keepalived here, which is faster. `*` matches every HAProxy listener, and an exact name
+# overrides it.
 #
 # `values` holds what the project sets; `defaults` names what it leaves to the component, by the names of the second
 # table. `left out` says what of the project is not told by a timer: where the VIP is Pacemaker's it is ours here, which
@@ -123,7 +127,7 @@ guide:
 
 component defaults:
   haproxy.*.inter: 2s
-  haproxy.*.fastinter: inter        # HAProxy: what is not set is as inter, the check's own limit too
+  haproxy.*.fastinter: inter        # HAProxy uses inter for unset intervals and for the check timeout
   haproxy.*.downinter: inter
   haproxy.*.check: inter
   haproxy.*.fall: 3

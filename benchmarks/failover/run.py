@@ -1,12 +1,14 @@
-"""Drills several times, with our timers and with those that others ship: each client path's longest gap.
+"""Repeat drills with our timers and with other projects' timers, and report each client path's longest gap.
 
-One lab, one cluster; from profile to profile only the timers change (``profiles.yaml``), by ``fournines
-apply``. The profiles take turns within each round, so that what else the computer does meets all of them;
-every second round begins with the last, whose timers are there still.
-Every run's folder is kept under ``runs/``, and with ``--keep FILE`` a line for each run in a file that
-``table.py`` makes tables of. What that file has is not run again, so many evenings make one table: with
-``--within 90m`` an evening ends by itself, and the next goes on. Needs root; the lab, of a cluster of its own
-name, is built first if it is not there, and stays, with our timers. Refuses to begin beside another lab.
+All profiles (profiles.yaml) use one lab, and fournines apply changes only the timers. Profiles alternate
+within each round, so that other load on the host affects all of them. Every second round runs in reverse
+order, which saves one apply.
+
+Run folders are kept under runs/. --keep FILE appends one line per run for table.py, and skips runs that the
+file already has. With --within 90m, a series can be spread over several sittings.
+
+Needs root. The lab has its own cluster name, is built if it is missing, and stays up with our timers. The
+script refuses to start while another lab is up.
 """
 
 from __future__ import annotations
@@ -42,29 +44,30 @@ TRIES = 3
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Rounds of drills, then medians and worst gaps, ratios to ours, and how often the promise was kept."""
-    asked = _asked(arguments)
-    example = EXAMPLES / f"{asked.example}.yaml"
+    """Run the rounds, then print median and worst gaps, ratios to ours, and how often the target was met."""
+    options = _options(arguments)
+    example = EXAMPLES / f"{options.example}.yaml"
     known = read_profiles(open_cluster(example).timers)
-    if strangers := [name for name in asked.profiles if name not in known]:
-        sys.exit(f"not profiles: {', '.join(strangers)}; there are: {', '.join(known)}")
-    end = time.monotonic() + (duration("--within", asked.within, "24h") if asked.within else math.inf)
-    before = list(read(asked.keep)) if asked.keep is not None and asked.keep.exists() else []
-    _be_alone()
+    if unknown := [name for name in options.profiles if name not in known]:
+        sys.exit(f"unknown profiles: {', '.join(unknown)}; choose from: {', '.join(known)}")
+    end = time.monotonic() + (duration("--within", options.within, "24h") if options.within else math.inf)
+    before = list(read(options.keep)) if options.keep is not None and options.keep.exists() else []
+    _refuse_other_labs()
     _set(example, known[OURS])
     subprocess.run([FOURNINES, "lab", "up", _file()], check=True)
     runs: list[Run] = []
     try:
-        for number, name, drills in missing(before, asked.example, asked.profiles, asked.drill, asked.times):
+        rounds = missing(before, options.example, options.profiles, options.drill, options.times)
+        for number, name, drills in rounds:
             if time.monotonic() > end:
                 break
             _apply(example, known[name])
             for drill in drills:
-                run = _drill(known[name], drill, asked)
+                run = _drill(known[name], drill, options)
                 runs.append(run)
-                print(f"round {number}, {run.told()}", flush=True)
-                if asked.keep is not None:
-                    keep(run, asked.keep)
+                print(f"round {number}, {run.line()}", flush=True)
+                if options.keep is not None:
+                    keep(run, options.keep)
     finally:
         _apply(example, known[OURS])
     print(summary(runs, known))
@@ -74,8 +77,8 @@ def main(arguments: Sequence[str]) -> int:
     return 0 if all(run.kept for run in ours) else 1
 
 
-def _be_alone() -> None:
-    """Another lab has the same processors: every gap would be longer, and no table would say why."""
+def _refuse_other_labs() -> None:
+    """Another lab shares the CPUs and would lengthen every gap without showing in the results."""
     if others := sorted(lab.name for lab in Places().labs.glob("*") if lab.name != CLUSTER):
         sys.exit(f"another lab is up and would slow this one down: {', '.join(others)}\n"
                  "take it down first: fournines lab down FILE")
@@ -83,8 +86,8 @@ def _be_alone() -> None:
 
 def missing(before: Sequence[Run], example: str, profiles: Sequence[str], drills: Sequence[str],
             times: int) -> Iterator[tuple[int, str, Sequence[str]]]:
-    """Round, profile and its drills that ``before`` has no run of for that round: profiles take turns, there
-    and back."""
+    """Yield the round, the profile, and the drills that ``before`` lacks for them. Every second round
+    reverses the order of the profiles."""
     had = Counter((run.profile, run.drill) for run in before if run.example == example)
     for number in range(1, times + 1):
         for profile in profiles if number % 2 else reversed(profiles):
@@ -92,20 +95,20 @@ def missing(before: Sequence[Run], example: str, profiles: Sequence[str], drills
                 yield number, profile, lacking
 
 
-def _asked(arguments: Sequence[str]) -> argparse.Namespace:
+def _options(arguments: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("times", nargs="?", type=int, default=5, help="rounds")
     parser.add_argument("--example", default="three-controllers", metavar="NAME", help="one of examples/")
-    parser.add_argument("--profiles", nargs="+", default=[OURS], metavar="NAME", help="whose timers")
+    parser.add_argument("--profiles", nargs="+", default=[OURS], metavar="NAME", help="from profiles.yaml")
     parser.add_argument("--drill", nargs="+", default=["power-off-vip-holder"], metavar="NAME",
                         help="see fournines drill list")
     parser.add_argument("--watch", default="", metavar="TIME",
                         help="how long to watch each fault, such as 90s")
     parser.add_argument("--keep", type=Path, metavar="FILE",
-                        help="add a line for each run to this file; what it has is not run again")
+                        help="append each run to this file, and skip runs that it already has")
     parser.add_argument("--within", default="", metavar="TIME",
-                        help="begin with no other profile after that time, such as 90m")
+                        help="start no further profile after this time, such as 90m")
     return parser.parse_args(arguments)
 
 
@@ -114,8 +117,8 @@ def _file() -> Path:
 
 
 def _set(example: Path, profile: Profile) -> None:
-    """Write the example's cluster file with the profile's timers. Its name is not the example's: the secrets
-    of that lab lie beside the example."""
+    """Write the example's cluster file with the profile's timers. It gets another cluster name, because the
+    secrets of the example's own lab are stored beside the example."""
     WORK.mkdir(parents=True, exist_ok=True)
     yaml = YAML()
     cluster = yaml.load(example.read_text(encoding="utf-8"))
@@ -129,55 +132,55 @@ def _set(example: Path, profile: Profile) -> None:
 
 
 def _apply(example: Path, profile: Profile) -> None:
-    """Where a member is not healthy yet after the last drill, some is refused: it goes on when that is."""
+    """Apply a profile. Steps are refused while a member is still recovering, so wait and retry."""
     _set(example, profile)
     for _ in range(TRIES):
         done = subprocess.run([FOURNINES, "apply", _file(), "--json"], capture_output=True, text=True,
                               check=False)
         if not done.returncode:
             return
-        _wait_until_whole()
+        _wait_until_healthy()
     failed = "\n".join(line for line in done.stdout.splitlines() if "Failed" in line)
     sys.exit(f"{profile.name} cannot be applied: {failed or done.stderr[-2000:]}")
 
 
-def _wait_until_whole() -> None:
+def _wait_until_healthy() -> None:
     subprocess.run([FOURNINES, "verify", "--wait", "5m", _file()], stdout=subprocess.DEVNULL, check=True)
 
 
-def _drill(profile: Profile, drill: str, asked: argparse.Namespace) -> Run:
-    """One that is refused, for a look at a cluster that has just come back was too slow, broke nothing: it is
-    asked for again."""
+def _drill(profile: Profile, drill: str, options: argparse.Namespace) -> Run:
+    """Run a drill, and retry if it was refused. A slow probe of a cluster that has just recovered can cause a
+    refusal, and no fault is injected then."""
     for _ in range(TRIES):
-        run = _tried(profile, drill, asked)
+        run = _tried(profile, drill, options)
         if run is not None:
             return run
-        _wait_until_whole()
+        _wait_until_healthy()
     sys.exit(1)
 
 
-def _tried(profile: Profile, drill: str, asked: argparse.Namespace) -> Run | None:
-    longer = ["--watch", asked.watch] if asked.watch else []
+def _tried(profile: Profile, drill: str, options: argparse.Namespace) -> Run | None:
+    longer = ["--watch", options.watch] if options.watch else []
     additions_s = million_additions_s()
     process = subprocess.Popen([FOURNINES, "drill", "run", drill, _file(), "--json", *longer],
                                stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     try:
         out, err = process.communicate()
-    except KeyboardInterrupt:   # the drill has had the same Ctrl-C, and heals
+    except KeyboardInterrupt:   # the drill got the same Ctrl-C and is undoing its fault
         process.communicate()
-        sys.exit("interrupted; our timers are put back")
+        sys.exit("interrupted; restoring our timers")
     try:
         at = f"{datetime.now(UTC):%Y-%m-%dT%H:%MZ}"
-        return replace(Run.of(asked.example, profile.name, at, json.loads(out)), additions_s=additions_s)
+        return replace(Run.of(options.example, profile.name, at, json.loads(out)), additions_s=additions_s)
     except json.JSONDecodeError:
-        print(f"the drill came to nothing: {err[-2000:]}", file=sys.stderr, flush=True)
+        print(f"the drill gave no result: {err[-2000:]}", file=sys.stderr, flush=True)
         return None
 
 
 if __name__ == "__main__":
     try:
         raise SystemExit(main(sys.argv[1:]))
-    except KeyboardInterrupt:   # while timers were applied; the next run goes on from there
+    except KeyboardInterrupt:   # during an apply, which the next run resumes
         sys.exit("interrupted")
     except FourninesError as problem:
         sys.exit(str(problem))

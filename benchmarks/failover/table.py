@@ -1,7 +1,7 @@
-"""One table for each drill out of kept runs: median and worst of each client path, and how many times ours.
+"""Print one table per drill from recorded runs: each path's median and worst gap, and the ratio to ours.
 
-    python benchmarks/failover/table.py [FILE ...]     # measured.jsonl beside this file, without one
-    python benchmarks/failover/table.py --again FILE   # judged anew, where the folders of the runs are there
+    python benchmarks/failover/table.py [FILE ...]     # default: measured.jsonl beside this file
+    python benchmarks/failover/table.py --again FILE   # re-evaluate runs whose folders still exist
 """
 
 from __future__ import annotations
@@ -22,15 +22,15 @@ EXAMPLE = ROOT / "examples" / "three-controllers.yaml"
 
 
 def summary(runs: Sequence[Run], known: Mapping[str, Profile]) -> str:
-    """Markdown; below the tables what of each profile no timer tells."""
+    """Markdown tables, followed by each profile's differences that timers cannot express."""
     of: dict[tuple[str, str], list[Run]] = {}
     for run in runs:
         of.setdefault((run.drill, run.example), []).append(run)
     parts = [_table(", ".join(what), mine, known) for what, mine in of.items()]
-    told = [profile for profile in known.values() if profile.left_out
+    used = [profile for profile in known.values() if profile.left_out
             and any(run.profile == profile.name for run in runs)]
-    parts += [f"{profile.name} ({profile.source}): not told by timers: {'; '.join(profile.left_out)}"
-              for profile in told]
+    parts += [f"{profile.name} ({profile.source}): not modelled: {'; '.join(profile.left_out)}"
+              for profile in used]
     return "\n" + "\n\n".join(parts)
 
 
@@ -61,13 +61,13 @@ def _cell(gaps: Sequence[float]) -> str:
 
 
 def _unanswered(runs: Iterable[Run]) -> str:
-    """Of those runs that kept it."""
+    """The total over the runs that recorded it."""
     known = [run.unanswered for run in runs if run.unanswered is not None]
     return str(sum(sum(of_path.values()) for of_path in known)) if known else "-"
 
 
 def _ratio(gaps: Mapping[str, Mapping[str, Sequence[float]]], name: str) -> str:
-    """Of the medians, path by path: the least and the most."""
+    """The lowest and highest ratio of the medians, over all paths."""
     if name == OURS or OURS not in gaps:
         return "-"
     ratios = [statistics.median(mine) / statistics.median(ours) for path, mine in gaps[name].items()
@@ -79,7 +79,7 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("files", nargs="*", type=Path, metavar="FILE", default=[HERE / "measured.jsonl"])
-    parser.add_argument("--again", action="store_true", help="judge the runs by the checkers of this version")
-    asked = parser.parse_args()
-    runs = [run.judged_again(ROOT) if asked.again else run for file in asked.files for run in read(file)]
+    parser.add_argument("--again", action="store_true", help="re-evaluate the runs with the current checkers")
+    options = parser.parse_args()
+    runs = [run.reevaluated(ROOT) if options.again else run for file in options.files for run in read(file)]
     print(summary(runs, read_profiles(open_cluster(EXAMPLE).timers)))

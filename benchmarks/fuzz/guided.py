@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Parsers fed by atheris, which keeps each input that reaches a line no other did and damages it further.
+"""Coverage-guided fuzzing of the parsers with atheris.
 
     .venv/bin/python benchmarks/fuzz/guided.py [INPUTS] [PARSER ...]
 
-Installs atheris into an environment of its own under build/, from the lock beside this file. Begins with the
-same seeds as run.py, and like there a parser may refuse an input by ``Unparsable`` alone. No root, no lab.
-The last line is ``survived N of M``; an input that a parser did not survive is kept in build/fuzz.
+Installs atheris into its own environment under build/, from the lock beside this file. As in run.py, which
+supplies the seeds, a parser may raise only ``Unparsable``. Needs neither root nor a lab. The last line is
+``survived N of M``, and crashing inputs are kept in build/fuzz.
 """
 
 from __future__ import annotations
@@ -22,8 +22,8 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 BUILT = ROOT / "build" / "fuzz"
 ATHERIS = BUILT / "venv"
-PATIENCE_S = 5
-LONGEST = 4096   # bytes of an input: longer ones find nothing that these do not, and take longer
+TIMEOUT_S = 5
+LONGEST = 4096   # bytes per input; longer inputs are slower and find nothing more
 ONE = "--one"
 
 
@@ -32,7 +32,7 @@ def main() -> int:
         _feed(sys.argv[2], sys.argv[3:])
     inputs = int(sys.argv[1]) if len(sys.argv) > 1 else 1_000_000
     python = _atheris()
-    from run import seeds_of  # in this environment too: which parsers there are
+    from run import seeds_of  # imported here because the atheris process does not need it
 
     texts = seeds_of()
     kinds = sys.argv[2:] or sorted(texts)
@@ -65,7 +65,7 @@ def _survives(python: Path, kind: str, inputs: int, texts: list[str]) -> bool:
         log = BUILT / f"{kind.replace('/', '_')}.log"
         with log.open("wb") as out:
             done = subprocess.run(
-                [python, __file__, ONE, kind, f"-runs={inputs}", f"-timeout={PATIENCE_S}",
+                [python, __file__, ONE, kind, f"-runs={inputs}", f"-timeout={TIMEOUT_S}",
                  f"-max_len={LONGEST}", f"-artifact_prefix={BUILT}/", "-seed=1", corpus],
                 env={**os.environ, "PYTHONPATH": f"{ROOT / 'src'}:{ROOT}"}, stdout=out, stderr=out,
                 check=False)
@@ -75,7 +75,7 @@ def _survives(python: Path, kind: str, inputs: int, texts: list[str]) -> bool:
 
 
 def _feed(kind: str, options: list[str]) -> None:
-    """One parser in this process, which atheris ends."""
+    """Fuzz one parser in this process. atheris exits when it is done."""
     import atheris
 
     with atheris.instrument_imports(include=["fournines.artifacts", "fournines.audit"]):

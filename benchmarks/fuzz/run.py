@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""How many damaged inputs each parser takes without a traceback and without a hang.
+"""Feed damaged inputs to each parser, and count those that cause neither a traceback nor a hang.
 
     PYTHONPATH=src python benchmarks/fuzz/run.py [INPUTS] [PARSER ...]
 
-Each input is a planted fault's file, or the guide's, with a few bytes taken out, put in, doubled or
-exchanged, or a heap of pieces of several. A parser may refuse what it gets by ``Unparsable`` and in no other
-way. The last line is ``survived N of M``.
+An input is a planted fault's file or one of the HA Guide's, with a few bytes deleted, inserted, duplicated or
+replaced, or a random mix of fragments. A parser may raise only ``Unparsable``. The last line is ``survived N
+of M``.
 """
 
 from __future__ import annotations
@@ -24,12 +24,13 @@ from tests.audit.planting import PATHS, unmarked  # noqa: E402
 
 from fournines.audit.formats import read  # noqa: E402
 
-PATIENCE_S = 5
+TIMEOUT_S = 5
 CHARACTERS = "{}[]()<>\"'\\#!;:=,.@$%&|\n\t \x00\u00a0\u2028\ud800é-/*019aZ"
 
 
 def seeds(kind: str) -> list[str]:
-    """Texts of a kind of file: of the planted faults, right and broken, and of the guide."""
+    """The seed texts for one kind of file: the planted faults, their corrected versions, and the HA Guide's.
+    """
     found = {text for fault in FAULTS for texts in (fault.broken, fault.right)
              for name, text in unmarked(texts).items() if name.rpartition(" ")[2] == kind}
     guide = ROOT / "tests" / "guide" / PATHS[kind].lstrip("/")
@@ -39,7 +40,7 @@ def seeds(kind: str) -> list[str]:
 
 
 def seeds_of() -> dict[str, list[str]]:
-    """Every parser's: several kinds of file may have one path, and so one parser."""
+    """The seeds of every parser. Kinds of file that share a path share a parser."""
     kinds = {path: kind for kind, path in PATHS.items() if seeds(kind)}
     return {kind: seeds(kind) for kind in kinds.values()}
 
@@ -66,14 +67,14 @@ def damaged(source: random.Random, texts: list[str], pieces: list[str]) -> str:
 
 
 def fuzzed(kind: str, inputs: int) -> int:
-    """How many of the inputs the parser survived; the first that it did not is printed."""
+    """The number of inputs that the parser survived. It stops at the first failure and prints the input."""
     source = random.Random(kind)   # noqa: S311  the same inputs each time
     texts = seeds(kind)
     pieces = sorted({piece for text in texts for piece in (*text.split(), *text.split("\n"))})
     survived = 0
     for _ in range(inputs):
         text = damaged(source, texts, pieces)
-        signal.setitimer(signal.ITIMER_REAL, PATIENCE_S)
+        signal.setitimer(signal.ITIMER_REAL, TIMEOUT_S)
         try:
             read("n", PATHS[kind], kind, text.encode(errors="surrogatepass"))
             survived += 1
@@ -86,20 +87,20 @@ def fuzzed(kind: str, inputs: int) -> int:
 
 
 def hang(*_: object) -> None:
-    raise TimeoutError(f"no answer within {PATIENCE_S} s")
+    raise TimeoutError(f"no answer within {TIMEOUT_S} s")
 
 
 def main() -> None:
     inputs = int(sys.argv[1]) if len(sys.argv) > 1 else 1_000_000
     kinds = sys.argv[2:] or sorted(seeds_of())
     signal.signal(signal.SIGALRM, hang)
-    whole = 0
+    passed = 0
     for kind in kinds:
         begun = time.monotonic()
         survived = fuzzed(kind, inputs)
-        whole += survived == inputs
+        passed += survived == inputs
         print(f"{kind}: {survived} of {inputs} in {time.monotonic() - begun:.0f} s", flush=True)
-    print(f"survived {whole} of {len(kinds)}")
+    print(f"survived {passed} of {len(kinds)}")
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
-"""The end state of a blueprint as an Ansible playbook: packages, directories, files and running services.
+"""A blueprint's desired state as an Ansible playbook: packages, directories, files and running services.
 
-What Fournines also looks at (cluster state, accounts, invariants) is left out, in Ansible's favour.
+Fournines also probes cluster state, accounts and invariants. The playbook omits these, which favours Ansible.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ Task = dict[str, object]
 
 
 def write_playbook(blueprint: Blueprint, where: Path, ssh_config: Path) -> list[str]:
-    """Write inventory, playbook, configuration and the files to copy below ``where``; the command to run."""
+    """Write the inventory, playbook, configuration and files below ``where``. Return the command to run."""
     where.mkdir(parents=True, exist_ok=True)
     for node, files in blueprint.files.items():
         for item in files:
@@ -31,7 +31,7 @@ def write_playbook(blueprint: Blueprint, where: Path, ssh_config: Path) -> list[
         "gathering = explicit\ninterpreter_python = /usr/bin/python3\n"
         f"[ssh_connection]\npipelining = True\nssh_args = -F {ssh_config} "
         "-o ControlMaster=auto -o ControlPersist=60s\n")
-    # JSON is YAML: the playbook needs no other writer.
+    # JSON is valid YAML.
     (where / "site.yml").write_text(json.dumps([{"hosts": "all", "gather_facts": False,
                                                  "tasks": _tasks(blueprint)}], indent=1))
     return ["ansible-playbook", "--check", str(where / "site.yml")]
@@ -65,7 +65,7 @@ def _with_nodes(by_node: Mapping[str, tuple[object, ...]]) -> dict[object, list[
 
 
 def _without_content(files: Mapping[str, tuple[NodeFile, ...]]) -> dict[str, tuple[object, ...]]:
-    """One task a path, as a person would write it, whether the nodes' contents differ or not."""
+    """One task per path, as in a typical playbook, even if the content differs between nodes."""
     return {node: tuple((item.path, item.mode, item.owner, item.group) for item in items)
             for node, items in files.items()}
 

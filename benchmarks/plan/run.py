@@ -1,7 +1,7 @@
-"""A no-op plan on three nodes, beside the same end state as an Ansible playbook run with --check.
+"""Compare a no-op plan on three nodes with ansible-playbook --check for the same state.
 
-Both over SSH to the same lab, turn by turn, as whole processes; the last line is ``ratio N`` of the medians.
-Needs root. The lab is built and converged first if it is not there, and stays. Usage: run.py [RUNS]
+Both run as new processes, alternately, over SSH to the same lab. The last line is ``ratio N``, of the
+medians. Needs root. The lab is built if it is missing, and stays up. Usage: run.py [RUNS]
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ def main() -> int:
 
 def _compare(ours: Sequence[str], theirs: Sequence[str], environment: Mapping[str, str], where: Path,
              runs: int) -> int:
-    """One uncounted run each (connections, caches), then in turn."""
+    """Run each once to warm up connections and caches, then alternate."""
     _seconds(ours, environment, where)
     print(_tail(theirs, environment, where))
     mine, other = [], []
@@ -64,7 +64,7 @@ def _compare(ours: Sequence[str], theirs: Sequence[str], environment: Mapping[st
 def _run(argv: Sequence[str], environment: Mapping[str, str], where: Path) -> str:
     done = subprocess.run(argv, env=environment, cwd=where, capture_output=True, text=True, check=False)
     if done.returncode:
-        raise SystemExit(f"{argv[0]} exited with {done.returncode}, which is not a plan with nothing to do:\n"
+        raise SystemExit(f"{argv[0]} exited with {done.returncode}, but a no-op run was expected:\n"
                          f"{done.stdout[-3000:]}{done.stderr[-3000:]}")
     return done.stdout
 
@@ -76,12 +76,12 @@ def _seconds(argv: Sequence[str], environment: Mapping[str, str], where: Path) -
 
 
 def _tail(argv: Sequence[str], environment: Mapping[str, str], where: Path) -> str:
-    """Ansible's recap: the tasks that it looked at, and that it would change none."""
+    """Ansible's recap, which shows the number of tasks and that none would change anything."""
     return "\n".join(_run(argv, environment, where).splitlines()[-5:])
 
 
 def _ansible() -> Path:
-    """ansible-core in an environment of its own, from the lock beside this file."""
+    """Install ansible-core into its own environment, from the lock beside this file."""
     if not (ANSIBLE / "bin" / "ansible-playbook").exists():
         venv.create(ANSIBLE, with_pip=True, clear=True)
         subprocess.run([ANSIBLE / "bin" / "python", "-m", "pip", "install", "--quiet", "--require-hashes",

@@ -24,7 +24,7 @@ COMMANDS = {"render": (("render", "--json"), 0), "plan": (("plan", "--via", "ssh
 ON_FAKE_NODES = """
 from fournines.__main__ import main
 from fournines.nodes import fake, pipe
-pipe.PipeNode = lambda door: fake.FakeNode(door.name)
+pipe.PipeNode = lambda transport: fake.FakeNode(transport.name)
 main()
 """
 

@@ -1,9 +1,9 @@
-"""Writes src/fournines/audit/knowledge/options.json: which options OpenStack services know, by release.
+"""Write src/fournines/audit/knowledge/options.json: the options of each OpenStack service, by release.
 
     PYTHONPATH=src python scripts/oslo_options
 
-Unpacks packages of three releases of Debian, with what they depend on, through this machine's own apt into
-trees that are removed again, and runs listing.py in each. Needs root and mmdebstrap; minutes.
+Unpacks the packages of three Debian releases and their dependencies into temporary trees, using this host's
+apt, and runs listing.py in each. Needs root and mmdebstrap, and takes several minutes.
 """
 
 import json
@@ -20,27 +20,27 @@ from fournines.lab.image.apt_sources import access_settings, archives
 
 HERE = Path(__file__).parent
 KEPT = HERE.parents[1] / "src" / "fournines" / "audit" / "knowledge" / "options.json"
-HOST = "bookworm"   # whose sources this machine's apt has: the others are asked of the same mirror
+HOST = "bookworm"   # the host's release; the others come from the same mirror
 RELEASES = (("Victoria", "11", "bullseye"), ("Zed", "12", "bookworm"), ("Epoxy", "13", "trixie"))
 MISSING = {"bullseye": {"masakari", "trove"}, "trixie": {"sahara"}}
-"""Services of which a release of Debian has no package."""
+"""Services that a Debian release does not package."""
 
-BESIDES = ("python3-neutron-vpnaas", "python3-neutron-dynamic-routing", "python3-neutron-taas",
+EXTRA_PACKAGES = ("python3-neutron-vpnaas", "python3-neutron-dynamic-routing", "python3-neutron-taas",
            "python3-networking-bagpipe", "python3-networking-bgpvpn", "python3-networking-l2gw",
            "python3-networking-sfc", "python3-pykmip", "python3-pymysql", "python3-zaqarclient",
            "ca-certificates", "grep")
-"""What brings options of its own to a service's files, or is needed to load a service's."""
+"""Plugins that add options to a service's files, and packages needed to load a service's options."""
 
 ENVIRONMENT = ("env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C.UTF-8",
                "LD_LIBRARY_PATH=/usr/lib/x86_64-linux-gnu/blas:/usr/lib/x86_64-linux-gnu/lapack")
-"""Nothing of this computer's; nobody has set up Debian's alternatives in a tree that was only unpacked."""
+"""A clean environment. Debian's alternatives are not set up in a tree that was only unpacked."""
 
-NOT_A_SERVICE_S = ("heat_integrationtests.common.config",)
-"""Lists that need not be had: of tests, which no service reads."""
+TEST_ONLY = ("heat_integrationtests.common.config",)
+"""Entry points that may fail to load, because only tests use their options."""
 
 
 def listed(codename, work):
-    """What listing.py prints in a tree of that release."""
+    """The output of listing.py in a tree of that release."""
     packages = [f"python3-{service}" for service in SERVICES if service not in MISSING.get(codename, ())]
     sources, access = work / f"{codename}.list", work / "access.conf"
     found = [replace(archive, suite=codename) for archive in archives(HOST) if archive.suite == HOST]
@@ -48,15 +48,15 @@ def listed(codename, work):
     access.touch(0o600)
     access.write_text(access_settings())
     out = work / f"{codename}.json"
-    command = shlex.join(["python3", "/tmp/listing.py", *packages, *BESIDES])  # noqa: S108  of the tree
+    command = shlex.join(["python3", "/tmp/listing.py", *packages, *EXTRA_PACKAGES])  # noqa: S108
     subprocess.run(
         ["mmdebstrap", "--mode=root", "--format=null", "--variant=extract", f"--aptopt={access}",
          '--aptopt=APT::Install-Recommends "false"', '--aptopt=Acquire::Languages "none"',
-         f"--include={','.join((*packages, *BESIDES))}",
-         '--setup-hook=mkdir -p "$1/proc" "$1/sys"',   # those of base-files, which is not among them
+         f"--include={','.join((*packages, *EXTRA_PACKAGES))}",
+         '--setup-hook=mkdir -p "$1/proc" "$1/sys"',   # normally from base-files, which is not unpacked
          '--extract-hook=for name in lib lib64; do [ -e "$1/$name" ] || ln -s usr/$name "$1/$name"; done',
          '--extract-hook=mkdir -p "$1/etc/ssl/certs" && cat "$1"/usr/share/ca-certificates/mozilla/*.crt '
-         '> "$1/etc/ssl/certs/ca-certificates.crt"',   # which some modules read when they are loaded
+         '> "$1/etc/ssl/certs/ca-certificates.crt"',   # some modules read this on import
          f"--extract-hook=copy-in {HERE / 'listing.py'} /tmp",
          f'--extract-hook={shlex.join(ENVIRONMENT)} chroot "$1" {command} > {shlex.quote(str(out))}',
          codename, "/dev/null", str(sources)],
@@ -65,7 +65,7 @@ def listed(codename, work):
 
 
 def owner(distribution):
-    """The service whose files alone have these options; empty for a library, whose options any may have."""
+    """The service that owns these options, or an empty string for a library that any service may use."""
     name = distribution.lower().replace("_", "-").split(".")[0]
     name = {"openstack-heat": "heat"}.get(name, name)
     return "neutron" if name.startswith(("neutron-", "networking-")) and name != "neutron-lib" \
@@ -73,7 +73,7 @@ def owner(distribution):
 
 
 def normal(section):
-    """Sections are the same in any case, but for DEFAULT."""
+    """Section names are case-insensitive, except DEFAULT."""
     return section if section == "DEFAULT" else section.lower()
 
 
@@ -83,29 +83,30 @@ def main():
     login, releases, incomplete = set(), [], set()
     with tempfile.TemporaryDirectory() as name:
         for number, (release, debian, codename) in enumerate(RELEASES):
-            told = listed(codename, Path(name))
-            versions = {package: each for package, each in told["packages"].items() if each}
+            listing = listed(codename, Path(name))
+            versions = {package: each for package, each in listing["packages"].items() if each}
             releases.append({"release": release, "debian": debian, "packages": versions})
-            login |= set(told["login"])
-            for distribution, point, rows in told["listed"]:
+            login |= set(listing["login"])
+            for distribution, point, rows in listing["listed"]:
                 of = owner(distribution)
                 if rows is None:
-                    incomplete |= {of} if point not in NOT_A_SERVICE_S else set()
+                    incomplete |= {of} if point not in TEST_ONLY else set()
                     continue
                 for section, option, olds in rows:
                     known[of, normal(section), option] |= 1 << number
                     for old_section, old in olds:
                         bits = moved.get((of, normal(old_section), old), (0, ""))[0]
                         moved[of, normal(old_section), old] = (bits | 1 << number, f"{section} {option}")
-            print(f"{release}: {len(told['listed'])} lists of options", file=sys.stderr)
+            print(f"{release}: {len(listing['listed'])} lists of options", file=sys.stderr)
     services = sorted({of for of, _, _ in known if of in SERVICES} - incomplete)
     KEPT.write_text(written(releases, services, known, moved, sorted(login)), encoding="utf-8")
-    print(f"{len(known)} options, {len(moved)} old names in {KEPT}; incomplete, and so not judged: "
+    print(f"{len(known)} options, {len(moved)} old names in {KEPT}; incomplete and therefore not checked: "
           f"{', '.join(sorted(set(SERVICES) - set(services))) or 'none'}")
 
 
 def written(releases, services, known, moved, login):
-    """A line for each section of each service: names, after the releases that know them as a digit."""
+    """One line per section of each service. Options are grouped by a bit mask of the releases that have them.
+    """
     sections = defaultdict(lambda: defaultdict(list))
     for (of, section, option), bits in sorted(known.items()):
         sections[of, section][str(bits)].append(option)

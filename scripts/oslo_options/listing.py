@@ -1,6 +1,6 @@
-"""Runs in a tree of Debian's packages: prints what their entry points ``oslo.config.opts`` list, as JSON.
+"""Print the options of all ``oslo.config.opts`` entry points as JSON. Runs in a tree of Debian packages.
 
-These are what oslo-config-generator writes sample files from: functions that return (group, [options]).
+oslo-config-generator uses the same entry points. Each is a function that returns (group, [options]) pairs.
 """
 
 import gzip
@@ -15,7 +15,7 @@ GROUP = "oslo.config.opts"
 
 
 def options(listed):
-    """Of one entry point: rows of group, name, and where else it was: [[group, name], ...]."""
+    """One entry point's options, as rows of group, name and deprecated names: [[group, name], ...]."""
     for group, opts in listed:
         section = getattr(group, "name", group) or "DEFAULT"
         for opt in opts:
@@ -39,15 +39,15 @@ def of_packages(wanted=""):
 
 
 def alone(name):
-    """In a process of its own: some load only where others were not loaded before. None where it fails."""
-    told = subprocess.run([sys.executable, __file__, "--only", name], stdout=subprocess.PIPE,
+    """Load an entry point in a new process, because some conflict with others. None if it fails."""
+    output = subprocess.run([sys.executable, __file__, "--only", name], stdout=subprocess.PIPE,
                           check=True).stdout
-    listed = [rows for _, _, rows in json.loads(told)]
+    listed = [rows for _, _, rows in json.loads(output)]
     return None if None in listed else [row for rows in listed for row in rows]
 
 
 def of_login():
-    """Options of every authentication plugin of keystoneauth: they stand where auth_type does."""
+    """The options of every keystoneauth plugin. They belong in the section that has auth_type."""
     from keystoneauth1 import loading
 
     names = set()
@@ -60,7 +60,7 @@ def of_login():
 
 
 def version(package):
-    """With Debian's revision, from the changelog: a tree that was only unpacked has no dpkg status."""
+    """The version with Debian's revision, from the changelog. An unpacked tree has no dpkg status."""
     for name in ("changelog.Debian.gz", "changelog.gz"):
         path = Path("/usr/share/doc", package, name)
         if path.is_file():

@@ -1,6 +1,6 @@
-"""Write docs/reference anew from the code: ``make reference``. Another directory may be named instead.
+"""Generate docs/reference from the code (``make reference``). An argument names another directory.
 
-What these pages say is never written by hand: a test compares them with what this makes.
+A test checks that the committed pages match this output.
 """
 
 from __future__ import annotations
@@ -32,10 +32,10 @@ PAGES: Mapping[str, Callable[[Example], str]] = {
 
 
 def main(directory: Path) -> None:
-    """All pages, in ``directory``."""
+    """Write all pages to ``directory``."""
     example = read_example()
     texts = {name: page(example) for name, page in PAGES.items()} | audit_rule.pages()
-    shutil.rmtree(directory / audit_rule.FOLDER, ignore_errors=True)   # of rules that are no more
+    shutil.rmtree(directory / audit_rule.FOLDER, ignore_errors=True)   # drops the pages of removed rules
     (directory / audit_rule.FOLDER).mkdir(parents=True)
     for name, text in texts.items():
         (directory / name).write_text(text, encoding="utf-8")

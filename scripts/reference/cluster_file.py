@@ -28,66 +28,66 @@ _IN_WORDS = {
     notation.USER_PATTERN: "user name",
     notation.REASON_PATTERN: "text",
     notation.FQDN_PATTERN: "DNS name",
-    notation.OVERRIDE_PATTERN: "duration, or a whole number for a count",
+    notation.OVERRIDE_PATTERN: "duration, or an integer for a count",
 }
 
 
 def page() -> str:
-    """The whole file first, then each section below it, in the order of the schema."""
-    whole = cast(Schema, schema(SPECS))
+    """The top level, then each section, in the order of the schema."""
+    root = cast(Schema, schema(SPECS))
     return markdown.page(
         "Cluster file",
-        f"{whole['description']} YAML 1.2, UTF-8. A setting that is not named here is an error: "
-        "`fournines check FILE` names every mistake with its line. `fournines schema` prints all of this for "
-        "editors. A whole file: [three-controllers.yaml](../../examples/three-controllers.yaml).",
-        "## The file", *_section(whole, whole, ()), *_shown((), _example(whole, whole, ())),
-        *_below(whole, whole, ()))
+        f"{root['description']} It is YAML 1.2 in UTF-8. Unknown settings are errors, and `fournines check "
+        "FILE` reports each error with its line. `fournines schema` prints the JSON Schema for editors. A "
+        "complete example: [three-controllers.yaml](../../examples/three-controllers.yaml).",
+        "## The file", *_section(root, root, ()), *_shown((), _example(root, root, ())),
+        *_below(root, root, ()))
 
 
-def _below(whole: Schema, section: Schema, path: Path) -> Iterator[str]:
-    """The sections that the settings of ``section`` are made of, depth first."""
+def _below(root: Schema, section: Schema, path: Path) -> Iterator[str]:
+    """The subsections of ``section``, depth first."""
     for name, field in _fields(section).items():
-        inner, here = _inner(whole, field, (*path, name))
+        inner, here = _inner(root, field, (*path, name))
         if inner is None:
             continue
         yield f"## {_heading(here)}"
         yield _about(inner)
-        yield from _section(whole, inner, here)
-        yield from _shown((*path, name), _first(field)) or _shown(here, _example(whole, inner, here))
-        yield from _below(whole, inner, here)
+        yield from _section(root, inner, here)
+        yield from _shown((*path, name), _first(field)) or _shown(here, _example(root, inner, here))
+        yield from _below(root, inner, here)
 
 
-def _inner(whole: Schema, field: Schema, path: Path) -> tuple[Schema | None, Path]:
-    """The section that a setting holds, if it does; one of a list or of a group by name gets a step more."""
-    field = _something(field)
+def _inner(root: Schema, field: Schema, path: Path) -> tuple[Schema | None, Path]:
+    """A setting's subsection, if it has one. A list or a mapping by name adds one element to the path."""
+    field = _not_null(field)
     if "$ref" in field:
-        return _named(whole, field), path
+        return _named(root, field), path
     if isinstance(items := field.get("items"), dict) and "$ref" in items:
-        return _named(whole, items), (*path, "-")
+        return _named(root, items), (*path, "-")
     if isinstance(patterns := field.get("patternProperties"), dict):
         (value,) = patterns.values()
-        if "$ref" in (value := _something(value)):
-            return _named(whole, value), (*path, "NAME")
+        if "$ref" in (value := _not_null(value)):
+            return _named(root, value), (*path, "NAME")
     return None, path
 
 
-def _section(whole: Schema, section: Schema, path: Path) -> Iterator[str]:
-    """The table of its settings."""
+def _section(root: Schema, section: Schema, path: Path) -> Iterator[str]:
+    """The table of a section's settings."""
     required = cast(list[str], section.get("required", []))
     rows = []
     for name, field in _fields(section).items():
-        inner, here = _inner(whole, field, (*path, name))
+        inner, here = _inner(root, field, (*path, name))
         what = _kind(field) if inner is None else _link(_heading(here))
         about = _about(field) or _about(inner or {})
         rows.append((code(name), what, _default(field, name in required), about))
     if isinstance(others := section.get("additionalProperties"), dict):
         rows.append(("the name of a network", _kind(others), "", _about(others)))
-    yield table(("setting", "what to write", "default", "about it"), rows)
+    yield table(("setting", "type", "default", "description"), rows)
 
 
 def _kind(field: Schema) -> str:
-    """In words what may be written."""
-    field = _something(field)
+    """A setting's type in words."""
+    field = _not_null(field)
     match field:
         case {"const": value}:
             return code(str(value))
@@ -108,15 +108,15 @@ def _kind(field: Schema) -> str:
         case {"type": "boolean"}:
             return "`true` or `false`"
         case {"type": "integer", "minimum": least, "maximum": most}:
-            return f"whole number, {least} to {most}"
+            return f"integer, {least} to {most}"
         case {"type": str(kind)}:
-            return {"integer": "whole number", "string": "text"}.get(kind, kind)
-    raise ValueError(f"no words for {field}")
+            return {"integer": "integer", "string": "text"}.get(kind, kind)
+    raise ValueError(f"no description for {field}")
 
 
 def _default(field: Schema, required: bool) -> str:
     if required:
-        return "must be given"
+        return "required"
     value = field.get("default")
     return "" if value in (None, {}, []) else code(json.dumps(value).strip('"'))
 
@@ -125,11 +125,11 @@ def _about(field: Schema) -> str:
     return str(field.get("description", ""))
 
 
-def _example(whole: Schema, section: Schema, path: Path) -> dict[str, object]:
-    """The examples of the settings; in a layer, whose settings have none, every default."""
+def _example(root: Schema, section: Schema, path: Path) -> dict[str, object]:
+    """The settings' examples. Layer settings have none, so their defaults are used."""
     found: dict[str, object] = {}
     for name, field in _fields(section).items():
-        if _inner(whole, field, path)[0] is None:
+        if _inner(root, field, path)[0] is None:
             default = field.get("default") if path[:1] == ("layers",) else None
             value = _first(field) or field.get("const") or default
             if value not in (None, {}, []):
@@ -144,16 +144,16 @@ def _first(field: Schema) -> object:
 
 
 def _shown(path: Path, example: object) -> tuple[str, ...]:
-    """The example where it belongs in a file; nothing where there is none."""
+    """The example as a YAML block with a caption, or nothing if there is no example."""
     if not example:
         return ()
     layer = path[:1] == ("layers",) and len(path) > 1
-    caption = "With every default written out:" if layer else "For example:"
+    caption = "Defaults:" if layer else "For example:"
     return caption, block(_yaml(_placed(path, example)), "yaml")
 
 
 def _placed(path: Path, example: object) -> object:
-    """The example where it belongs in a file."""
+    """Nest the example under its path."""
     for step in reversed(path):
         example = [example] if step == "-" else {step: example}
     return example
@@ -171,14 +171,14 @@ def _fields(section: Schema) -> Mapping[str, Schema]:
     return cast(Mapping[str, Schema], section.get("properties", {}))
 
 
-def _something(field: Schema) -> Schema:
-    """Without the choice of leaving it empty."""
+def _not_null(field: Schema) -> Schema:
+    """The field without its null alternative."""
     choices = field.get("anyOf")
     return cast(Schema, choices[0]) if isinstance(choices, list) else field
 
 
-def _named(whole: Schema, reference: Schema) -> Schema:
-    return cast(Mapping[str, Schema], whole["$defs"])[str(reference["$ref"]).rpartition("/")[2]]
+def _named(root: Schema, reference: Schema) -> Schema:
+    return cast(Mapping[str, Schema], root["$defs"])[str(reference["$ref"]).rpartition("/")[2]]
 
 
 def _yaml(data: object) -> str:

@@ -1,4 +1,4 @@
-"""commands.md: every command as the command line itself knows it."""
+"""commands.md: every command, from the CLI's own help."""
 
 from __future__ import annotations
 
@@ -25,9 +25,8 @@ def page() -> str:
     exit_codes = inspect.cleandoc(cli.__doc__ or "").split("\n\n")[1].replace("``", "`")
     return markdown.page(
         "Commands", root.help or "", exit_codes,
-        "`-h` or `--help` after any command shows what is said here. With `--json` a command prints what "
-        "programs can read, and nothing else.",
-        table(("before a command", "what it does"), _options(root)),
+        "`-h` or `--help` after any command shows the same text. With `--json`, a command prints only JSON.",
+        table(("global option", "description"), _options(root)),
         *_sections("fournines", root))
 
 
@@ -48,14 +47,14 @@ def _section(words: str, command: TyperCommand) -> Iterator[str]:
     yield block(" ".join((words, *(["[OPTIONS]"] if options else []), *map(_placeholder, arguments))))
     about, examples = _split(command.help or "")
     yield about
-    yield table(("argument", "what it is"), ((code(_placeholder(item)), _about(item)) for item in arguments))
-    yield table(("option", "what it does"), options)
+    yield table(("argument", "description"), ((code(_placeholder(item)), _about(item)) for item in arguments))
+    yield table(("option", "description"), options)
     if examples:
         yield block("\n".join(examples))
 
 
 def _split(text: str) -> tuple[str, list[str]]:
-    """The prose of a help text, and the command lines of its last paragraph."""
+    """Split a help text into its prose and the example commands of its last paragraph."""
     about, found, examples = text.rpartition("\n\nExample")
     return (about, re.findall(r"`([^`]+)`", examples)) if found else (text, [])
 
@@ -68,7 +67,7 @@ def _options(command: TyperCommand | TyperGroup) -> Iterator[tuple[str, str]]:
 
 
 def _placeholder(item: TyperArgument | TyperOption) -> str:
-    """What stands for the value: its own word, or the words that it may be."""
+    """The value's metavar, its choices, or its name."""
     return item.metavar or "|".join(_choices(item)) or (item.name or "").upper()
 
 

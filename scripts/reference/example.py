@@ -1,4 +1,4 @@
-"""The example cluster, compiled: what the pages about nodes are made of."""
+"""The compiled example cluster, from which the pages about nodes are generated."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _STAND_IN_KEY = "A" * 43 + "="
 
 @dataclass(frozen=True, slots=True)
 class Example:
-    """``parts``: layer name -> what it gives to ``blueprint``. Secrets are stand-ins."""
+    """The example with placeholder secrets. ``parts`` has each layer's contribution to ``blueprint``."""
 
     cluster: Cluster
     site: Site
@@ -31,12 +31,12 @@ class Example:
 
 
 def read_example() -> Example:
-    """The example as it is now."""
+    """Load and compile the example."""
     cluster = file.load(FILE, SPECS)
     timers = derive(cluster)
     asked = exchange(cluster, timers, LAYERS)
     keys = FernetKeys((_STAND_IN_KEY, _STAND_IN_KEY)).as_json()
-    # Four of its letters are base64 too, as the key of Corosync has to be.
+    # Four letters are valid base64, which Corosync's key must be.
     secrets = {need.name: keys if need.kind is SecretKind.FERNET_KEYS else "secr" for need in asked.secrets}
     site = Site(cluster, timers, secrets, asked)
     return Example(cluster, site, {layer.name: layer.contribute(site) for layer in chosen(cluster, LAYERS)},

@@ -1,4 +1,4 @@
-"""layout-on-nodes.md: what Fournines puts on a node of the example, what runs there, who listens where."""
+"""layout-on-nodes.md: the files, units and ports on the example's nodes."""
 
 from __future__ import annotations
 
@@ -18,25 +18,25 @@ from fournines.layers.loadbalancer import alive, witness
 from fournines.layers.loadbalancer import haproxy_config as haproxy
 from fournines.layers.messaging import artifacts as messaging
 
-_SST_PORT, _GLUSTERD_PORT, _NTP_PORT, _SSH_PORT = 4444, 24007, 123, 22   # as their packages have them
+_SST_PORT, _GLUSTERD_PORT, _NTP_PORT, _SSH_PORT = 4444, 24007, 123, 22   # package defaults
 
 
 def page(example: Example) -> str:
-    """Files by layer, then what the engine leaves, then ports."""
+    """Files and units by layer, then stamp files, then ports."""
     return markdown.page(
         "Layout on nodes",
-        "What Fournines puts on the nodes of a cluster like `examples/three-controllers.yaml`. See the "
-        "content without touching a node: `fournines render FILE --out DIR`. What is changed by hand in one "
-        "of these files, the next `fournines plan` shows and the next `fournines apply` takes back.",
+        "What Fournines installs on the nodes of a cluster like `examples/three-controllers.yaml`. "
+        "`fournines render FILE --out DIR` writes the files locally. If you edit one on a node, `fournines "
+        "plan` shows the change and `fournines apply` reverts it.",
         *(text for layer, part in example.parts.items() for text in _layer(example, layer, part)),
-        "## Left by apply",
-        "Each says with which files its unit was last started, so that a change of them is noticed.",
+        "## Stamp files",
+        "Each records the files with which its unit last started, so that `plan` detects a pending restart.",
         table(("path", "mode", "owner"), _stamps(example)),
         "## Ports",
-        "On every controller; TCP where nothing else is said. *replication* is the management network where "
-        "there is no other. Every HAProxy listens on the VIP; the one on its holder is reached. Keepalived "
-        "speaks VRRP (IP protocol 112, unicast) on the network of the VIP.",
-        table(("address", "port", "who listens", "for whom"), _ports(example)))
+        "These are on every controller, and TCP unless marked. Without a replication network, *replication* "
+        "is the management address. Every HAProxy binds the VIP, but only the VIP holder's gets traffic. "
+        "Keepalived sends unicast VRRP (IP protocol 112) on the VIP's network.",
+        table(("address", "port", "listener", "clients"), _ports(example)))
 
 
 def _layer(example: Example, layer: str, part: Contribution) -> Iterator[str]:
@@ -50,7 +50,7 @@ def _layer(example: Example, layer: str, part: Contribution) -> Iterator[str]:
 
 
 def _paths(example: Example, part: Contribution) -> Iterator[tuple[str, ...]]:
-    """One row for each path; nodes may differ in what it holds."""
+    """One row per path. The content may differ between nodes."""
     directories: dict[str, NodeDirectory] = {item.path: item for group in part.directories.values()
                                              for item in group}
     for path, item in sorted(directories.items()):
@@ -71,7 +71,7 @@ def _rights(item: NodeFile | NodeDirectory) -> tuple[str, str]:
 def _content(example: Example, by_node: Mapping[str, NodeFile]) -> str:
     one = len({item.content for item in by_node.values()}) == 1
     secret = any(item.secret for item in by_node.values())
-    words = (_where(example, list(by_node)), "the same" if one else "each its own", *["secret"] * secret)
+    words = (_where(example, list(by_node)), "identical" if one else "per node", *["secret"] * secret)
     return ", ".join(words)
 
 
@@ -89,26 +89,26 @@ def _ports(example: Example) -> Iterator[tuple[str, str, str, str]]:
     for listener in listeners:
         yield f"VIP {listener.vip}", str(listener.port), "HAProxy", f"clients of {listener.name}"
     for listener in listeners:
-        whom = "HAProxy, and services on every controller" if listener.kind == "messaging" else "HAProxy"
-        yield "management", str(listener.port), f"{listener.name}, each member", whom
+        clients = "HAProxy, and services on every controller" if listener.kind == "messaging" else "HAProxy"
+        yield "management", str(listener.port), f"{listener.name}, each member", clients
     low, high = images.PORTS
     own = (
-        ("management", database.HEALTH_PORT, "health of the Galera member", "HAProxy, members that start"),
-        ("management", errands.PORT, "whether the APIs serve", "HAProxy"),
-        ("management", alive.REACH_PORT, "HAProxy", "the other HAProxies, about whom this one reaches"),
+        ("management", database.HEALTH_PORT, "Galera health endpoint", "HAProxy, starting members"),
+        ("management", errands.PORT, "synthetic API checks", "HAProxy's agent-check"),
+        ("management", alive.REACH_PORT, "HAProxy", "the other HAProxies (reachability checks)"),
         ("management", cache.PORT, "memcached", "services on every controller"),
         ("replication", database.GROUP_PORT, "Galera", "group communication"),
-        ("replication", database.IST_PORT, "Galera", "a member that sends what another missed"),
-        ("replication", _SST_PORT, "mariabackup", "a member that sends another a full copy"),
+        ("replication", database.IST_PORT, "Galera", "incremental state transfer (IST)"),
+        ("replication", _SST_PORT, "mariabackup", "state snapshot transfer (SST)"),
         ("replication", messaging.EPMD_PORT, "epmd", "the other brokers"),
         ("replication", messaging.DISTRIBUTION_PORT, "RabbitMQ", "the other brokers"),
-        ("replication", haproxy.PEERS_PORT, "HAProxy", "its peers, about the chosen writer"),
-        ("replication", _GLUSTERD_PORT, "glusterd", "the other copies, mounts of the images"),
-        ("replication", f"{low} to {high}", "Gluster", "the other copies, mounts of the images"),
+        ("replication", haproxy.PEERS_PORT, "HAProxy", "its peers (the choice of writer)"),
+        ("replication", _GLUSTERD_PORT, "glusterd", "the other bricks, FUSE clients"),
+        ("replication", f"{low} to {high}", "Gluster", "the other bricks, FUSE clients"),
         ("127.0.0.1", alive.ALIVE_PORT, "HAProxy", "Keepalived's check"),
         ("management", f"{_NTP_PORT} (UDP)", "chrony", "the other nodes"),
-        ("management, replication", f"{witness.PORT} (UDP)", "the witness of the VIPs", "the others"),
-        ("where you log in", _SSH_PORT, "sshd", "Fournines"),
+        ("management, replication", f"{witness.PORT} (UDP)", "VRRP quorum daemon", "its peers"),
+        ("SSH address", _SSH_PORT, "sshd", "Fournines"),
     )
-    for address, port, who, whom in own:
-        yield address, str(port), who, whom
+    for address, port, server, clients in own:
+        yield address, str(port), server, clients

@@ -1,4 +1,4 @@
-"""timers.md: every timer of the example, the bounds that follow, and the main ones for other promises."""
+"""timers.md: the example's timers, the resulting bounds, and the main timers for other recovery targets."""
 
 from __future__ import annotations
 
@@ -36,30 +36,30 @@ _MAIN = (
 
 
 def page(cluster: Cluster) -> str:
-    """For the cluster as it is, then for other promises."""
+    """The page for the cluster's own recovery target, with a comparison of others at the end."""
     timers = derive(cluster)
     return markdown.page(
         "Timers",
         f"For a cluster like `examples/three-controllers.yaml`: {len(cluster.controllers)} controllers, "
         f"`recover_within: {timers.target_s:g}s`. For yours: `fournines render FILE --explain`. "
-        "What they mean and how to change one: [timers explained](../explanation/timers.md).",
+        "[Timers](../explanation/timers.md) explains them and how to override one.",
         "## Values", *_values(timers),
         "## What a failure costs",
-        "The gap that a client may see, from waits that follow each other. Below *at least* the failure did "
-        "not take effect; above *at most* something else went wrong too.",
+        "The gap that a client can see, as a sum of consecutive timeouts. A gap below *at least* means that "
+        "the failure had no effect. A gap above *at most* means that something else also failed.",
         table(("failure", "as seen by", "at least", "at most"),
               ((item.fault, item.path, _time(item.lower_s), _time(item.upper_s)) for item in timers.chains)),
-        "## What the gaps are made of",
-        "Waits joined by *then* follow each other. The lines of one list run side by side: the longest "
-        "decides. *Always*: every such failure goes through it; the others depend on where the client and "
-        "the roles were.",
+        "## Timeout chains",
+        "Waits joined by *then* are consecutive. The items of a list run concurrently, so the longest sets "
+        "the gap. *Always* marks a chain that every such failure goes through; the others depend on which "
+        "nodes had the client's connection and the singleton roles.",
         *_gaps(timers.chains),
         "## False alarms",
-        "How long a healthy process may get no CPU before a detector could take it for dead, from the worst "
-        "moment of the detector's cycle.",
-        table(("process", "judged by", "may stand still for"), (
+        "How long a healthy process can stall before a detector may declare it failed, at the worst point "
+        "in the detector's cycle.",
+        table(("process", "detector", "tolerated stall"), (
             (stall.process, stall.detector, _time(stall.seconds)) for stall in tolerated_stalls(timers))),
-        "## Other promises", _other_promises(cluster))
+        "## Other recovery targets", _other_targets(cluster))
 
 
 def _values(timers: Timers) -> Iterator[str]:
@@ -76,7 +76,7 @@ def _component(timer: Timer) -> str:
 
 
 def _gaps(chains: Sequence[Chain]) -> Iterator[str]:
-    """Failures that look the same to clients share one section."""
+    """Failures with identical chains share one section."""
     by_fault = {fault: tuple(group) for fault, group in groupby(chains, key=lambda chain: chain.fault)}
     alike: dict[tuple[tuple[str, tuple[Branch, ...]], ...], list[str]] = {}
     for fault, group in by_fault.items():
@@ -90,7 +90,7 @@ def _gaps(chains: Sequence[Chain]) -> Iterator[str]:
 
 def _branch(branch: Branch) -> str:
     always = "always: " if branch.certain else ""
-    together = f"; at most {_time(branch.upper_s)} together" if len(branch.terms) > 1 else ""
+    together = f"; at most {_time(branch.upper_s)} in total" if len(branch.terms) > 1 else ""
     return f"* {always}{', then '.join(map(_term, branch.terms))}{together}"
 
 
@@ -99,8 +99,8 @@ def _term(term: Term) -> str:
     return f"{term.what} ({_time(term.lower_s)} to {_time(term.upper_s)}{names})"
 
 
-def _other_promises(cluster: Cluster) -> str:
-    of_each = [derive(_promising(cluster, target_s)) for target_s in (_least_s(cluster), *_OTHERS_S)]
+def _other_targets(cluster: Cluster) -> str:
+    of_each = [derive(_with_target(cluster, target_s)) for target_s in (_least_s(cluster), *_OTHERS_S)]
     stalls = [tolerated_stalls(timers) for timers in of_each]
     return table(("recover_within", *(shown(timers.target_s) for timers in of_each)), (
         *((code(name), *(timers[name].shown for timers in of_each)) for name in _MAIN),
@@ -111,8 +111,8 @@ def _other_promises(cluster: Cluster) -> str:
 
 
 def _least_s(cluster: Cluster) -> float:
-    """3 s, or the smallest promise above that this cluster can keep."""
-    least = _promising(cluster, _LEAST_S)
+    """3 s, or this cluster's smallest feasible recovery target if that is longer."""
+    least = _with_target(cluster, _LEAST_S)
     try:
         derive(least)
     except ClusterFileError:
@@ -120,7 +120,7 @@ def _least_s(cluster: Cluster) -> float:
     return _LEAST_S
 
 
-def _promising(cluster: Cluster, target_s: float) -> Cluster:
+def _with_target(cluster: Cluster, target_s: float) -> Cluster:
     return replace(cluster, recovery=replace(cluster.recovery, recover_within_s=target_s))
 
 

@@ -1,1 +1,1 @@
-"""What the examples render to, kept in files: a change in any output is a difference that someone reads."""
+"""Golden files of the rendered examples, so that every change of output shows in a diff."""

@@ -1,4 +1,4 @@
-"""A cluster that runs, as Pacemaker's scheduler sees it."""
+"""A running cluster, as Pacemaker's scheduler sees it."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from .scheduler import all_started
 
 @pytest.fixture
 def running(tool: str, example: str, tmp_path: Path) -> Path:
-    """The state of ``example`` with all members up and everything started; the test's own to change."""
+    """A writable copy of the state of ``example``, with all members up and all resources started."""
     state = tmp_path / "running.xml"
     state.write_bytes(all_started(tool, example))
     return state

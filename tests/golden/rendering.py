@@ -1,4 +1,4 @@
-"""Renders a cluster file as the golden outputs hold it: a tree of files for each node, and a list of them."""
+"""Render a cluster file in the golden layout: a tree of files and a listing for each node."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ LIST = "FILES"
 
 
 def blueprint(example: Path) -> Blueprint:
-    """The example compiled, with secrets that are made of their names."""
+    """The compiled example, with secrets derived from their names."""
     cluster = file.load(example, SPECS)
     derived = timers.derive(cluster)
     secrets = {need.name: _secret(need) for need in exchange(cluster, derived, LAYERS).secrets}
@@ -32,27 +32,29 @@ def blueprint(example: Path) -> Blueprint:
 
 
 def rendered(example: Path) -> dict[str, str]:
-    """Path below the example's golden folder -> text.
+    """Map each path below the example's golden folder to its text.
 
-    Scripts and other files that are shipped as they are stay out, and so does what the agents say of
-    themselves (tests/ocf judges that): the list says which they are.
+    Files that are installed verbatim appear only in the listing. So does the agents' meta-data, which
+    tests/ocf checks.
     """
-    whole = blueprint(example)
+    compiled = blueprint(example)
     shipped = (*sorted(SHIPPED.rglob("node/*")), *sorted(AGENTS.rglob("*.py")),
                *sorted(AGENTS.rglob("*.sh")))
     scripts = {path.read_bytes(): str(path.relative_to(ROOT)) for path in shipped if path.is_file()}
     texts: dict[str, str] = {}
-    for node in whole.nodes:
-        files = [each for each in whole.files[node] if not each.path.startswith(META_DATA)]
-        texts[f"{node}/{LIST}"] = _list(whole, node, scripts)
+    for node in compiled.nodes:
+        files = [each for each in compiled.files[node] if not each.path.startswith(META_DATA)]
+        texts[f"{node}/{LIST}"] = _list(compiled, node, scripts)
         texts |= {node + each.path: each.content.decode() for each in files if each.content not in scripts}
     return texts
 
 
-def _list(whole: Blueprint, node: str, scripts: Mapping[bytes, str]) -> str:
-    places = [f"{each.mode:04o} {each.owner}:{each.group} {each.path}/" for each in whole.directories[node]]
-    places += [_line(each, scripts) for each in whole.files[node]]
-    return _lines("packages", sorted(whole.packages[node])) + _lines("files", sorted(places, key=_path))
+def _list(compiled: Blueprint, node: str, scripts: Mapping[bytes, str]) -> str:
+    places = [f"{each.mode:04o} {each.owner}:{each.group} {each.path}/"
+              for each in compiled.directories[node]]
+    places += [_line(each, scripts) for each in compiled.files[node]]
+    return (_lines("packages", sorted(compiled.packages[node]))
+            + _lines("files", sorted(places, key=_path)))
 
 
 def _line(each: NodeFile, scripts: Mapping[bytes, str]) -> str:

@@ -1,4 +1,4 @@
-"""Every example renders to exactly what is kept beside this file; ``make golden`` writes it anew."""
+"""Every example renders exactly to its golden files. ``make golden`` regenerates them."""
 
 from __future__ import annotations
 
@@ -23,15 +23,15 @@ def test_an_example_renders_to_its_golden_files(example: Path, pytestconfig: pyt
             for path in folder.rglob("*") if path.is_file()}
     differences = [line for name in sorted({*kept, *texts})
                    for line in _difference(name, kept.get(name, ""), texts.get(name, ""))]
-    assert sorted(kept) == sorted(texts), "files came or went; if that is meant: make golden"
-    assert not differences, "if this is meant, run make golden:\n" + "\n".join(differences)
+    assert sorted(kept) == sorted(texts), "files were added or removed; if intended, run make golden"
+    assert not differences, "if this is intended, run make golden:\n" + "\n".join(differences)
 
 
-def test_rendering_twice_gives_the_same() -> None:
+def test_rendering_is_deterministic() -> None:
     assert rendered(EXAMPLES[0]) == rendered(EXAMPLES[0])
 
 
-def test_no_golden_folder_is_without_its_example() -> None:
+def test_every_golden_folder_has_an_example() -> None:
     assert {path.name for path in GOLDEN.iterdir()} == {path.stem for path in EXAMPLES}
 
 

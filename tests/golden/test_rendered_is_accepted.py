@@ -1,4 +1,4 @@
-"""The rendered examples as the programs see them that will read them, and as our own parsers do."""
+"""The real programs accept the rendered examples, and our parsers round-trip them."""
 
 from __future__ import annotations
 
@@ -31,13 +31,13 @@ from .test_rendered import EXAMPLES, GOLDEN
 
 
 def every_example_with(path: str) -> pytest.MarkDecorator:
-    """Those whose nodes have that file."""
+    """Parametrize over the examples whose nodes have this file."""
     having = [example for example in EXAMPLES if list((GOLDEN / example.stem).glob(f"*/{path}"))]
     return pytest.mark.parametrize("example", having, ids=lambda example: example.stem)
 
 
 def nodes_of(example: Path, having: str = "") -> list[Path]:
-    """The folders of its nodes that have a file."""
+    """The golden folders of the example's nodes that have the file ``having``."""
     return sorted(node for node in (GOLDEN / example.stem).iterdir() if (node / having).exists())
 
 
@@ -69,7 +69,7 @@ NOT_REWRITTEN = re.compile(r"\n# Digest of .*\n|start-time = %t\n| dev \$\{DEVIC
 
 
 @pytest.mark.parametrize("pattern", REWRITERS)
-def test_what_is_rendered_is_read_and_written_the_same(pattern: str) -> None:
+def test_rendered_files_round_trip(pattern: str) -> None:
     files = [path for example in EXAMPLES for node in nodes_of(example) for path in node.rglob("*")
              if path.is_file() and re.fullmatch(pattern, str(path.relative_to(node)))]
     assert files
@@ -108,15 +108,15 @@ def test_mariadb_knows_every_option(tool: str, example: Path, tmp_path: Path) ->
 
 @every_example_with("etc/drbd.d")
 @pytest.mark.tool("/lib/drbd/drbdadm-84*", "drbd-utils")
-def test_drbdadm_reads_what_was_meant(tool: str, example: Path, tmp_path: Path) -> None:
-    """The one for the 8.4 of Debian's kernel: drbdadm itself starts it there."""
+def test_drbdadm_applies_fencing_and_protocol_c(tool: str, example: Path, tmp_path: Path) -> None:
+    """Runs drbdadm-84, to which drbdadm delegates for the DRBD 8.4 in Debian's kernel."""
     for node in nodes_of(example):
         place = tmp_path / node.name
         shutil.copytree(node / "etc/drbd.d", place / "drbd.d")
-        whole = place / "drbd.conf"
-        whole.write_text('include "drbd.d/global_common.conf";\ninclude "drbd.d/*.res";\n')
+        config = place / "drbd.conf"
+        config.write_text('include "drbd.d/global_common.conf";\ninclude "drbd.d/*.res";\n')
         for resource in sorted((place / "drbd.d").glob("*.res")):
-            command = [tool, "-c", whole, "--dry-run", "up", resource.stem]
+            command = [tool, "-c", config, "--dry-run", "up", resource.stem]
             said = subprocess.run(command, timeout=60, text=True,
                                   env={"__DRBD_NODE__": node.name}, capture_output=True, check=False)
             assert said.returncode == 0, said.stderr
@@ -127,16 +127,16 @@ def test_drbdadm_reads_what_was_meant(tool: str, example: Path, tmp_path: Path) 
 @every_example_with("etc/systemd/system")
 @pytest.mark.tool("systemd-analyze", "systemd")
 def test_systemd_knows_every_setting(tool: str, example: Path, tmp_path: Path) -> None:
-    """That a command is not installed here is not held against a unit."""
+    """Commands that are not installed on this host are ignored."""
     for node in nodes_of(example):
-        units = _whole_units(node / "etc/systemd/system", tmp_path / node.name)
+        units = _complete_units(node / "etc/systemd/system", tmp_path / node.name)
         assert units
         said = run([tool, "verify", *map(str, units)]).stderr.splitlines()
         assert not [line for line in said if str(tmp_path) in line or "bad unit file setting" in line]
 
 
-def _whole_units(source: Path, target: Path) -> list[Path]:
-    """A copy of the units, with units of ours below the drop-ins of those that Debian brings."""
+def _complete_units(source: Path, target: Path) -> list[Path]:
+    """Copy the units, adding a stub for each packaged unit that has only a drop-in here."""
     shutil.copytree(source, target)
     service = "[Service]\nExecStart=/bin/true\n"
     for unit in [drop_ins.with_suffix("") for drop_ins in target.glob("*.d")]:

@@ -1,4 +1,4 @@
-"""The guide's mistakes are found at their lines, and what it says rightly is not held against it."""
+"""The audit finds the HA Guide's mistakes at their lines, and does not report its correct settings."""
 
 from __future__ import annotations
 
@@ -13,19 +13,20 @@ from fournines.audit.rule import RULES
 HERE = Path(__file__).parent
 ERRATA = [line.split() for line in (HERE / "ERRATA").read_text(encoding="utf-8").splitlines()]
 RIGHT = {578, 604, 644, 693, 709, 827, 853, 1076, 1078, 1079}
-"""Lines with settings that the guide has right: devices and their links, the first promotion, the order of a
-group, bind_host and its successors in keystone.conf."""
+"""Lines with correct settings: devices and their links, the first promotion, the order of a group, and
+bind_host and its successors in keystone.conf."""
 
-MORE_THAN_THE_GUIDE = {690: "E064", 691: "E064", 712: "E070", 713: "E070", 940: "E084", 1882: "E164"}
-"""Right in itself, with a mistake on the same line: two intervals for roles of old names; a constant name of
-the broker, on the loopback; rabbit_max_retries=0, which means what the guide says, and the option is gone."""
+PARTLY_RIGHT = {690: "E064", 691: "E064", 712: "E070", 713: "E070", 940: "E084", 1882: "E164"}
+"""Correct settings that share a line with a mistake: two monitor intervals, but with old role names; a
+constant broker name, but on loopback; rabbit_max_retries=0, which is explained correctly but has been
+removed."""
 
 
 HEADINGS = ("", "[DEFAULT]", "[keystone_authtoken]", "[filter:authtoken]")
 
 
 def guide_lines() -> dict[tuple[str, int], int]:
-    """(file, its line) -> line of the guide."""
+    """Map (file, line) to the line of the HA Guide."""
     lines: dict[tuple[str, int], int] = {}
     for row in (HERE / "LINES").read_text(encoding="utf-8").splitlines():
         name, span, first = row.split()
@@ -36,13 +37,13 @@ def guide_lines() -> dict[tuple[str, int], int]:
 
 @pytest.fixture(scope="module")
 def found() -> set[tuple[str, int]]:
-    """(rule, line of the guide) of everything that is found."""
+    """Every finding as (rule, line of the HA Guide)."""
     lines = guide_lines()
     verdicts = judge(collect([HERE])).verdicts
     return {(verdict.rule.id, lines.get((verdict.place.file, verdict.place.line), 0)) for verdict in verdicts}
 
 
-def test_every_line_of_the_files_is_one_of_the_guide_or_a_heading() -> None:
+def test_every_line_comes_from_the_ha_guide_or_is_a_heading() -> None:
     lines = guide_lines()
     for path in (*(HERE / "etc").rglob("*"), *(HERE / "root").rglob("*")):
         for number, text in enumerate(path.read_text(encoding="utf-8").splitlines() if path.is_file() else (),
@@ -58,14 +59,14 @@ def test_an_erratum_is_found_by_its_rule_at_its_lines(
     assert {(rule, int(line)) for line in at} <= found
 
 
-def test_what_the_guide_has_right_is_not_reported(found: set[tuple[str, int]]) -> None:
+def test_correct_settings_are_not_reported(found: set[tuple[str, int]]) -> None:
     assert not [hit for hit in found if hit[1] in RIGHT]
-    for line, erratum in MORE_THAN_THE_GUIDE.items():
+    for line, erratum in PARTLY_RIGHT.items():
         rules = {rule for rule, at in found if at == line}
         assert all(erratum in RULES[rule].errata for rule in rules)
 
 
-def test_a_mistake_is_either_found_or_said_not_to_be() -> None:
+def test_no_mistake_is_listed_as_both_found_and_missed() -> None:
     missed = [line.split()[0] for line in (HERE / "NOT_FOUND").read_text(encoding="utf-8").splitlines()]
     assert not {row[0] for row in ERRATA} & set(missed)
     assert len(ERRATA) >= 120

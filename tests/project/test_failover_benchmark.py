@@ -1,4 +1,4 @@
-"""What the benchmark decides before it breaks anything."""
+"""Which runs the failover benchmark schedules."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 BENCHMARK = Path(__file__).resolve().parents[2] / "benchmarks" / "failover"
 
 
-def test_what_was_kept_is_not_run_again_and_profiles_take_turns(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_recorded_runs_are_skipped_and_profiles_alternate(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.syspath_prepend(BENCHMARK)
     from kept import Run
     from run import missing

@@ -1,4 +1,4 @@
-"""What the Makefile promises and nothing else would notice."""
+"""Makefile targets that no other test covers."""
 
 from __future__ import annotations
 

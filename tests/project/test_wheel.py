@@ -1,4 +1,4 @@
-"""What users install is the wheel, so the wheel is built and its command line run where nothing else is."""
+"""Build the wheel and run its CLI in a clean virtual environment."""
 
 from __future__ import annotations
 
@@ -27,7 +27,8 @@ def clean_environment(tmp_path_factory: pytest.TempPathFactory) -> Path:
     (wheel,) = where.glob("*.whl")
     venv.create(where / "venv")
     python = where / "venv" / "bin" / "python"
-    # By the pip that is here, and compiling no more than what will run: both take longer than all the rest.
+    # Reuse this environment's pip and skip byte-compiling. Either would take longer than the rest of the
+    # test.
     install = (sys.executable, "-m", "pip", "--python", python, "install", "--quiet", "--no-compile")
     run(*install, "--require-hashes", "-r", ROOT / "requirements.lock", cwd=where)
     run(*install, "--no-deps", wheel, cwd=where)
@@ -35,7 +36,7 @@ def clean_environment(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def test_the_command_runs_from_the_wheel_alone(clean_environment: Path, tmp_path: Path) -> None:
-    """Away from the checkout, with only what the lock pins, the verbs that work anywhere work."""
+    """Outside the checkout and with only the locked packages, the commands that need no nodes work."""
     fournines = clean_environment / "fournines"
     example = ROOT / "examples" / "three-controllers.yaml"
     assert "0." in run(fournines, "--version", cwd=tmp_path)

@@ -1,4 +1,4 @@
-"""What a control plane is made of: a folder per system of the guide. ``LAYERS`` is the only registration."""
+"""The layers of a cloud, one package per subsystem. ``LAYERS`` is the only place that registers them."""
 
 from __future__ import annotations
 
@@ -24,11 +24,11 @@ from fournines.layers import (
 )
 from fournines.layers.layer import Layer
 
-# In the order in which they are started, where `after` leaves a choice.
+# In start order, where `after` leaves a choice.
 LAYERS: Final[tuple[Layer, ...]] = (
     host.LAYER, membership.LAYER, storage.LAYER, san.LAYER, database.LAYER, messaging.LAYER, cache.LAYER,
     images.LAYER, ceph.LAYER, etcd.LAYER, ovn.LAYER, loadbalancer.LAYER, api.LAYER, network.LAYER,
     compute.LAYER)
 
-# What the cluster file may say of each layer.
+# Each layer's settings in the cluster file.
 SPECS: Final[Mapping[str, type]] = {layer.name: layer.spec for layer in LAYERS}

@@ -1,4 +1,4 @@
-"""The ``ocf:openstack`` resource agents as files on a node. Every layer that uses one ships those it uses."""
+"""The ``ocf:openstack`` resource agents as files on a node. Each layer installs the agents that it uses."""
 
 from __future__ import annotations
 
@@ -16,13 +16,12 @@ _PACKAGE = package_files("fournines") / "ocf"
 
 
 def shipped(names: Iterable[str]) -> tuple[NodeFile, ...]:
-    """The agents of these names, such as ``glance-api``, what they say of themselves, and the package that
-    they are made of."""
-    agents = {name: name.replace("-", "_") for name in names}   # and its module
+    """The named agents, such as ``glance-api``, with their meta-data and their Python package."""
+    agents = {name: name.replace("-", "_") for name in names}   # agent name -> module name
     shared = sorted(entry.name for entry in _PACKAGE.iterdir() if entry.name.endswith(".py"))
     launcher = (_PACKAGE / "launcher.sh").read_bytes()
     return (
-        # Fournines itself is not on the node; this is only the way to its agents.
+        # Fournines is not installed on the node. This empty package only makes the agents importable.
         NodeFile(f"{LIBRARY}/__init__.py", b""),
         *(NodeFile(f"{LIBRARY}/ocf/{name}", (_PACKAGE / name).read_bytes())
           for name in (*shared, "agents/__init__.py",

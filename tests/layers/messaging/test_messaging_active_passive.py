@@ -1,4 +1,4 @@
-"""The broker that moves: its group, its name, its files, and where its code is found."""
+"""The active-passive broker: its group, node name, files and module links."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def texts(guide_site: Site) -> dict[str, str]:
     return {each.path: each.content.decode() for each in written["node1"]}
 
 
-def test_the_group_is_the_guides_with_one_name_for_its_address(guide: Cluster) -> None:
+def test_the_group_matches_the_ha_guide(guide: Cluster) -> None:
     asked = LAYER.exchange(guide, derive(guide))
     (group,) = asked.resources.groups
     assert (group.id, group.members) == ("g_rabbitmq", ("p_ip_rabbitmq", "p_fs_rabbitmq", "p_rabbitmq"))
@@ -37,26 +37,26 @@ def test_the_group_is_the_guides_with_one_name_for_its_address(guide: Cluster) -
     assert asked.listeners == ()
 
 
-def test_it_is_called_the_same_and_has_the_same_cookie_wherever_it_runs(texts: dict[str, str]) -> None:
+def test_node_name_and_cookie_are_the_same_on_every_node(texts: dict[str, str]) -> None:
     assert "NODENAME=rabbit@localhost" in texts[ENVIRONMENT]
     assert texts[COOKIE] == "value-of-messaging.cookie"
     assert not COOKIE.startswith(artifacts.DATADIR)
 
 
-def test_it_listens_on_the_address_that_moves(texts: dict[str, str]) -> None:
+def test_the_broker_listens_on_the_vip(texts: dict[str, str]) -> None:
     values = {entry.key: entry.value for entry in rabbitmq.parse(texts[CONFIG]).entries}
     assert values["listeners.tcp.vip"] == "192.168.42.100:5672"
     assert not [key for key in values if key.startswith("cluster_formation")]
     assert rabbitmq.parse_definitions(texts[DEFINITIONS]).default_queue_type == "classic"
 
 
-def test_all_its_files_are_its_own_before_it_starts(texts: dict[str, str]) -> None:
-    """The volume comes from a node where the account may have another number."""
+def test_the_data_directory_is_chowned_before_each_start(texts: dict[str, str]) -> None:
+    """The rabbitmq user may have another UID on the node that last mounted the volume."""
     for command in given_to("rabbitmq", artifacts.DATADIR):
         assert f"ExecStartPre=+{systemd.command(command)}\n" in texts[BROKER_DROP_IN]
 
 
-def test_accounts_that_are_new_are_known_before_a_service_signs_in(guide_site: Site) -> None:
+def test_new_accounts_are_loaded_before_services_start(guide_site: Site) -> None:
     assert LAYER.exchange(guide_site.cluster, guide_site.timers).before_service_resources == (
         "messaging: restart p_rabbitmq",)
     part = LAYER.contribute(guide_site)
@@ -68,7 +68,7 @@ def test_accounts_that_are_new_are_known_before_a_service_signs_in(guide_site: S
     assert {COOKIE, CONFIG, DEFINITIONS, ENVIRONMENT} < set(asked.argv[5:])
 
 
-def test_it_needs_its_volume_where_it_keeps_messages(guide: Cluster) -> None:
+def test_a_missing_or_wrongly_mounted_volume_is_refused(guide: Cluster) -> None:
     for volume in ("nothing", "mysql"):
         spec = MessagingSpec(pattern="active-passive", volume=volume)
         wrong = replace(guide, layers={**guide.layers, "messaging": spec})
@@ -76,7 +76,7 @@ def test_it_needs_its_volume_where_it_keeps_messages(guide: Cluster) -> None:
             LAYER.exchange(wrong, derive(wrong))
 
 
-def test_the_code_is_linked_once_and_erlangs_own_is_left_out(tmp_path: Path) -> None:
+def test_modules_are_linked_once_without_erlangs_core_applications(tmp_path: Path) -> None:
     for path in ("usr/lib/erlang/lib/kernel-8.5/ebin/file.beam",
                  "usr/lib/erlang/lib/mnesia-4.21/ebin/mnesia.beam",
                  "usr/lib/rabbitmq/lib/rabbitmq_server-3.10.8/plugins/rabbit-3.10.8/ebin/rabbit.beam",

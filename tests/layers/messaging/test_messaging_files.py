@@ -1,4 +1,4 @@
-"""What is written for the brokers: who listens where, who may come in, and no password anywhere."""
+"""The brokers' files: listen addresses, accounts, and no plain-text password."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def definitions_of(site: Site) -> rabbitmq.Definitions:
     return rabbitmq.parse_definitions(text_of(site, "ctl1", artifacts.DEFINITIONS))
 
 
-def test_clients_come_over_management_and_members_over_replication(site: Site) -> None:
+def test_clients_use_management_and_peers_use_replication(site: Site) -> None:
     assert settings_of(site, "ctl2")["listeners.tcp.management"] == "192.168.42.12:5672"
     advanced = text_of(site, "ctl2", artifacts.ADVANCED)
     assert "{inet_dist_use_interface, {10, 0, 42, 12}}" in advanced
@@ -64,7 +64,7 @@ def test_every_member_knows_the_same_cluster(site: Site) -> None:
     assert len(cookies) == 1
 
 
-def test_a_minority_pauses_and_timers_come_from_the_promise(site: Site) -> None:
+def test_a_minority_pauses_and_timers_follow_the_recovery_target(site: Site) -> None:
     settings = settings_of(site, "ctl1")
     assert settings["cluster_partition_handling"] == "pause_minority"
     assert settings["net_ticktime"] == f"{site.timers.seconds('rabbitmq.net_ticktime'):g}"
@@ -73,8 +73,8 @@ def test_a_minority_pauses_and_timers_come_from_the_promise(site: Site) -> None:
     assert f"{{aten, [{{poll_interval, {poll_ms}}}]}}" in text_of(site, "ctl1", artifacts.ADVANCED)
 
 
-def test_the_kernel_tells_the_brokers_of_a_lost_peer(site: Site) -> None:
-    """1500 ms as a C integer, on connections of both directions; Erlang reads what is written."""
+def test_peer_connections_set_tcp_user_timeout(site: Site) -> None:
+    """1500 ms as a C integer, on incoming and outgoing connections."""
     advanced = erlang.parse(text_of(site, "ctl1", artifacts.ADVANCED))
     option = erlang.Tuple((erlang.Atom("raw"), 6, 18, (1500).to_bytes(4, "little")))
     assert isinstance(advanced, erlang.List)
@@ -83,11 +83,11 @@ def test_the_kernel_tells_the_brokers_of_a_lost_peer(site: Site) -> None:
         assert dict(item.items for item in kernel.items)[erlang.Atom(name)] == erlang.List((option,))
 
 
-def test_queues_are_quorum_queues_unless_their_client_says_otherwise(site: Site) -> None:
+def test_the_default_queue_type_is_quorum(site: Site) -> None:
     assert definitions_of(site).default_queue_type == "quorum"
 
 
-def test_accounts_are_those_asked_for_and_guest_is_not_among_them(site: Site) -> None:
+def test_only_requested_accounts_exist(site: Site) -> None:
     users = {user.name for user in definitions_of(site).users}
     assert users == {account.user for account in site.exchange.broker_accounts} | {"drills"}
     assert "guest" not in users
@@ -98,7 +98,7 @@ def test_the_drills_may_touch_their_own_virtual_host_only(site: Site) -> None:
     assert rights == {("glance", accounts.VHOST), ("drills", accounts.DRILL_VHOST)}
 
 
-def test_a_password_opens_its_account_and_stands_in_no_file(site: Site) -> None:
+def test_passwords_are_stored_only_as_hashes(site: Site) -> None:
     password = site.secret(accounts.DRILL_ACCOUNT.secret)
     drills = next(user for user in definitions_of(site).users if user.name == "drills")
     stored = base64.b64decode(drills.password_hash)
@@ -107,7 +107,7 @@ def test_a_password_opens_its_account_and_stands_in_no_file(site: Site) -> None:
         assert password.encode() not in file.content
 
 
-def test_what_opens_the_broker_is_readable_to_the_broker_only(site: Site) -> None:
+def test_cookie_and_definitions_are_readable_only_by_the_broker(site: Site) -> None:
     files = files_of(site, "ctl1")
     cookie, definitions = files[artifacts.COOKIE], files[artifacts.DEFINITIONS]
     assert (cookie.mode, cookie.owner, cookie.group) == (0o400, "rabbitmq", "rabbitmq")
@@ -137,6 +137,6 @@ def test_a_broker_waits_for_its_peers_longer_than_systemd_would(site: Site) -> N
 @pytest.mark.parametrize("wrong", [
     {"memory_share": 0.0}, {"memory_share": 0.9}, {"memory_limit_mb": 64}, {"disk_reserve_mb": 10},
     {"schedulers": -1}])
-def test_limits_that_would_hurt_are_refused(wrong: dict[str, float]) -> None:
+def test_unsafe_limits_are_refused(wrong: dict[str, float]) -> None:
     with pytest.raises(Wrong):
         MessagingSpec(**wrong)  # type: ignore[arg-type]

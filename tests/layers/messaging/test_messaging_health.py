@@ -1,4 +1,4 @@
-"""What is made of a broker's answer, and when a broker may be touched."""
+"""Parsing a broker's status, and when a broker may be restarted."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ READY = ('{"alarms":[],"cluster":"demo","guest":false,"incomplete":[],"leads":1,
          '"rabbit@ctl2","rabbit@ctl1"],"partitions":[],"quorum_queues":1,"running":["rabbit@ctl2","rabbit@ctl3",'
          '"rabbit@ctl1"],"silent":[],"state":"ready"}')
 BOOTING = '{"state": "booting"}'
-EVERYBODY = ("ctl1", "ctl2", "ctl3")
+MEMBERS = ("ctl1", "ctl2", "ctl3")
 
 
 def seen(text: str = READY, /, **changed: object) -> health.Broker:
@@ -31,20 +31,20 @@ def seen(text: str = READY, /, **changed: object) -> health.Broker:
 
 
 def snapshot(**brokers: object) -> Snapshot:
-    found = {name: brokers.get(name, seen()) for name in EVERYBODY}
+    found = {name: brokers.get(name, seen()) for name in MEMBERS}
     return Snapshot({name: {health.BROKER: value, health.GUARD: True} for name, value in found.items()}, {})
 
 
-def broken(site: Site, look: Snapshot) -> set[str]:
-    judged = [verify_one(item, look) for item in LAYER.contribute(site).invariants]
+def broken(site: Site, state: Snapshot) -> set[str]:
+    judged = [verify_one(item, state) for item in LAYER.contribute(site).invariants]
     return {item.invariant.name for item in judged if item.judgement.truth is not True}
 
 
-def test_a_ready_broker_is_read() -> None:
-    assert seen() == health.Broker("ready", "demo", EVERYBODY, EVERYBODY, quorum_queues=1, leads=1)
+def test_a_ready_broker_is_parsed() -> None:
+    assert seen() == health.Broker("ready", "demo", MEMBERS, MEMBERS, quorum_queues=1, leads=1)
 
 
-def test_of_a_booting_broker_only_its_state_is_known() -> None:
+def test_a_booting_broker_reports_only_its_state() -> None:
     assert seen(BOOTING) == health.Broker("booting")
 
 
@@ -52,55 +52,55 @@ def test_of_a_booting_broker_only_its_state_is_known() -> None:
     None, {"rc": 0, "stdout": ""}, {"rc": 0, "stdout": "{error, nodedown}"}, {"rc": 0, "stdout": "[]"},
     {"rc": 0, "stdout": '{"state": "ready"}'},
     {"rc": 0, "stdout": '{"state": "ready", "cluster": 1, "members": 3}'}])
-def test_anything_else_is_no_answer(reply: object) -> None:
+def test_other_output_is_unreadable(reply: object) -> None:
     with pytest.raises(Unreadable):
         health.parse_broker(reply)  # type: ignore[arg-type]
 
 
-def test_nothing_is_asked_of_a_broker_that_boots() -> None:
-    """Asking for more than its boot state at that time deadlocks the boot for good."""
+def test_the_query_checks_the_boot_state_first() -> None:
+    """Reading anything else during the boot deadlocks it permanently."""
     question = (files("fournines.layers.messaging") / "node" / "status.erl").read_text(encoding="utf-8")
     code = [line for line in question.splitlines() if not line.startswith("%%")]
     assert code[:2] == ["case rabbit_boot_state:get() of", "    ready ->"]
 
 
-def test_brokers_that_wait_for_one_that_is_lost_are_told_how_to_go_on(site: Site) -> None:
-    """After a loss of all power they wait for ever, though they are the majority."""
-    look = snapshot(ctl1=seen(BOOTING), ctl2=seen(BOOTING), ctl3=Absent("no answer"))
+def test_brokers_waiting_for_a_lost_peer_get_a_force_boot_hint(site: Site) -> None:
+    """After a total power loss they wait forever, even as a majority."""
+    state = snapshot(ctl1=seen(BOOTING), ctl2=seen(BOOTING), ctl3=Absent("no answer"))
     remedies = [item.remedy for item in LAYER.contribute(site).invariants
-                if item.holds.judge(look, "").truth is False]
+                if item.holds.judge(state, "").truth is False]
     assert any("rabbitmqctl force_boot" in remedy for remedy in remedies)
 
 
-def test_a_whole_cluster_satisfies_every_invariant(site: Site) -> None:
+def test_a_healthy_cluster_satisfies_every_invariant(site: Site) -> None:
     assert broken(site, snapshot()) == set()
 
 
 @pytest.mark.parametrize(("changed", "name"), [
-    ({"running": ["rabbit@ctl1", "rabbit@ctl2"]}, "every broker sees all others run"),
+    ({"running": ["rabbit@ctl1", "rabbit@ctl2"]}, "every broker sees all others running"),
     ({"members": ["rabbit@ctl1"]}, "the brokers are one cluster"),
     ({"partitions": ["rabbit@ctl3"]}, "no broker has seen a partition"),
     ({"incomplete": ["/ q"]}, "every quorum queue has all its replicas"),
-    ({"silent": ["/ q"]}, "every replica of a quorum queue serves"),
-    ({"alarms": ["memory"]}, "no broker holds publishers back"),
-    ({"guest": True}, "no broker knows the account guest"),
+    ({"silent": ["/ q"]}, "every quorum queue replica is serving"),
+    ({"alarms": ["memory"]}, "no broker has a resource alarm"),
+    ({"guest": True}, "no broker has the guest account"),
     ({"cluster": "other"}, "the broker cluster has this cluster's name")])
 def test_each_defect_breaks_its_invariant(site: Site, changed: dict[str, object], name: str) -> None:
     assert broken(site, snapshot(ctl2=seen(**changed))) == {name}
 
 
-def test_who_is_well_counts_as_a_member(site: Site) -> None:
+def test_only_healthy_brokers_count_as_members(site: Site) -> None:
     members = health.members(site)
-    look = snapshot(ctl2=seen(BOOTING), ctl3=Absent("refused"))
-    assert holders(members.well, look, members.nodes) == ("ctl1",)
+    state = snapshot(ctl2=seen(BOOTING), ctl3=Absent("refused"))
+    assert holders(members.well, state, members.nodes) == ("ctl1",)
     assert members.needs == 2
 
 
 @pytest.mark.parametrize(("other", "allowed"), [
     (seen(), True), (seen(BOOTING), False), (seen(silent=["/ q"]), False),
     (seen(partitions=["rabbit@ctl1"]), False), (seen(incomplete=["/ q"]), False), (Absent("refused"), None)])
-def test_a_broker_is_restarted_only_while_all_others_are_well(site: Site, other: object,
-                                                              allowed: bool | None) -> None:
+def test_a_broker_restarts_only_while_all_others_are_healthy(
+        site: Site, other: object, allowed: bool | None) -> None:
     service = next(item for item in LAYER.contribute(site).services if item.unit == "rabbitmq-server.service")
     assert service.others_ok is not None
     assert service.others_ok.judge(snapshot(ctl3=other), "ctl1").truth is allowed
@@ -124,50 +124,50 @@ def test_queues_are_completed_before_a_broker_is_restarted(site: Site) -> None:
 
 
 @pytest.mark.parametrize(("own", "allowed"), [
-    (seen(BOOTING), True),   # serves none, and cannot be given one before it is restarted
+    (seen(BOOTING), True),   # not serving, and it can take no replica before its restart
     (seen(incomplete=["/ q"]), False), (Absent("refused"), False)])
-def test_a_queue_without_all_replicas_keeps_brokers_that_serve(site: Site, own: object,
-                                                               allowed: bool) -> None:
+def test_a_missing_replica_blocks_the_restart_of_a_serving_broker(
+        site: Site, own: object, allowed: bool) -> None:
     few = seen(incomplete=["/ q"])
     judged = health.others_enough(site).judge(snapshot(ctl1=own, ctl2=few, ctl3=few), "ctl1")
     assert judged.truth is allowed
     if not allowed:
-        assert "too few replicas: / q (fournines apply adds them; where it cannot, rabbitmq-queues grow" in (
+        assert "too few replicas: / q (fournines apply adds them; if it cannot, rabbitmq-queues grow" in (
             judged.because)
 
 
 @pytest.mark.parametrize(("ctl2", "ctl3", "chosen", "over"), [
     (seen(incomplete=["/ q"]), seen(), "ctl1", False),
     (seen(), seen(), "", True),
-    (seen(incomplete=["/ q"]), seen(BOOTING), "ctl1", True),   # left to the guard of the restart
+    (seen(incomplete=["/ q"]), seen(BOOTING), "ctl1", True),   # the restart's precondition handles this
     (seen(incomplete=["/ q"]), Absent("refused"), "ctl1", True)])
-def test_completing_waits_for_nobody_who_does_not_serve(site: Site, ctl2: object, ctl3: object, chosen: str,
-                                                        over: bool) -> None:
+def test_adding_replicas_does_not_wait_for_a_broker_that_is_down(
+        site: Site, ctl2: object, ctl3: object, chosen: str, over: bool) -> None:
     (step,) = [each for each in LAYER.contribute(site).steps if each.name == COMPLETE]
-    look = snapshot(ctl2=ctl2, ctl3=ctl3)
-    (decision,) = decide(step, look)
+    state = snapshot(ctl2=ctl2, ctl3=ctl3)
+    (decision,) = decide(step, state)
     assert (decision.node if decision.verdict is DecisionKind.ACT else "") == chosen
     assert step.until is not None
-    assert step.until.holds.judge(look, "ctl1").truth is over
+    assert step.until.holds.judge(state, "ctl1").truth is over
 
 
-def test_a_broker_that_hangs_does_not_complete_queues_itself(site: Site) -> None:
+def test_a_hung_broker_is_not_chosen_to_add_replicas(site: Site) -> None:
     (step,) = [each for each in LAYER.contribute(site).steps if each.name == COMPLETE]
     (decision,) = decide(step, snapshot(ctl1=Absent("no answer")))
     assert (decision.node, decision.verdict) == ("ctl2", DecisionKind.ACT)
 
 
-def test_where_none_is_known_to_serve_nothing_is_refused(site: Site) -> None:
-    """They have just been started, or are asked by somebody else; the gate waits, and the restart has its own
-    guard."""
+def test_adding_replicas_is_not_refused_when_no_broker_responds(site: Site) -> None:
+    """The brokers may have just started, or another query may hold the lock. The gate waits, and the restart
+    has its own precondition."""
     (step,) = [each for each in LAYER.contribute(site).steps if each.name == COMPLETE]
-    (decision,) = decide(step, snapshot(**dict.fromkeys(EVERYBODY, Absent("no answer"))))
+    (decision,) = decide(step, snapshot(**dict.fromkeys(MEMBERS, Absent("no answer"))))
     assert step.only_if is not None
-    assert step.only_if.judge(snapshot(**dict.fromkeys(EVERYBODY, Absent("no answer"))), "ctl1").truth is True
+    assert step.only_if.judge(snapshot(**dict.fromkeys(MEMBERS, Absent("no answer"))), "ctl1").truth is True
     assert (decision.node, decision.verdict) == ("ctl1", DecisionKind.ACT)
 
 
-def test_a_broker_alone_has_nothing_to_complete(site: Site) -> None:
+def test_a_single_broker_needs_no_replica_step(site: Site) -> None:
     alone = replace(site, cluster=replace(site.cluster, nodes=site.cluster.nodes[:1]))
     part = LAYER.contribute(alone)
     assert COMPLETE not in {each.name for each in part.steps}

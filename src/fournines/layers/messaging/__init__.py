@@ -1,8 +1,7 @@
-"""Messaging: one RabbitMQ cluster over all controllers, quorum queues by default, pause_minority; or, with
-pattern active-passive, one RabbitMQ that Pacemaker moves.
+"""RabbitMQ: a cluster on all controllers with quorum queues and pause_minority, or in the active-passive
+pattern a single broker that Pacemaker moves.
 
-Members of a cluster speak over the replication network; clients reach them on the management network or
-through the VIP.
+Cluster traffic uses the replication network. Clients connect over the management network or the VIP.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Who may use the broker: the accounts that other layers asked for, one of the drills' own, and no guest."""
+"""Broker accounts: those that other layers request, and one for drills. There is no guest account."""
 
 from __future__ import annotations
 
@@ -12,14 +12,15 @@ from fournines.blueprint.contribution import BrokerAccount
 VHOST = "/"
 DRILL_VHOST = "drills"
 DRILL_ACCOUNT = BrokerAccount("drills", "messaging.drills")
-"""Reads and writes its own virtual host and nothing else: a drill cannot touch a service's queue."""
+"""Has access only to its own virtual host, so a drill cannot touch a service's queue."""
 
 
 def definitions(accounts: Iterable[BrokerAccount], password: Callable[[str], str],
                 queue_type: str = "quorum") -> rabbitmq.Definitions:
-    """``accounts`` in the services' virtual host, the drills' in theirs; ``password`` reads a secret.
+    """Put ``accounts`` in the services' virtual host and the drill account in its own.
 
-    Where definitions are imported at boot, RabbitMQ makes neither guest nor a virtual host by itself.
+    ``password`` reads a secret. When RabbitMQ imports definitions at boot, it creates neither guest nor a
+    default virtual host.
     """
     services = tuple({account.user: account for account in accounts}.values())
     users = tuple(
@@ -32,7 +33,7 @@ def definitions(accounts: Iterable[BrokerAccount], password: Callable[[str], str
 
 
 def _hashed(user: str, password: str) -> str:
-    """The salt follows from the account, so that one cluster file gives the same bytes on every node and in
-    every run; passwords are long and random, so nothing is won by guessing it."""
+    """Hash with a salt derived from the account, so that every node and every run gets the same bytes.
+    Passwords are long and random, so a predictable salt does not weaken them."""
     salt = hmac.digest(password.encode(), b"rabbitmq salt of " + user.encode(), hashlib.sha256)
     return rabbitmq.password_hash(password, salt[:rabbitmq.SALT_BYTES])

@@ -1,7 +1,7 @@
-"""The files of the broker on each controller.
+"""The broker's files on each controller.
 
-Members find and speak to one another over the replication network, though their host names resolve to the
-management network for everybody else: Erlang gets a table of its own (inetrc), for the broker and its tools.
+Host names resolve to the management network, but cluster traffic must use the replication network. The broker
+and its tools therefore get their own hosts table, Erlang's inetrc.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ BROKER_DROP_IN = f"/etc/systemd/system/{BROKER_UNIT}.d/fournines.conf"
 EPMD_DROP_IN = f"/etc/systemd/system/{EPMD_UNIT}.d/fournines.conf"
 LOAD_CODE = "/usr/lib/fournines/rabbitmq_code.erl"
 BROKER_FILES = (COOKIE, CONFIG, ADVANCED, ENVIRONMENT, INETRC, DEFINITIONS, BROKER_DROP_IN)
-TELL_LEADERS = "/usr/lib/fournines/rabbitmq_leaders.erl"   # of a cluster only
+TELL_LEADERS = "/usr/lib/fournines/rabbitmq_leaders.erl"   # clustered brokers only
 EPMD_FILES = (EPMD_DROP_IN,)
 GUARD_UNIT, GUARD = "fournines-broker-guard.service", "/usr/lib/fournines/broker_guard.py"
 GUARD_UNIT_FILE = f"/etc/systemd/system/{GUARD_UNIT}"
@@ -37,11 +37,10 @@ GUARD_FILES = (GUARD_UNIT_FILE, GUARD, GUARD_QUESTION)
 
 _IPPROTO_TCP, _TCP_USER_TIMEOUT = 6, 18     # netinet/in.h, linux/tcp.h
 LOAD_TABLES_ATTEMPTS, LOAD_TABLES_S = 10, 30.0
-# As a volume it is mounted here. The guide mounts it one directory above, over the cookie, which then has to
-# be kept on it as well.
+# The volume's mount point. The HA Guide mounts it one level higher, which hides the Erlang cookie.
 DATADIR = "/var/lib/rabbitmq/mnesia"
-# RabbitMQ writes a new virtual host's files and does not sync them. A broker that loses its power within the
-# next half minute finds them empty, and hangs at every start (rabbitmq-server issue 16847; seen with 3.10.8).
+# RabbitMQ does not sync a new virtual host's files. After a power loss within about 30 s they are empty, and
+# every start hangs (rabbitmq-server issue 16847; seen with 3.10.8).
 WRITTEN = systemd.command(["/bin/sync", "--file-system", DATADIR])
 
 
@@ -51,7 +50,7 @@ def member(node: str) -> str:
 
 
 def replicas(members: int) -> int:
-    """Of a quorum queue: on every broker, but no more than five; with each more, writes get slower."""
+    """The replica count of a quorum queue: one per broker, but at most five, because each slows writes."""
     return min(members, 5)
 
 
@@ -81,8 +80,8 @@ def patches(site: Site) -> tuple[str, ...]:
 
 
 def evaluating(*files: str) -> str:
-    """The broker's environment with which Erlang evaluates them as it boots, before RabbitMQ starts."""
-    # Erlang splits the variable into words itself, and takes away bare quotes.
+    """The environment setting that makes Erlang evaluate these files before RabbitMQ starts."""
+    # Erlang splits the variable into words and removes unescaped quotes.
     return systemd.word("ERL_AFLAGS=" + " ".join(f'-eval file:eval(\\"{file}\\").' for file in files))
 
 
@@ -97,7 +96,7 @@ def _config(site: Site, node: Node, spec: MessagingSpec) -> rabbitmq.Document:
         **peers,
         "cluster_partition_handling": "pause_minority",
         "listeners.tcp.management": f"{node.management}:{PORT}",
-        # The balancers' checks speak AMQP and hang up, several a second; each would be noted as a warning.
+        # HAProxy's checks open and close several AMQP connections a second. Each would log a warning.
         "log.connection.level": "error",
         "loopback_users.guest": True,
         "load_definitions": DEFINITIONS,
@@ -105,7 +104,7 @@ def _config(site: Site, node: Node, spec: MessagingSpec) -> rabbitmq.Document:
         "heartbeat": round(site.timers.seconds("rabbitmq.heartbeat")),
         **memory,
         "disk_free_limit.absolute": f"{spec.disk_reserve_mb}MB",
-        # After a clean stop of all, the one that stopped last is the one the others wait for.
+        # After a clean stop of all brokers, the others wait for the one that stopped last.
         "mnesia_table_loading_retry_limit": LOAD_TABLES_ATTEMPTS,
         "mnesia_table_loading_retry_timeout": round(LOAD_TABLES_S * 1000),
     })
@@ -124,14 +123,14 @@ def _advanced(site: Site, node: Node) -> erlang.Term:
 
 
 def _user_timeout(site: Site) -> erlang.Term:
-    """``{raw, Protocol, Option, Value}``, see inet:setopts/2 of Erlang's inet(3). The value is the machine's
-    C integer: little-endian on all of Debian's architectures but s390x."""
+    """``{raw, Protocol, Option, Value}``; see inet:setopts/2. The value is a native C integer, which is
+    little-endian on all Debian architectures except s390x."""
     value = site.timers.ms("rabbitmq.peer_user_timeout").to_bytes(4, "little")
     return erlang.Tuple((erlang.Atom("raw"), _IPPROTO_TCP, _TCP_USER_TIMEOUT, value))
 
 
 def _environment(node: Node, spec: MessagingSpec) -> environment.Document:
-    """Read by the server and by every rabbitmqctl; both need the same names to mean the same addresses."""
+    """Read by the server and by rabbitmqctl, which must resolve node names the same way."""
     resolver = f'-kernel inetrc "{INETRC}"'
     schedulers = f" +S {spec.schedulers}:{spec.schedulers}" if spec.schedulers else ""
     return environment.document({
@@ -143,7 +142,7 @@ def _environment(node: Node, spec: MessagingSpec) -> environment.Document:
 
 
 def _inetrc(site: Site) -> str:
-    """Erlang's own hosts table: a file of terms, see the ERTS user's guide, Inet Configuration."""
+    """Erlang's hosts table. See Inet Configuration in the ERTS User's Guide."""
     hosts = [(node.replication, node.name) for node in site.cluster.controllers]
     terms: list[erlang.Term] = [
         erlang.Tuple((erlang.Atom("host"), _address(address), erlang.List((name,))))
@@ -162,7 +161,7 @@ def _broker_drop_in(site: Site) -> systemd.Document:
         "Unit": {
             "After": "network-online.target",
             "Wants": "network-online.target",
-            "StartLimitIntervalSec": 0,   # a broker whose peers come back hours later still starts by itself
+            "StartLimitIntervalSec": 0,   # keep retrying, even if the peers return hours later
         },
         "Service": {
             "Restart": "on-failure",
@@ -175,7 +174,7 @@ def _broker_drop_in(site: Site) -> systemd.Document:
 
 
 def _epmd_drop_in(node: Node) -> systemd.Document:
-    """The port mapper tells anybody who asks where to knock, so only the replication network may ask."""
+    """epmd reveals the distribution port to any client, so it listens only on replication and loopback."""
     addresses = dict.fromkeys((str(node.replication), "127.0.0.1"))
     return systemd.document({"Socket": {
         "ListenStream": ["", *(f"{address}:{EPMD_PORT}" for address in addresses)],

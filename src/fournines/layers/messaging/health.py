@@ -1,7 +1,7 @@
-"""What a broker says of itself, and what must hold: one cluster, nobody missing, every replica serving.
+"""Probes and invariants for the RabbitMQ cluster.
 
-The question costs milliseconds (``node/status.erl``), a second where a replica does not serve, so it may be
-part of every plan and every status.
+The query (``node/status.erl``) takes milliseconds, or one second if a replica is not serving, so every plan
+and status can run it.
 """
 
 from __future__ import annotations
@@ -38,27 +38,34 @@ _ASK_S, _ONE_AT_A_TIME = 5.0, "/run/lock/fournines-broker-questions"
 
 @dataclass(frozen=True, slots=True)
 class Broker:
-    """``state`` is RabbitMQ's boot state; the rest is empty unless that is ``ready``. Nodes by our names.
-
-    ``incomplete``: quorum queues with fewer replicas than wanted; ``silent``: those whose replica on this
-    node does not serve; the first 20 of each, as virtual host and name. ``leads`` counts the leaders here.
-    """
+    """One broker's status. Unless it is ready, only ``state`` is set. Nodes have their cluster file names."""
 
     state: str
+    """RabbitMQ's boot state."""
     cluster: str = ""
+    """The cluster's name."""
     members: tuple[str, ...] = ()
+    """All cluster members."""
     running: tuple[str, ...] = ()
+    """The members that it sees running."""
     partitions: tuple[str, ...] = ()
+    """The members from which it has recorded a partition."""
     alarms: tuple[str, ...] = ()
+    """Active resource alarms."""
     quorum_queues: int = 0
+    """The number of quorum queues."""
     leads: int = 0
+    """How many of them have their leader here."""
     incomplete: tuple[str, ...] = ()
+    """The first 20 quorum queues with too few replicas, as virtual host and name."""
     silent: tuple[str, ...] = ()
+    """The first 20 quorum queues whose local replica is not serving."""
     guest: bool = False
+    """Whether the guest account exists."""
 
 
 def parse_broker(reply: JsonValue) -> Broker:
-    """The answer of ``status.erl``; Unreadable where it is anything else."""
+    """Parse the output of ``status.erl``. Raises Unreadable for anything else."""
     text = reply.get("stdout") if isinstance(reply, dict) else None
     try:
         said = json.loads(text if isinstance(text, str) else "")
@@ -82,16 +89,18 @@ def _texts(items: list[str]) -> tuple[str, ...]:
 
 
 def parse_port_mapper(reply: JsonValue) -> bool:
-    """Whether somebody listens where the other brokers look for this one."""
+    """Whether epmd accepts connections."""
     if not isinstance(reply, dict) or not isinstance(reply.get("open"), bool):
         raise Unreadable("not the outcome of a connection")
     return reply["open"] is True
 
 
 def asking(address: str) -> Run:
-    """The broker is asked over its distribution port, as the account whose cookie opens it. One question at a
-    time: it refuses a second who calls himself as erl_call does, and names of their own would stay in its
-    table of atoms."""
+    """The request that queries a broker over its distribution port, as the user that owns the cookie.
+
+    A lock serializes queries. The broker refuses a second connection with erl_call's node name, and unique
+    names would fill its atom table.
+    """
     return Run(("flock", "--timeout", f"{_ASK_S:g}", _ONE_AT_A_TIME,
                 "erl_call", "-address", f"{address}:{DISTRIBUTION_PORT}", "-timeout", f"{_ASK_S:g}",
                 "-fetch_stdout", "-no_result_term", "-e"),
@@ -99,7 +108,7 @@ def asking(address: str) -> Run:
 
 
 def probes(site: Site) -> tuple[Probe, ...]:
-    """Asked of every controller."""
+    """The probes of every controller."""
     addresses = {node.name: str(node.replication) for node in site.cluster.controllers}
     return (
         Probe(BROKER, {name: asking(address) for name, address in addresses.items()}, parse_broker),
@@ -110,28 +119,28 @@ def probes(site: Site) -> tuple[Probe, ...]:
 
 
 def well(site: Site) -> Predicate:
-    """This broker serves, as a member of the whole cluster, with its part of every quorum queue."""
+    """This broker is ready, has all members and no partition, and all its replicas are serving."""
     return All((Fact(BROKER, "state", wanted="ready"), Fact(BROKER, "members", wanted=everybody(site)),
                 Fact(BROKER, "partitions", wanted=()), Fact(BROKER, "silent", wanted=())))
 
 
 def everybody(site: Site) -> tuple[str, ...]:
-    """The names of all members, as ``Broker`` has them."""
+    """All members, in the order of ``Broker.members``."""
     return tuple(sorted(site.controllers))
 
 
 SERVES = Fact(BROKER, "state", wanted="ready")
-_GROW = ("fournines apply adds them; where it cannot, rabbitmq-queues grow says what is in the way, and a "
-         "queue that nobody needs can be deleted")
-# Not done by itself: only who knows that the missing one is lost can say that nothing newer will be missed.
-_WAITS_IN_VAIN = ("Where none serves, and those that are there wait for Mnesia's tables because one is lost "
-                  "for good: systemctl stop rabbitmq-server, rabbitmqctl force_boot, systemctl start "
-                  "rabbitmq-server, on the one of them that served last, and there only")
+_GROW = ("fournines apply adds them; if it cannot, rabbitmq-queues grow shows why, and an unused queue can "
+         "be deleted")
+# Never automatic: only the operator can tell that the missing broker is lost and its newer data with it.
+_FORCE_BOOT = ("If all remaining brokers wait for Mnesia tables because one is permanently lost, run on the "
+               "one that stopped last, and only there: systemctl stop rabbitmq-server, rabbitmqctl "
+               "force_boot, systemctl start rabbitmq-server")
 
 
 @dataclass(frozen=True, slots=True)
 class Complete:
-    """Every quorum queue that the broker knows, and that is all there are, has as many replicas as wanted."""
+    """Every quorum queue has its full number of replicas. Each broker knows all queues."""
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
         fact = Fact(BROKER, "incomplete", wanted=())
@@ -148,59 +157,59 @@ class Complete:
 
 
 def complete(site: Site) -> Predicate:
-    """As every broker says."""
+    """Every broker reports ``Complete``."""
     return OnEvery(site.controllers, Complete())
 
 
 def complete_as_can_be(site: Site) -> Predicate:
-    """No broker says that one is not; or one of them does not serve, which can be given no replica."""
+    """No broker reports a missing replica, or a broker is not ready and so cannot take a replica."""
     return Either((OnEvery(site.controllers, Not(Surely(Not(Complete())))),
                    OnAny(site.controllers, Not(Surely(SERVES)))))
 
 
 def serves_if_any(site: Site) -> Predicate:
-    """The broker serves; or none is known to, and then it is all the same whose turn it is."""
+    """This broker is ready, or none is known to be and the choice does not matter."""
     return Either((SERVES, Not(OnAny(site.controllers, Surely(SERVES)))))
 
 
 def others_enough(site: Site) -> Predicate:
-    """The others are well, and no queue loses its majority with this broker: all replicas are there, or it is
-    known to serve none."""
+    """The other brokers are healthy, and stopping this one costs no queue its majority: all replicas exist,
+    or this broker is known not to be ready."""
     return All((OnOthers(site.controllers, well(site)),
                 Either((OnOthers(site.controllers, Complete()),
                         Surely(Fact(BROKER, "state", Test.NE, "ready"))))))
 
 
 def members(site: Site) -> Members:
-    """A majority must stay: the minority pauses itself, and quorum queues need one to take a message."""
+    """A majority must stay up. A minority pauses, and quorum queues need a majority to confirm messages."""
     return Members("messaging", well(site), site.controllers, needs=len(site.controllers) // 2 + 1)
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
-    """What ``verify`` judges."""
+    """What ``verify`` checks."""
     def on_every(name: str, field: str, wanted: object, remedy: str) -> Invariant:
         return Invariant(name, OnEvery(site.controllers, Fact(BROKER, field, wanted=wanted)), remedy)
 
     return (
         on_every("every broker is ready", "state", "ready",
-                 "look at /var/log/rabbitmq and journalctl -u rabbitmq-server there; then: fournines apply. "
-                 f"{_WAITS_IN_VAIN}"),
-        on_every("every broker sees all others run", "running", everybody(site),
-                 "bring the missing broker, or the replication network between them, back"),
+                 "see /var/log/rabbitmq and journalctl -u rabbitmq-server there; then: fournines apply. "
+                 f"{_FORCE_BOOT}"),
+        on_every("every broker sees all others running", "running", everybody(site),
+                 "restore the missing broker or the replication network"),
         on_every("the brokers are one cluster", "members", everybody(site),
-                 "on the broker that stands alone, once nothing in it is needed: rabbitmqctl stop_app, reset,"
-                 f" join_cluster {member(site.controllers[0])}, start_app"),
+                 "on the separate broker, once its messages are no longer needed: rabbitmqctl stop_app, "
+                 f"reset, join_cluster {member(site.controllers[0])}, start_app"),
         on_every("the broker cluster has this cluster's name", "cluster", site.cluster.name,
                  f"rabbitmqctl set_cluster_name {site.cluster.name}"),
         on_every("no broker has seen a partition", "partitions", (),
-                 "its guard restarts the one that is alone: journalctl -u fournines-broker-guard there"),
-        Invariant("every broker has its guard", OnEvery(site.controllers, Fact(GUARD)),
-                  "look at journalctl -u fournines-broker-guard on that node; then: fournines apply"),
+                 "the watchdog restarts the partitioned broker; see journalctl -u fournines-broker-guard"),
+        Invariant("the watchdog runs beside every broker", OnEvery(site.controllers, Fact(GUARD)),
+                  "see journalctl -u fournines-broker-guard on that node; then: fournines apply"),
         Invariant("every quorum queue has all its replicas", complete(site), "fournines apply adds them"),
-        on_every("every replica of a quorum queue serves", "silent", (),
-                 "it may still be catching up; if it stays, restart the broker of that node; or, where the "
-                 "queue was being deleted as a broker was lost, delete it again"),
-        on_every("no broker holds publishers back", "alarms", (),
+        on_every("every quorum queue replica is serving", "silent", (),
+                 "it may still be catching up. If it persists, restart that node's broker. If a broker "
+                 "failed while the queue was being deleted, delete the queue again"),
+        on_every("no broker has a resource alarm", "alarms", (),
                  "free memory or disk on that node, or raise memory_share in the cluster file"),
-        on_every("no broker knows the account guest", "guest", False, "fournines apply removes it"),
+        on_every("no broker has the guest account", "guest", False, "fournines apply removes it"),
     )

@@ -1,8 +1,8 @@
-"""How the brokers become one cluster, and how they are restarted without a queue losing its majority.
+"""How the brokers form a cluster, and how they restart without any queue losing its majority.
 
-The first start needs no order: RabbitMQ's peer discovery takes a lock over all of ``classic_config.nodes``,
-so one forms the cluster and the others join it. Later restarts go one at a time, once every quorum queue has
-all its replicas, each behind ``health.others_enough``.
+The first start needs no order. Peer discovery takes a lock across ``classic_config.nodes``, so one broker
+forms the cluster and the others join. Later restarts go one at a time, after every quorum queue has all its
+replicas, and only while ``health.others_enough`` holds.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ _TOOL_S = 60.0
 
 
 def services(site: Site) -> tuple[Service, ...]:
-    """The port mapper, then the brokers, all together at first, one by one ever after; and their guards."""
+    """epmd, the brokers and their watchdogs. Brokers start together and restart one at a time."""
     return (
         Service(artifacts.EPMD_UNIT, site.controllers, artifacts.EPMD_FILES,
                 ready=Gate(Fact(health.PORT_MAPPER), timeout_s=10.0)),
@@ -28,35 +28,38 @@ def services(site: Site) -> tuple[Service, ...]:
                 ready=Gate(health.well(site), timeout_s=_START_S),
                 others_ok=health.others_enough(site), needs=(f"messaging: restart {artifacts.EPMD_UNIT}",),
                 before_change=(_COMPLETE,) if _all_have_all(site) else (),
-                refusal=f"a broker that gives no answer can be stopped by hand (systemctl stop "
-                        f"{artifacts.BROKER_UNIT}), and is then started with its files"),
+                refusal=f"if a broker does not respond, stop it (systemctl stop {artifacts.BROKER_UNIT}) and "
+                        "apply again, which starts it with the new files"),
         Service(artifacts.GUARD_UNIT, site.controllers, artifacts.GUARD_FILES,
                 ready=Gate(Fact(health.GUARD), timeout_s=10.0), needs=(_STARTED,)),
     )
 
 
 def _all_have_all(site: Site) -> bool:
-    """Whether every broker, of several, is to have a replica of every quorum queue."""
+    """Whether there are several brokers and each should have a replica of every quorum queue."""
     return 1 < len(site.controllers) == artifacts.replicas(len(site.controllers))
 
 
 def steps(site: Site) -> tuple[Step, ...]:
-    """What can only be done inside a running cluster. The tools may fail where there was nothing to do (a
-    busy broker had not answered): the gates tell whether all is well."""
+    """The steps that need a running cluster.
+
+    A busy broker can miss a probe, so a step may run with nothing to do and its tool may fail. The gates
+    decide the result.
+    """
     names = site.controllers
     guest_gone = OnEvery(names, Fact(health.BROKER, "guest", wanted=False))
     found = [Step(
         "messaging: remove the account guest", On.FIRST,
         {name: (Run(("rabbitmqctl", "delete_user", "guest"), timeout_s=_TOOL_S, check=False),)
          for name in names},
-        why="a broker that was started before its accounts were there has made guest with a known password",
+        why="a broker that started before its definitions were written creates guest with a known password",
         unless=guest_gone, until=Gate(guest_gone, timeout_s=60.0), needs=(_STARTED,))]
     if _all_have_all(site):
         found.append(Step(
             _COMPLETE, On.FIRST,
             {name: tuple(Run(("rabbitmq-queues", "grow", artifacts.member(each), "all"), timeout_s=_TOOL_S,
                              check=False) for each in names) for name in names},
-            why="a queue declared while brokers were missing has replicas only on those that were there",
+            why="a queue declared while a broker was down has no replica on that broker",
             unless=health.complete(site), only_if=health.serves_if_any(site),
             until=Gate(health.complete_as_can_be(site), timeout_s=120.0), needs=(_STARTED,)))
     return tuple(found)

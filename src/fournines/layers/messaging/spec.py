@@ -10,17 +10,17 @@ from fournines.cluster.notation import Wrong
 
 @dataclass(frozen=True, slots=True)
 class MessagingSpec:
-    """The message broker, RabbitMQ.
+    """RabbitMQ, the message broker.
 
-    pattern: active-active, a cluster on every controller, with quorum queues; or active-passive, one broker
-    where Pacemaker has its volume, at an address that moves with it.
-    volume: the one of the layer storage or san that it keeps its messages on, for active-passive.
-    vip: the address where it listens, for active-passive; else internal, or the first.
-    memory_share: the part of a node's memory that the broker may use before it holds publishers back.
-    memory_limit_mb: the same as a fixed amount, for a node that cannot see its own memory limit (in a
-    container the share is taken of the whole machine). 0 means: use the share.
-    disk_reserve_mb: publishers are held back while less than this is free on the broker's disk.
-    schedulers: threads that run Erlang processes; 0 means one for each processor.
+    pattern: active-active runs a cluster with quorum queues on all controllers; active-passive runs one
+    broker, which Pacemaker moves with its volume and VIP.
+    volume: for active-passive, the volume of the storage or san layer that holds the messages.
+    vip: for active-passive, the VIP to listen on. The default is internal, or else the first VIP.
+    memory_share: the fraction of a node's memory above which the broker blocks publishers.
+    memory_limit_mb: an absolute limit instead, for containers, where the fraction would apply to the host's
+    memory. 0 uses memory_share.
+    disk_reserve_mb: publishers are blocked while the broker's disk has less free space than this.
+    schedulers: the number of Erlang scheduler threads; 0 is one per CPU.
     """
 
     pattern: Literal["active-active", "active-passive"] = "active-active"
@@ -33,7 +33,7 @@ class MessagingSpec:
 
     def __post_init__(self) -> None:
         if not 0 < self.memory_share <= 0.8:
-            raise Wrong(f"has memory_share {self.memory_share:g}", "write a part of it, from 0.1 to 0.8")
+            raise Wrong(f"has memory_share {self.memory_share:g}", "write a fraction from 0.1 to 0.8")
         if self.memory_limit_mb and self.memory_limit_mb < 128:
             raise Wrong(f"has memory_limit_mb {self.memory_limit_mb}",
                         "write at least 128, or 0 to use memory_share")
@@ -42,4 +42,4 @@ class MessagingSpec:
                         "write at least 50: the broker loses messages on a full disk")
         if not 0 <= self.schedulers <= 1024:
             raise Wrong(f"has schedulers {self.schedulers}",
-                        "write a number of threads, or 0 for one for each processor")
+                        "write a number of threads, or 0 for one per CPU")

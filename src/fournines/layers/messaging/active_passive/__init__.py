@@ -1,4 +1,4 @@
-"""Pattern active-passive: one RabbitMQ where its volume is, with its address, as a group of Pacemaker's."""
+"""The active-passive pattern: one RabbitMQ in a Pacemaker group with its volume and VIP."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from fournines.layers.messaging.spec import MessagingSpec
 
 
 def exchange(cluster: Cluster, timers: Timers, spec: MessagingSpec) -> Exchange:
-    """Its group. Raises ClusterFileError where it has no volume."""
+    """The broker's group and secrets. Raises ClusterFileError if it has no volume."""
     return Exchange(
         secrets=(SecretNeed(COOKIE_SECRET, SecretKind.ERLANG_COOKIE),
                  SecretNeed(DRILL_ACCOUNT.secret, SecretKind.PASSWORD)),
@@ -26,7 +26,7 @@ def exchange(cluster: Cluster, timers: Timers, spec: MessagingSpec) -> Exchange:
 
 
 def contribute(site: Site, spec: MessagingSpec) -> Contribution:
-    """The same on both nodes; Pacemaker chooses."""
+    """Every controller gets the same files. Pacemaker decides where the broker runs."""
     volume, nodes = volume_of(site.cluster, spec), site.controllers
     files = dict.fromkeys(nodes, artifacts.files(site, spec))
     return Contribution(
@@ -42,8 +42,7 @@ def contribute(site: Site, spec: MessagingSpec) -> Contribution:
 
 
 def volume_of(cluster: Cluster, spec: MessagingSpec) -> Volume:
-    """Where the messages are. Raises ClusterFileError where there is no such volume, or it belongs
-    elsewhere."""
+    """The broker's volume. Raises ClusterFileError if it is missing or has the wrong mount point."""
     volume = volume_named(cluster, spec.volume)
     if volume is None:
         raise _wrong(f"the broker's volume is {spec.volume}, and there is no such volume",

@@ -1,4 +1,4 @@
-"""The files of the one broker, the same on both nodes: it is called the same wherever it runs."""
+"""The files of the active-passive broker. They are identical on all nodes, including the node name."""
 
 from __future__ import annotations
 
@@ -32,8 +32,8 @@ AGENT = "rabbitmq"
 NODENAME = "rabbit@localhost"
 HERE = "127.0.0.1"
 STOP_S = 120
-# See node/rabbitmq_code.py. RabbitMQ puts the directory of every plugin that it may have before all others,
-# and asks each for the settings that it knows: an empty directory says that there is nobody but itself.
+# See node/rabbitmq_code.py. RabbitMQ puts every available plugin first on the code path and loads each one's
+# configuration schema. An empty plugins directory avoids both.
 CODE, CODE_SCRIPT = "/usr/lib/fournines/erlang", "/usr/lib/fournines/rabbitmq_code.py"
 PLUGINS = "/usr/lib/fournines/rabbitmq-plugins"
 WAIT_FOR_COMMIT = "/usr/lib/fournines/rabbitmq_commit.erl"
@@ -68,7 +68,7 @@ def _config(site: Site, spec: MessagingSpec) -> rabbitmq.Document:
     return rabbitmq.document({
         "cluster_name": site.cluster.name,
         "listeners.tcp.vip": f"{vip_of(site.cluster, spec).address}:{PORT}",
-        # The agent's question says no more than hello, and hangs up.
+        # The resource agent's monitor closes the connection after the AMQP greeting.
         "log.connection.level": "error",
         "loopback_users.guest": True,
         "load_definitions": DEFINITIONS,
@@ -79,13 +79,13 @@ def _config(site: Site, spec: MessagingSpec) -> rabbitmq.Document:
 
 
 def _advanced() -> erlang.Term:
-    """There is nobody to speak to but the tools on this node."""
+    """Distribution listens on loopback, because only local tools use it."""
     address = erlang.Tuple(tuple(int(part) for part in HERE.split(".")))
     return erlang.proplist({"kernel": erlang.proplist({"inet_dist_use_interface": address})})
 
 
 def _environment(spec: MessagingSpec) -> environment.Document:
-    """The broker's name is in those of its files: with the host's in it, the other node would find none."""
+    """The node name is part of the data directory's name, so it must not contain the host name."""
     schedulers = f" +S {spec.schedulers}:{spec.schedulers}" if spec.schedulers else ""
     return environment.document({"NODENAME": NODENAME, "ERL_EPMD_ADDRESS": HERE, "PLUGINS_DIR": PLUGINS,
                                  "SERVER_ADDITIONAL_ERL_ARGS": f"-pa {CODE}{schedulers}"})
@@ -99,9 +99,9 @@ def _broker_drop_in() -> systemd.Document:
             "ExecStartPre": ["+" + systemd.command(each) for each in given_to("rabbitmq", DATADIR)],
             "Environment": evaluating(LOAD_CODE, WAIT_FOR_COMMIT),
             "ExecStartPost": WRITTEN,
-            # Debian's starts a second Erlang to say what a signal says as well.
+            # Debian's ExecStop starts a second Erlang VM to do what SIGTERM does.
             "ExecStop": "",
-            # What ended is started again where Pacemaker says.
+            # Pacemaker decides where a failed broker restarts.
             "Restart": "no",
             "TimeoutStartSec": "infinity",
             "TimeoutStopSec": STOP_S,

@@ -1,4 +1,4 @@
-"""What the one broker says of itself, and what has to be true of it."""
+"""Probes and invariants for the active-passive broker."""
 
 from __future__ import annotations
 
@@ -26,24 +26,24 @@ _QUEUE_DIRECTORY = ("-type", "d", "(", "-path", "*/queues/*", "-o", "-path", "*/
 
 
 def parse_code(reply: JsonValue) -> bool:
-    """From ``rabbitmq_code.py current``."""
+    """Parse the exit code of ``rabbitmq_code.py current``."""
     if not isinstance(reply, dict) or reply.get("rc") not in (0, 1):
-        raise Unreadable("not what rabbitmq_code.py tells")
+        raise Unreadable("unexpected result of rabbitmq_code.py")
     return reply["rc"] == 0
 
 
 def left(nodes: tuple[str, ...]) -> LeftAlone:
-    """The broker's unit."""
+    """The broker's unit, which only Pacemaker may start."""
     return LeftAlone(BOOT, (BROKER_UNIT,), nodes)
 
 
 def in_force(nodes: tuple[str, ...]) -> InForce:
-    """What the broker was started with. Accounts are part of it: it knows those that were there then."""
+    """The configuration that the broker started with. This includes accounts, which it imports at boot."""
     return InForce("messaging", "rabbitmq", RABBITMQ, (BROKER_UNIT,), nodes)
 
 
 def probes(nodes: tuple[str, ...], files: Mapping[str, Sequence[NodeFile]]) -> tuple[Probe, ...]:
-    """Asked of both nodes; the broker answers on one. ``files``: what is written on each."""
+    """The probes of every node, although the broker responds on only one. ``files`` has each node's files."""
     current = Run((*NODE_PYTHON, CODE_SCRIPT, "current"), check=False)
     return (
         Probe(BROKER, dict.fromkeys(nodes, asking(HERE)), parse_broker),
@@ -56,7 +56,7 @@ def probes(nodes: tuple[str, ...], files: Mapping[str, Sequence[NodeFile]]) -> t
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
-    """What ``verify`` judges."""
+    """What ``verify`` checks."""
     nodes = site.controllers
 
     def where_it_runs(name: str, field: str, wanted: object, remedy: str) -> Invariant:
@@ -65,10 +65,10 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
     return (
         on_one_node("the broker", RABBITMQ, nodes),
         where_it_runs("the broker is ready", "state", "ready",
-                      "look at /var/log/rabbitmq and journalctl -u rabbitmq-server there"),
-        where_it_runs("the broker does not hold publishers back", "alarms", (),
+                      "see /var/log/rabbitmq and journalctl -u rabbitmq-server there"),
+        where_it_runs("the broker has no resource alarm", "alarms", (),
                       "free memory or disk there, or raise memory_share in the cluster file"),
-        where_it_runs("the broker does not know the account guest", "guest", False,
+        where_it_runs("the broker has no guest account", "guest", False,
                       "rabbitmqctl delete_user guest, on the node that runs it"),
         left(nodes).invariant("systemd does not start the broker"),
         in_force(nodes).invariant(),
@@ -76,10 +76,10 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
 
 
 def seats(nodes: tuple[str, ...]) -> tuple[Seat, ...]:
-    """Where it is."""
+    """The node that runs the broker."""
     return (Seat("broker", Runs(RABBITMQ, nodes), nodes),)
 
 
 def membership(volume: Volume, nodes: tuple[str, ...]) -> Members:
-    """Those with all messages; one is enough."""
+    """The nodes that have the volume's current data. One is enough."""
     return Members("messaging", volume.has_data, nodes, 1)

@@ -1,4 +1,4 @@
-"""How the one broker comes into being: left to Pacemaker, its code where it finds it quickly."""
+"""Steps that hand the broker over to Pacemaker and link its modules for a fast start."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ MADE_S, SEEN_S = 60.0, 30.0
 
 
 def services(nodes: tuple[str, ...]) -> tuple[Service, ...]:
-    """The port mapper, for the tools on each node; no broker."""
+    """Only epmd, which the tools on each node need. Pacemaker starts the broker."""
     return (Service(EPMD_UNIT, nodes, EPMD_FILES, ready=Gate(Fact(PORT_MAPPER), timeout_s=10.0)),)
 
 
 def steps(nodes: tuple[str, ...]) -> tuple[Step, ...]:
-    """Before Pacemaker has it, and once it runs with older files."""
+    """The steps before the handover to Pacemaker, and the restart after a configuration change."""
     return (
         precondition(CHECK, nodes,
                      Either((no_entry(health.LOCAL_QUEUES), Surely(OnAny(nodes, Runs(RABBITMQ, nodes))))),
@@ -39,12 +39,12 @@ def steps(nodes: tuple[str, ...]) -> tuple[Step, ...]:
                      refusal="drain and delete the queues of the broker on this node, or stop it and move "
                              f"the contents of {DATADIR} away; then apply again"),
         replace(health.left(nodes).stop(STOP, RABBITMQ), needs=(CHECK,)),
-        health.left(nodes).let_go(LEAVE, why="systemd would start it at boot, on both nodes", needs=(STOP,)),
+        health.left(nodes).let_go(LEAVE, why="systemd would start it at boot, on every node", needs=(STOP,)),
         Step(COLLECT, On.EACH,
              {node: (Run((*NODE_PYTHON, CODE_SCRIPT, "make"), timeout_s=MADE_S),) for node in nodes},
-             why="Erlang looks for each of a thousand modules in ninety directories, which is most of the "
-                 "time that a start of the broker takes",
+             why="searching ninety directories for each of a thousand modules takes most of the broker's "
+                 "start time",
              unless=Fact(health.CODE), until=Gate(Fact(health.CODE), SEEN_S)),
-        health.in_force(nodes).restart("its clients wait for as long as its stop and its start take",
+        health.in_force(nodes).restart("clients wait until the broker has restarted",
                                        (LOAD_RESOURCES,)),
     )

@@ -1,4 +1,4 @@
-"""The broker as Pacemaker runs it: address, file system and RabbitMQ, where its volume may be mounted."""
+"""The broker's Pacemaker group: VIP, file system and RabbitMQ, on a node that can mount the volume."""
 
 from __future__ import annotations
 
@@ -13,12 +13,13 @@ from fournines.layers.messaging.artifacts import PORT
 from fournines.layers.messaging.spec import MessagingSpec
 
 RABBITMQ, GROUP = "p_rabbitmq", "g_rabbitmq"
-START_S = 300.0   # with the messages that it finds
-ADDRESS_EVERY = 5   # a look starts dozens of processes; the service's own monitor asks at this address
+START_S = 300.0   # includes recovering stored messages
+# Monitor intervals; IPaddr2 starts dozens of processes, and the broker's monitor uses the VIP.
+ADDRESS_EVERY = 5
 
 
 def resources(cluster: Cluster, timers: Timers, spec: MessagingSpec, volume: Volume) -> Resources:
-    """The guide's group, in its order: the broker can only listen on an address that is there."""
+    """The HA Guide's group, in its order. The VIP must be up before the broker can bind to it."""
     held = vip_of(cluster, spec)
     vip = address(cluster, timers, held.name)
     every_s = timers.seconds("pacemaker.monitor_interval")

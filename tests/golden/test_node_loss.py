@@ -1,5 +1,4 @@
-"""What Pacemaker's own scheduler does with the rendered configurations: no complaint, and after the loss of
-any one node everything that is asked for runs on the others."""
+"""Pacemaker accepts the rendered configurations, and runs every resource after the loss of any one node."""
 
 from __future__ import annotations
 
@@ -19,9 +18,9 @@ needs_pacemaker = pytest.mark.tool("crm_simulate", "pacemaker-cli-utils")
 @pytest.mark.tool("crm_verify", "pacemaker-cli-utils")
 @pytest.mark.parametrize("example", list(MEMBERS))
 def test_pacemaker_finds_nothing_wrong(tool: str, example: str) -> None:
-    said = subprocess.run([tool, "--xml-file", configuration(example), "-V"], capture_output=True, text=True,
+    done = subprocess.run([tool, "--xml-file", configuration(example), "-V"], capture_output=True, text=True,
                           timeout=120, check=False)
-    assert (said.returncode, said.stdout, said.stderr) == (0, "", "")
+    assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
 
 
 @needs_pacemaker
@@ -34,7 +33,7 @@ def test_everything_runs_without_any_one_node(tool: str, example: str, lost: str
     cloned = {each.of for each in resources.clones}
     for each in resources.primitives:
         if each.id in cloned or (each.agent.startswith("stonith:") and f"_{lost}_" not in each.id):
-            continue   # who is left need not be able to fence himself
+            continue   # a surviving node need not be able to fence itself
         assert len(before[each.id]) == 1, f"{each.id} did not run before"
         assert set(after[each.id].values()) == {"Started"}, f"{each.id} does not run"
         assert lost not in after[each.id]
