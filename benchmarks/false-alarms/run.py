@@ -1,13 +1,14 @@
-"""How often the derived timers raise an alarm when nothing has failed.
+"""Count the failovers that the derived timers cause when nothing has failed.
 
-Stalls that a busy or virtualized machine really has: one node executes nothing for 200, 500 or 1000 ms (as
-in a long garbage collection, or on a stolen processor), and all nodes saturate the processors while clients
-ask more often than in a drill. Nothing is broken, so every alarm is a false one: a VIP that moves, a
-Keepalived that is made to stand aside, one or its witness that systemd kills, a member that HAProxy takes
-out or is told to send nothing, a Galera member that is suspected, a broker that is given up or that its guard
-ends, a cache that its guard empties.
+It injects stalls that busy or virtualized machines have. One node is frozen for 200, 500 or 1000 ms, as by a
+long garbage collection or CPU steal. Then all nodes saturate the CPUs while clients send more requests than
+in a drill.
 
-Needs root and the example's lab, which is built first.
+Every alarm is false. These count: a VIP moves or is yielded; systemd's watchdog kills Keepalived or the VRRP
+quorum daemon; HAProxy marks a server down; a synthetic API check fails; Galera suspects a member; a broker is
+declared down or restarted by its watchdog; a memcached is flushed.
+
+Needs root, and builds the example's lab first.
 """
 
 from __future__ import annotations
@@ -34,10 +35,10 @@ from fournines.drills.clients.history import HistoryWriter, read
 from fournines.drills.clients.process import crowd
 from fournines.drills.model.settings import PERIOD_S
 from fournines.lab.lab import Lab
-from fournines.layers.api.errands import UNIT as ERRANDS
+from fournines.layers.api.errands import UNIT as AGENT_CHECK
 from fournines.layers.cache.artifacts import GUARD_UNIT as CACHE_GUARD
 from fournines.layers.loadbalancer.haproxy_config import SOCKET
-from fournines.layers.loadbalancer.witness import UNIT as WITNESS
+from fournines.layers.loadbalancer.witness import UNIT as VRRP_QUORUM
 from fournines.layers.messaging.artifacts import GUARD_UNIT as BROKER_GUARD
 from fournines.nodes.node import Node
 
@@ -47,25 +48,26 @@ FOURNINES = ROOT / ".venv" / "bin" / "fournines"
 SEED = 20260101
 SETTLE_S = 8.0        # longer than the slowest alarm takes to show
 QUIET_S = 60.0
-BUSY_PROCESSES = 4    # per node, unless told; three nodes share the host's processors
-MORE_OFTEN = 10.0     # than the clients of a drill ask, unless told
-NO_MEMBERS = ("reached_", "with_")   # what HAProxies ask each other: down is an answer there
-# How a node tells how often each alarm has been raised there: by what is written, or by a counter.
+BUSY_PROCESSES = 4    # default per node; three nodes share the host's CPUs
+MORE_OFTEN = 10.0     # default request rate, relative to a drill's
+NO_MEMBERS = ("reached_", "with_")   # HAProxy's reachability checks, for which down is a normal result
+# Each alarm is counted from a log or from a counter on the node.
 JOURNAL = ("journalctl", "-o", "cat", "-u")
 
 
-def _questions(node: str) -> Mapping[str, Request]:
+def _queries(node: str) -> Mapping[str, Request]:
     log = f"/var/log/rabbitmq/rabbit@{node}.log"
     return {
         "VIP moved": Run((*JOURNAL, "keepalived", "-g", "Entering MASTER STATE"), check=False),
-        "stood aside": Run((*JOURNAL, WITNESS, "-g", "stands aside"), check=False),
-        "killed as hung": Run((*JOURNAL, "keepalived", "-u", WITNESS, "-g", "Watchdog timeout"), check=False),
+        "VIP yielded": Run((*JOURNAL, VRRP_QUORUM, "-g", "yields the VIP"), check=False),
+        "killed as hung": Run((*JOURNAL, "keepalived", "-u", VRRP_QUORUM, "-g", "Watchdog timeout"),
+                              check=False),
         "HAProxy member down": UnixAsk(SOCKET, b"show stat -1 4 -1\n"),
-        "API held not to serve": Run((*JOURNAL, ERRANDS, "-g", "does not serve"), check=False),
+        "synthetic check failed": Run((*JOURNAL, AGENT_CHECK, "-g", "does not serve"), check=False),
         "Galera member suspected": Run((*JOURNAL, "mariadb", "-g", "suspecting node"), check=False),
-        "broker given up": Run(("grep", "-hE", "node rabbit@[^ ]+ down:", log), check=False),
-        "broker ended": Run((*JOURNAL, BROKER_GUARD, "-g", "^this broker"), check=False),
-        "cache emptied": Run((*JOURNAL, CACHE_GUARD, "-g", "^emptied"), check=False),
+        "broker declared down": Run(("grep", "-hE", "node rabbit@[^ ]+ down:", log), check=False),
+        "broker restarted": Run((*JOURNAL, BROKER_GUARD, "-g", "^this broker"), check=False),
+        "cache flushed": Run((*JOURNAL, CACHE_GUARD, "-g", "^flushed"), check=False),
     }
 
 
@@ -73,19 +75,19 @@ def main() -> int:
     """Build the lab, then stall it."""
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("stalls", nargs="?", type=int, default=20, help="of each length")
+    parser.add_argument("stalls", nargs="?", type=int, default=20, help="freezes of each length")
     parser.add_argument("--busy-min", type=float, default=1.0, metavar="MINUTES", help="how long to saturate")
     parser.add_argument("--busy", type=int, default=BUSY_PROCESSES, metavar="PROCESSES",
-                        help="in every node while it is saturated")
+                        help="busy processes per node during saturation")
     parser.add_argument("--often", type=float, default=MORE_OFTEN, metavar="TIMES",
-                        help="as often as in a drill clients ask meanwhile")
-    asked = parser.parse_args()
+                        help="request rate during saturation, relative to a drill's")
+    options = parser.parse_args()
     subprocess.run([FOURNINES, "lab", "up", EXAMPLE], check=True)
-    return asyncio.run(_stall_all(asked.stalls, asked.busy_min * 60, asked.busy, asked.often))
+    return asyncio.run(_stall_all(options.stalls, options.busy_min * 60, options.busy, options.often))
 
 
 async def _stall_all(stalls: int, busy_s: float, busy: int, often: float) -> int:
-    """Every kind of stall, a line each, and the total."""
+    """Run every kind of stall. Print one line for each, then the total."""
     opened = open_cluster(EXAMPLE)
     order = random.Random(SEED)  # noqa: S311 - which node is stalled, not a secret
     total = count = 0
@@ -117,22 +119,22 @@ async def _count(what: str, nodes: Mapping[str, Node], times: int,
 
 
 async def _alarms(nodes: Mapping[str, Node]) -> dict[str, int]:
-    """How often each alarm has ever been raised, on all nodes together."""
+    """The count of each alarm so far, summed over all nodes."""
     total: dict[str, int] = {}
     for node in nodes.values():
-        questions = _questions(node.name)
-        for alarm, reply in zip(questions, await node.ask(list(questions.values())), strict=True):
+        queries = _queries(node.name)
+        for alarm, reply in zip(queries, await node.ask(list(queries.values())), strict=True):
             if isinstance(reply, Failed) or not isinstance(reply, dict):
-                raise SystemExit(f"{node.name} does not tell of {alarm}: {reply}")
+                raise SystemExit(f"{node.name}: cannot count {alarm}: {reply}")
             total[alarm] = total.get(alarm, 0) + _count_of(reply)
     return total
 
 
 def _count_of(reply: Mapping[str, JsonValue]) -> int:
-    """Lines, or of HAProxy's statistics how often each member went down (column chkdown)."""
+    """The number of log lines, or the sum of HAProxy's chkdown column."""
     if "answer" in reply:
-        told = UnixAsk.answer(dict(reply)).decode("ascii", "replace")
-        rows = csv.DictReader(io.StringIO(told.removeprefix("# ").strip()))
+        text = UnixAsk.answer(dict(reply)).decode("ascii", "replace")
+        rows = csv.DictReader(io.StringIO(text.removeprefix("# ").strip()))
         return sum(int(row["chkdown"] or 0) for row in rows if not row["pxname"].startswith(NO_MEMBERS))
     return sum(not line.startswith("-- ") for line in str(reply["stdout"]).splitlines())
 
@@ -154,7 +156,8 @@ async def _saturate(opened: Opened, nodes: Mapping[str, Node], busy_s: float, bu
         record = Path(folder, "history.jsonl")
         async with place_of(opened, Via.LAB, None) as place:
             periods_s = {path: period_s / often for path, period_s in PERIOD_S.items()}
-            # They are the load and not the instrument: before the nodes they would take a processor of two.
+            # Here the clients are load. With a higher priority than the nodes they would take one of two
+            # cores.
             settings = replace(place.clients(f"busy_{time.monotonic_ns():x}"), periods_s=periods_s,
                                ahead=False)
             with HistoryWriter(record) as written:
@@ -166,7 +169,7 @@ async def _saturate(opened: Opened, nodes: Mapping[str, Node], busy_s: float, bu
                     await clients.stop()
         outcomes = Counter(each.outcome.value for each in read(record).operations)
     shown = ", ".join(f"{count} {name}" for name, count in outcomes.items())
-    print(f"requests of clients meanwhile: {shown}", flush=True)
+    print(f"client requests during saturation: {shown}", flush=True)
 
 
 if __name__ == "__main__":
