@@ -63,4 +63,4 @@ def test_what_cannot_work_is_refused(node: Node, told: Path) -> None:
     assert node.run("reach", "start", host_list=ITSELF, timeout="soon").code == 6
     (node.root / "bin" / "attrd_updater").write_text("#!/bin/sh\nexit 1\n")
     refused = node.run("reach", "start", host_list=ITSELF)
-    assert (refused.code, "does not take the attribute" in refused.err) == (1, True)
+    assert (refused.code, "cannot set the node attribute" in refused.err) == (1, True)

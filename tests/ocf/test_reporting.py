@@ -174,7 +174,7 @@ def test_the_metadata_agent_is_asked_through_its_socket(node: Node, services: Se
     assert node.run(agent, "start", **parameters).code == OK
     service.says("/ 200 everything about everybody")
     said = node.run(agent, "monitor", **parameters)
-    assert (said.code, "answered 200 to what it has to refuse" in said.err) == (GENERIC, True)
+    assert (said.code, "answered 200 to an invalid request" in said.err) == (GENERIC, True)
     service.says("/ 404 who are you")
     assert node.run(agent, "monitor", **parameters).code == OK
     (service.folder / "socket").unlink()
@@ -212,7 +212,7 @@ def test_neutrons_agent_list_counts_when_neutron_responds(
     assert node.run("neutron-agent-l3", "monitor", **parameters).code == code
     cloud.says("/v3/auth/tokens 503 no")
     said = node.run("neutron-agent-l3", "monitor", **parameters)
-    assert (said.code, "Neutron does not say" in said.err) == (OK, True)
+    assert (said.code, "Neutron does not report" in said.err) == (OK, True)
 
 
 def test_the_neutron_server_is_its_api_and_its_rpc_server(node: Node, services: Services, tmp_path: Path,

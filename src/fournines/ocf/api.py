@@ -27,9 +27,9 @@ def address(about: str) -> Parameter:
                      f"Such as http://192.168.42.103:5000; without a path. {about}")
 
 
-PATIENCE = Parameter("answer_within", "integer", "10", "Seconds for an answer",
-                     "How long each question may take. Below the timeout of the monitor operation, so that "
-                     "the agent can say what did not answer.")
+PATIENCE = Parameter("answer_within", "integer", "10", "Request timeout in seconds",
+                     "Keep it below the monitor operation's timeout, so that the agent can report which "
+                     "request timed out.")
 
 
 class ApiAgent(ServiceAgent):
@@ -83,7 +83,7 @@ class ApiAgent(ServiceAgent):
         try:
             token = identity.issue(self, self.seconds("answer_within"))
         except (NoAnswer, Refused) as problem:
-            note(f"no token for a deeper look, which does not count against {self.name}: {problem}")
+            note(f"no token for the authenticated check, which does not count against {self.name}: {problem}")
             return
         try:
             answer = self._errand(token)

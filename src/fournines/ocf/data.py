@@ -12,12 +12,12 @@ from fournines.ocf.memory import place
 from fournines.ocf.service import ServiceAgent
 
 DISK = (
-    Parameter("directory", "string", "", "Where its data are",
-              "A small file there is written once a second while the service is monitored. Without it the "
-              "disk is not judged. For the monitor operation, as is write_within."),
-    Parameter("write_within", "integer", "10", "Seconds for a write to that directory",
-              "A disk that takes longer hangs. Nothing that waits for it can be ended: the monitor fails, "
-              "and then the stop at once, so that Pacemaker fences the node."))
+    Parameter("directory", "string", "", "Data directory",
+              "While the service is monitored, a small file is written there once a second. Without this "
+              "parameter the disk is not checked. Set it and write_within on the monitor operation."),
+    Parameter("write_within", "integer", "10", "Write timeout in seconds",
+              "A disk that takes longer counts as hung. Processes blocked on it cannot be killed, so the "
+              "monitor fails, the stop fails at once, and Pacemaker fences the node."))
 
 
 class DataAgent(ServiceAgent):
@@ -33,7 +33,7 @@ class DataAgent(ServiceAgent):
         """Raise ``Failure`` at once if the monitor declared the disk hung and it still is. Pacemaker gives a
         stop the parameters of the start, not those of the monitor."""
         if self._writes.are_given_up:
-            raise Failure(ERR_GENERIC, "its disk does not answer, and whoever waits for that cannot be ended")
+            raise Failure(ERR_GENERIC, "its disk does not answer, so blocked processes cannot be killed")
         self._writes.end()
         super().stop()
 

@@ -10,19 +10,19 @@ from fournines.ocf.agent import ERR_CONFIGURED, ERR_INSTALLED, ERR_PERM, Agent, 
 from fournines.ocf.web import HttpReply, NoAnswer
 
 PARAMETERS = (
-    Parameter("os_username", "string", "", "User for a deeper look",
-              "With it the monitor does what a client does, on behalf of this user; it needs "
-              "os_password_file, os_tenant_name and an address of Keystone too."),
+    Parameter("os_username", "string", "", "User for the authenticated check",
+              "The monitor then also sends a request as this user. Needs os_password_file, os_tenant_name "
+              "and Keystone's address."),
     Parameter("os_password_file", "string", "", "File with the user's password",
               "A file on each node that only root can read (mode 0600) with the password on one line."),
     Parameter("os_password", "string", "", "Not accepted: use os_password_file",
-              "Refused. Whoever can read the cluster's configuration would read the password; write it into "
-              "a file of mode 0600 on each node and name that in os_password_file."),
-    Parameter("os_tenant_name", "string", "", "The user's project", "What is called a project today."),
+              "Refused, because all readers of the CIB would see the password. Write it to a file of mode "
+              "0600 on each node and set os_password_file."),
+    Parameter("os_tenant_name", "string", "", "The user's project", "Formerly called tenant."),
     Parameter("os_auth_url", "string", "", "Address of Keystone",
-              "Such as http://192.168.42.103:5000. A version at its end is taken off: only v3 is left."),
-    Parameter("keystone_get_token_url", "string", "", "Address of Keystone, as it was once written",
-              "Taken for os_auth_url where that is not given; /v2.0/tokens at its end is taken off."),
+              "Such as http://192.168.42.103:5000. A version suffix is ignored; the agent uses v3."),
+    Parameter("keystone_get_token_url", "string", "", "Legacy address of Keystone",
+              "Used if os_auth_url is not set. A /v2.0/tokens suffix is ignored."),
     Parameter("os_domain_name", "string", "Default", "Domain of the user and of the project",
               "The domain, by its name."),
 )

@@ -32,9 +32,9 @@ def parameters(unit: str, plugin_config: str) -> tuple[Parameter, ...]:
             Parameter("plugin_config", "string", plugin_config, "The agent's own configuration file",
                       "Read after config, as the agent itself does."),
             units(unit),
-            Parameter("neutron_url", "string", "", "Where Neutron's API is asked what it thinks of the agent",
-                      "Such as http://192.168.42.103:9696; needs an account. An agent that Neutron has not "
-                      "heard of in time counts as failed; where Neutron does not answer, it does not."),
+            Parameter("neutron_url", "string", "", "Neutron API for checking the agent's heartbeat",
+                      "Such as http://192.168.42.103:9696; needs an account. The monitor fails if Neutron "
+                      "lists the agent as dead, but not if Neutron does not respond."),
             *identity.PARAMETERS, SILENCE)
 
 
@@ -80,7 +80,7 @@ class NetworkAgent(ReportingAgent):
             known = json.loads(answer.body)["agents"] if answer.status == 200 else []
             alive = [bool(agent["alive"]) for agent in known]
         except (NoAnswer, Refused, ValueError, KeyError, TypeError) as problem:
-            note(f"Neutron does not say what it thinks of {self.name} on {host}: {problem}")
+            note(f"Neutron does not report the state of {self.name} on {host}: {problem}")
             return
         if alive and not any(alive):
             raise Failure(ERR_GENERIC, f"Neutron has not heard from {self.program} on {host} in time")

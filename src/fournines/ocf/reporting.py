@@ -18,10 +18,9 @@ from fournines.ocf.unit import Process, read
 ESTABLISHED = "01"
 SILENCE_S = 75.0   # Neutron's own default for agent_down_time
 
-SILENCE = Parameter("silent_for", "integer", "", "Seconds after which it hangs",
-                    "A service whose processes did nothing for so long, or that has been without its broker "
-                    "for so long while that answers, counts as failed. Without it agent_down_time of the "
-                    "configuration holds, or 75.")
+SILENCE = Parameter("silent_for", "integer", "", "Maximum idle time in seconds",
+                    "The monitor fails if the service is idle for this long, or disconnected for this long "
+                    "from a broker that responds. Default: the configured agent_down_time, else 75.")
 
 
 class ReportingAgent(ServiceAgent):
@@ -52,7 +51,7 @@ class ReportingAgent(ServiceAgent):
         try:
             moving(Memory(self.name, "moves"), self.movements(processes), self.silence_s)
         except OSError:
-            raise Failure(ERR_GENERIC, "one of its processes ended while it was looked at") from None
+            raise Failure(ERR_GENERIC, "one of its processes ended during the check") from None
         if self.always_connected:
             connected(Memory(self.name, "broker"), processes, dependencies.brokers(*self.configs),
                       self.silence_s)

@@ -15,11 +15,12 @@ class CeilometerAgentCentral(ReportingAgent):
 
     name = "ceilometer-agent-central"
     short = "OpenStack Telemetry central agent (Ceilometer)"
-    about = ("Runs the central agent through its systemd unit. The monitor sees that its processes are "
-             "neither suspended nor idle for longer than several of its polling intervals.")
+    about = ("Runs the central agent through its systemd unit. The monitor fails if its processes are "
+             "suspended, or idle for several polling intervals.")
     parameters = (configuration("/etc/ceilometer/ceilometer.conf"), units("ceilometer-agent-central.service"),
-                  Parameter("silent_for", "integer", str(SILENCE_S), "Seconds after which it hangs",
-                            "Longer than its longest polling interval, for in between it does nothing."))
+                  Parameter("silent_for", "integer", str(SILENCE_S), "Maximum idle time in seconds",
+                            "Must exceed the longest polling interval, because the agent is idle between "
+                            "polls."))
     program = "ceilometer-polling"
     always_connected = False
 

@@ -12,10 +12,10 @@ class CinderApi(ApiAgent):
 
     name = "cinder-api"
     short = "OpenStack Block Storage API (Cinder)"
-    about = ("Runs the Block Storage API through its systemd unit. The monitor asks it for its versions and, "
-             "with an account, for a list of volumes.")
+    about = ("Runs the Block Storage API through its systemd unit. The monitor requests the API versions "
+             "and, with an account, a list of volumes.")
     parameters = (configuration("/etc/cinder/cinder.conf"), units("cinder-api.service"),
-                  address("Without it osapi_volume_listen and its _port of the configuration."),
+                  address("Default: osapi_volume_listen and its port."),
                   *identity.PARAMETERS, PATIENCE)
     port = 8776
     bind = ("osapi_volume_listen", "osapi_volume_listen_port")

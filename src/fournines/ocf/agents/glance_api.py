@@ -12,10 +12,10 @@ class GlanceApi(ApiAgent):
 
     name = "glance-api"
     short = "OpenStack Image API (Glance)"
-    about = ("Runs the Image API through its systemd unit. The monitor asks it for its versions and, with an "
-             "account, for a list of images.")
+    about = ("Runs the Image API through its systemd unit. The monitor requests the API versions and, with "
+             "an account, a list of images.")
     parameters = (configuration("/etc/glance/glance-api.conf"), units("glance-api.service"),
-                  address("Without it bind_host and bind_port of the configuration."),
+                  address("Default: the configured bind_host and bind_port."),
                   *identity.PARAMETERS, PATIENCE)
     port = 9292
     bind = ("bind_host", "bind_port")

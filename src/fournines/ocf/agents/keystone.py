@@ -15,10 +15,10 @@ class Keystone(ApiAgent):
 
     name = "keystone"
     short = "OpenStack Identity (Keystone)"
-    about = ("Runs Keystone through its systemd unit. The monitor asks it for its version document and, with "
-             "an account, for a token.")
+    about = ("Runs Keystone through its systemd unit. The monitor requests the version document and, with "
+             "an account, a token.")
     parameters = (configuration("/etc/keystone/keystone.conf"), units("keystone.service"),
-                  address("Without it the place in os_auth_url, or else port 5000 of the node."),
+                  address("Default: the host in os_auth_url, else local port 5000."),
                   *identity.PARAMETERS, PATIENCE)
     port = 5000
     versions = "/v3"

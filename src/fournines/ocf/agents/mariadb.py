@@ -22,8 +22,8 @@ class MariaDb(DataAgent):
              "an InnoDB table.")
     parameters = (configuration("/etc/mysql/my.cnf"), units("mariadb.service"),
                   Parameter("socket", "string", "/run/mysqld/mysqld.sock", "UNIX socket",
-                            "Where MariaDB listens on this node. Where root is not known there by its "
-                            "socket, any answer will do."),
+                            "MariaDB's UNIX socket. If root cannot log in there, any response counts as "
+                            "healthy."),
                   PATIENCE, *DISK)
     program = "mariadbd"
 
@@ -36,7 +36,7 @@ class MariaDb(DataAgent):
             sql.ask(self.value("socket"), QUESTION, self.seconds("answer_within"))
         except sql.NoAnswer as problem:
             if problem.code in sql.TURNED_AWAY:
-                note(f"{problem}; it answers, and to move it would not help")
+                note(f"{problem}; the server responds, so moving it would not help")
                 return
             raise Failure(ERR_GENERIC, f"MariaDB {problem}") from None
 

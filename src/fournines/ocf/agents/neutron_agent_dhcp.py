@@ -10,9 +10,9 @@ class NeutronAgentDhcp(NetworkAgent):
 
     name = "neutron-agent-dhcp"
     short = "OpenStack Networking DHCP agent (Neutron)"
-    about = ("Runs the DHCP agent through its systemd unit. The monitor sees that it gets on and is "
-             "connected to its broker, and may ask Neutron whether it reports. A stop removes the namespaces "
-             "of networks.")
+    about = ("Runs the DHCP agent through its systemd unit. The monitor checks that it makes progress and "
+             "is connected to the broker, and optionally that Neutron lists it as alive. A stop removes the "
+             "DHCP namespaces.")
     parameters = parameters("neutron-dhcp-agent.service", "/etc/neutron/dhcp_agent.ini")
     program = "neutron-dhcp-agent"
     namespaces = ("qdhcp-",)

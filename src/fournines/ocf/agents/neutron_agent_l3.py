@@ -10,9 +10,9 @@ class NeutronAgentL3(NetworkAgent):
 
     name = "neutron-agent-l3"
     short = "OpenStack Networking L3 agent (Neutron)"
-    about = ("Runs the L3 agent through its systemd unit. The monitor sees that it gets on and is "
-             "connected to its broker, and may ask Neutron whether it reports. A stop removes the namespaces "
-             "of routers.")
+    about = ("Runs the L3 agent through its systemd unit. The monitor checks that it makes progress and is "
+             "connected to the broker, and optionally that Neutron lists it as alive. A stop removes the "
+             "router namespaces.")
     parameters = parameters("neutron-l3-agent.service", "/etc/neutron/l3_agent.ini")
     program = "neutron-l3-agent"
     namespaces = ("qrouter-", "snat-", "fip-")

@@ -10,8 +10,9 @@ class NeutronLinuxbridgeAgent(NetworkAgent):
 
     name = "neutron-linuxbridge-agent"
     short = "OpenStack Networking L2 agent for Linux bridges (Neutron)"
-    about = ("Runs the L2 agent through its systemd unit. The monitor sees that it gets on and is connected "
-             "to its broker, and may ask Neutron whether it reports. A stop leaves bridges and tunnels.")
+    about = ("Runs the L2 agent through its systemd unit. The monitor checks that it makes progress and is "
+             "connected to the broker, and optionally that Neutron lists it as alive. A stop leaves bridges "
+             "and tunnels in place.")
     parameters = parameters("neutron-linuxbridge-agent.service",
                             "/etc/neutron/plugins/ml2/linuxbridge_agent.ini")
     program = "neutron-linuxbridge-agent"

@@ -21,9 +21,9 @@ class NeutronMetadataAgent(NetworkAgent):
 
     name = "neutron-metadata-agent"
     short = "OpenStack Networking metadata agent (Neutron)"
-    about = ("Runs the metadata agent through its systemd unit. The monitor asks it through its socket for "
-             "what it has to refuse, sees that it gets on and is connected to its broker, and may ask "
-             "Neutron whether it reports.")
+    about = ("Runs the metadata agent through its systemd unit. The monitor checks that it rejects an "
+             "invalid request on its socket, makes progress and is connected to the broker, and optionally "
+             "that Neutron lists it as alive.")
     parameters = parameters("neutron-metadata-agent.service", "/etc/neutron/metadata_agent.ini")
     program = "neutron-metadata-agent"
 
@@ -49,7 +49,7 @@ class NeutronMetadataAgent(NetworkAgent):
         except NoAnswer as problem:
             raise Failure(ERR_GENERIC, f"{self.socket}: {problem}") from None
         if answer.status != NOT_FOUND:
-            raise Failure(ERR_GENERIC, f"{self.socket}: answered {answer.status} to what it has to refuse")
+            raise Failure(ERR_GENERIC, f"{self.socket}: answered {answer.status} to an invalid request")
 
 
 AGENT = NeutronMetadataAgent()

@@ -14,12 +14,12 @@ class NeutronServer(ApiAgent, ReportingAgent):
 
     name = "neutron-server"
     short = "OpenStack Networking server (Neutron)"
-    about = ("Runs Neutron's API and its RPC server through their systemd units. The monitor asks the API "
-             "for its versions and, with an account, for a list of networks; of the RPC server it sees that "
-             "it gets on and is connected to its broker.")
+    about = ("Runs Neutron's API and RPC server through their systemd units. The monitor requests the API "
+             "versions and, with an account, a list of networks. It also checks that the RPC server makes "
+             "progress and is connected to the broker.")
     parameters = (configuration("/etc/neutron/neutron.conf"),
                   units("neutron-api.service neutron-rpc-server.service"),
-                  address("Without it bind_host and bind_port of the configuration."),
+                  address("Default: the configured bind_host and bind_port."),
                   *identity.PARAMETERS, PATIENCE, SILENCE)
     port = 9696
     bind = ("bind_host", "bind_port")

@@ -16,8 +16,8 @@ class RabbitMq(DataAgent):
 
     name = "rabbitmq"
     short = "RabbitMQ message broker"
-    about = ("Runs RabbitMQ through its systemd unit. The monitor opens a connection and expects the "
-             "broker's first words of AMQP.")
+    about = ("Runs RabbitMQ through its systemd unit. The monitor connects and expects the start of the "
+             "AMQP handshake.")
     parameters = (configuration("/etc/rabbitmq/rabbitmq.conf"), units("rabbitmq-server.service"),
                   Parameter("address", "string", "127.0.0.1", "Where the broker listens", "Its address."),
                   Parameter("port", "integer", str(dependencies.BROKER_PORT), "Its TCP port", "Of AMQP."),

@@ -33,22 +33,22 @@ class Reach(Agent):
     """It runs no process, and counts as started while its state file exists."""
 
     name = "reach"
-    short = "Whom this node reaches"
-    about = ("Asks hosts for an echo and writes down, as an attribute of the node, how many answer: no more "
-             "than matter, so that the loss of one changes nothing while enough are left.")
+    short = "Network reachability"
+    about = ("Pings hosts and records the number of replies in a node attribute. The number is capped, so "
+             "that losing one host changes nothing while enough remain.")
     parameters = (
-        Parameter("host_list", "string", "", "Addresses to ask", "Separated by spaces; itself may be one."),
-        Parameter("enough", "integer", "2", "How many matter", "Nobody is waited for once so many answer."),
-        Parameter("name", "string", "reached", "The attribute", "What rules of constraints go by."),
-        Parameter("timeout", "integer", "2", "Seconds for an answer",
-                  f"Each host is asked up to {QUESTIONS} times in it."),
-        Parameter("dampen", "integer", "5", "Seconds until a change counts",
-                  "Time for the others to see the same."))
+        Parameter("host_list", "string", "", "Addresses to ping",
+                  "Separated by spaces. May include this node."),
+        Parameter("enough", "integer", "2", "Maximum count", "The check ends after this many replies."),
+        Parameter("name", "string", "reached", "The attribute", "Location rules test this attribute."),
+        Parameter("timeout", "integer", "2", "Timeout in seconds",
+                  f"Each host gets up to {QUESTIONS} pings in this time."),
+        Parameter("dampen", "integer", "5", "Dampening in seconds", "Lets other nodes see the same change."))
     start_s, stop_s, monitor_s, interval_s = 60, 20, 60, 10
 
     def validate(self) -> None:
         if not self.value("host_list"):
-            raise Failure(ERR_CONFIGURED, "host_list names nobody to ask")
+            raise Failure(ERR_CONFIGURED, "host_list is empty")
         for name in ("enough", "timeout", "dampen"):
             self.seconds(name)
 
@@ -78,7 +78,7 @@ class Reach(Agent):
 
     def _tell(self, what: str) -> None:
         if run("attrd_updater", f"--name={self.value('name')}", what, f"--delay={self.value('dampen')}"):
-            raise Failure(ERR_GENERIC, f"Pacemaker does not take the attribute {self.value('name')}")
+            raise Failure(ERR_GENERIC, f"cannot set the node attribute {self.value('name')}")
 
 
 def answering(hosts: list[str], enough: int, within_s: float) -> int:
@@ -86,7 +86,7 @@ def answering(hosts: list[str], enough: int, within_s: float) -> int:
     try:
         link = socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_ICMP)
     except PermissionError:
-        raise Failure(ERR_PERM, "only root may ask for an echo") from None
+        raise Failure(ERR_PERM, "sending ICMP echo requests needs root") from None
     answered: set[int] = set()
     began = time.monotonic()
     with link:

@@ -94,7 +94,7 @@ def prepare(mount: str) -> None:
         subprocess.run(["umount", "--lazy", mount], check=True, timeout=30)
     Path(mount).mkdir(parents=True, exist_ok=True)
     os.chown(mount, 0, 0)
-    os.chmod(mount, 0o555)  # noqa: S103 - tighter than usual: nobody but root may write
+    os.chmod(mount, 0o555)  # noqa: S103 - tighter than usual: only root may write
 
 
 def ready(mount: str, owner: str) -> None:

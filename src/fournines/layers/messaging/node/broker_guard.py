@@ -184,7 +184,7 @@ class Watch:
             return f"waits, though it reaches {', '.join(sorted(answer.reached))} and outranks the rest"
         if self.heir_since_s is not None and now_s - self.heir_since_s >= AWAY_S:
             away_s = now_s - self.heir_since_s
-            return f"waits, though nobody has reached {', '.join(unheard)} for {away_s:.0f} s"
+            return f"waits, though no broker has reached {', '.join(unheard)} for {away_s:.0f} s"
         if self.was_apart and all_serve and not {*answer.apart} & {*self._seniors}:
             return WAS_APART
         return self._hung(answer, now_s)
