@@ -64,7 +64,7 @@ def page(cluster: Cluster) -> str:
 
 def _values(timers: Timers) -> Iterator[str]:
     for component, group in groupby(timers.values(), key=_component):
-        yield f"### {component}"
+        yield f"### {code(f'{component}.*')}"
         yield table(("timer", "value", "formula", "because", "source"), (
             (code(timer.name), timer.shown, timer.formula, timer.because, timer.source) for timer in group))
 

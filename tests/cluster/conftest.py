@@ -91,7 +91,7 @@ class DeviceSettings:
 
 @dataclass(frozen=True, slots=True)
 class MembershipSettings:
-    """Who is there."""
+    """Cluster membership and fencing."""
 
     fencing: tuple[DeviceSettings, ...] | Literal["lab"] = ()
     arbitrator: str = ""

@@ -1,5 +1,5 @@
-"""Sites with every secret made up: three controllers with the listeners and accounts that layers ask for,
-those of the example, and the guide's two nodes."""
+"""Sites with made-up secrets: three controllers with sample listeners and accounts, the three-controller
+example, and the HA Guide's two nodes."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ EXCHANGE = Exchange(
 
 
 class MadeUp(dict[str, str]):
-    """A value for every secret that is asked for."""
+    """A value for every requested secret."""
 
     def __missing__(self, name: str) -> str:
         return f"value-of-{name}"
@@ -70,6 +70,6 @@ def example_site() -> Site:
 
 
 def _of_layers(cluster: Cluster) -> Site:
-    """With what the layers themselves ask of one another."""
+    """With the real requests of the layers."""
     timers = derive(cluster)
     return Site(cluster, timers, MadeUp(), exchange(cluster, timers, LAYERS))

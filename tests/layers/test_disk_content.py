@@ -1,4 +1,4 @@
-"""disk_content.py: when a disk is taken for blank."""
+"""disk_content.py: when a disk counts as blank."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fournines.layers.node.disk_content import BLOCK, EDGE
 
 
 @pytest.mark.parametrize("size", [BLOCK, EDGE, 3 * EDGE, 400 << 20, (400 << 20) + BLOCK])
-def test_both_ends_are_looked_at_whole_and_much_between(size: int) -> None:
+def test_both_ends_are_read_in_full_and_the_middle_is_sampled(size: int) -> None:
     found = list(disk_content.offsets(size))
     assert found == sorted(set(found))
     assert all(0 <= offset <= size - BLOCK for offset in found)
@@ -38,8 +38,8 @@ def test_a_single_byte_at_an_end_is_data(tmp_path: Path, offset: int) -> None:
         assert disk.first_data() == offset // BLOCK * BLOCK
 
 
-def test_a_single_byte_anywhere_is_no_disk_of_zeros(tmp_path: Path) -> None:
-    """Which is more than ``first_data`` looks at."""
+def test_a_full_scan_finds_a_single_byte_anywhere(tmp_path: Path) -> None:
+    """``first_data`` only samples, and can miss it."""
     path = tmp_path / "disk"
     size = (40 << 20) + BLOCK
     path.write_bytes(bytes(size))
@@ -54,7 +54,7 @@ def test_a_single_byte_anywhere_is_no_disk_of_zeros(tmp_path: Path) -> None:
             assert not disk.is_zero(60.0)
 
 
-def test_a_file_is_no_disk(tmp_path: Path) -> None:
+def test_a_regular_file_is_not_a_block_device(tmp_path: Path) -> None:
     path = tmp_path / "disk"
     path.write_bytes(b"")
     assert disk_content.holds(str(path)) == f"{path} is no block device"

@@ -1,4 +1,4 @@
-"""What Pacemaker runs with older files than those that are wanted is told, and started anew."""
+"""A Pacemaker resource that runs with outdated files is detected and restarted."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from fournines.blueprint.snapshot import Gone, Snapshot, Unreadable
 from fournines.engine.steps.decide import DecisionKind, decide
 
 STARTED_S = 1_700_000_000.25
-TOLD = "ExecMainStartTimestamp=Tue 2023-11-14 22:13:20.250000 UTC"   # as systemd 252 says that
+TOLD = "ExecMainStartTimestamp=Tue 2023-11-14 22:13:20.250000 UTC"   # the format of systemd 252
 NODES = ("ctl1", "ctl2", "ctl3")
 
 
 @pytest.fixture
 def says(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """What this computer's systemctl says of a unit: the file ``UNIT`` in this directory."""
+    """A fake systemctl that prints the file named after the unit in this directory."""
     said, programs = tmp_path / "said", tmp_path / "programs"
     for made in (said, programs):
         made.mkdir()
@@ -33,8 +33,8 @@ def says(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return said
 
 
-def test_what_has_changed_or_still_has_to_is_told_where_the_service_runs(says: Path, tmp_path: Path) -> None:
-    """So that one plan has both: the file, and the restart that it needs."""
+def test_written_and_pending_changes_are_reported_where_the_service_runs(says: Path, tmp_path: Path) -> None:
+    """One plan then has both the file and the restart."""
     same, newer, other, missing = (tmp_path / name for name in ("same", "newer", "other", "missing"))
     files = tuple(NodeFile(str(path), b"wanted") for path in (same, newer, other, missing))
     for path, content, at_s in ((same, "wanted", -100), (newer, "wanted", 0.1), (other, "before", -0.1)):
@@ -63,13 +63,13 @@ def test_what_has_changed_or_still_has_to_is_told_where_the_service_runs(says: P
             told(unit)
 
 
-def test_it_is_started_anew_by_pacemaker_once_its_files_are_there() -> None:
+def test_pacemaker_restarts_the_resource_after_its_files_are_written() -> None:
     glance = InForce("api", "glance", "p_glance-api", ("glance-api.service",), NODES)
     step = glance.restart("its clients wait", (LOAD_SERVICES,))
     assert step.name == "api: restart p_glance-api" == restart_of("api", "p_glance-api")
     assert step.needs == (LOAD_SERVICES,)
     (command,) = step.do["ctl1"]
-    assert isinstance(command, RunInUnit)   # to its end though whoever asked is gone
+    assert isinstance(command, RunInUnit)   # survives a lost SSH session
     assert command.argv[-6:-2] == ("crm_resource", "--restart", "--resource", "p_glance-api")
     assert step.alone
 
@@ -88,7 +88,7 @@ def test_it_is_started_anew_by_pacemaker_once_its_files_are_there() -> None:
     assert current.judge(away, "ctl1").truth is None
 
 
-def test_what_a_stop_would_take_away_is_restarted_by_systemd_where_it_runs() -> None:
+def test_systemd_restarts_in_place_if_a_pacemaker_stop_would_remove_state() -> None:
     routers = InForce("network", "l3", "p_l3", ("l3.service",), NODES)
     step = routers.restart_in_place("routers go on", (LOAD_SERVICES,))
     assert step.do["ctl2"] == (Run(("systemctl", "try-restart", "l3.service"), timeout_s=120.0),)
@@ -98,8 +98,8 @@ def test_what_a_stop_would_take_away_is_restarted_by_systemd_where_it_runs() -> 
 
 
 @pytest.mark.parametrize(("runs_on", "done"), [("ctl2", True), ("", False)])
-def test_a_restart_has_gone_once_it_runs_again(runs_on: str, done: bool) -> None:
-    """What runs nowhere runs with no old file either."""
+def test_a_restart_is_done_once_the_resource_runs_again(runs_on: str, done: bool) -> None:
+    """A stopped resource also has no outdated files, so that alone is not enough."""
     glance = InForce("api", "glance", "p_glance-api", ("glance-api.service",), NODES)
     gate = glance.restart("its clients wait", ()).until
     assert gate is not None
@@ -109,12 +109,12 @@ def test_a_restart_has_gone_once_it_runs_again(runs_on: str, done: bool) -> None
     assert gate.holds.judge(seen, "ctl1").truth is done
 
 
-def test_no_secret_is_in_what_is_asked() -> None:
+def test_the_probe_contains_no_secret() -> None:
     asked = changed(("here",), (NodeFile("/etc/a", b"a password", secret=True),))
     assert "a password" not in f"{asked.argv} {asked.stdin}"
 
 
-def test_what_a_node_tells_is_read() -> None:
+def test_the_probe_output_is_parsed() -> None:
     told = "/etc/a\n/etc/a\n/etc/b: FAILED\n/etc/c: FAILED open or read\n"
     assert parse_configuration({"rc": 0, "stdout": told}) == Configuration(("/etc/a",), ("/etc/b", "/etc/c"))
     assert not parse_configuration({"rc": 0, "stdout": "", "stderr": ""}).older

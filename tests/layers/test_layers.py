@@ -1,4 +1,4 @@
-"""The registered layers together: their order, and that every example is a cluster file of theirs."""
+"""The registered layers are in a valid order, and every example loads with them."""
 
 from __future__ import annotations
 

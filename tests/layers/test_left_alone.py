@@ -1,4 +1,4 @@
-"""Units that systemd is not to start: when what runs of them is stopped, and when it is Pacemaker's."""
+"""Units that only Pacemaker may start: when a running one is stopped, and when it is Pacemaker's."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ FAILED = Placed("p_mysql", "node1", "Started", failed=True)
 
 @pytest.mark.parametrize(("seen", "view", "acts", "may"), [
     (boot("active", pacemaker="inactive"), SILENT, True, True),         # the first apply, no Pacemaker yet
-    (boot("active"), placed(), True, True),                              # nor has it the resource
+    (boot("active"), placed(), True, True),                              # the resource is not defined yet
     (boot("active"), placed(HERE), False, None),                         # enabled by hand, where it runs
     (boot("inactive"), placed(THERE), False, None),                      # and where it does not
     (boot("active"), placed(THERE), True, True),                         # a second one beside Pacemaker's
@@ -49,6 +49,6 @@ def test_what_pacemaker_runs_is_not_stopped(seen: Boot, view: object, acts: bool
         assert (STOP.only_if.judge(snapshot, "node1").truth is True) is may
 
 
-def test_it_stops_the_unit_and_pacemakers_own_counts_for_nothing_else() -> None:
+def test_the_step_stops_the_unit_and_pacemakers_own_unit_is_parsed_separately() -> None:
     assert STOP.do["node1"] == (Unit("stop", UNIT),)
     assert boot("active", enabled="disabled") == Boot((), (UNIT,), pacemaker=True)

@@ -38,11 +38,11 @@ DEFINITIONS: tuple[Definition, ...] = (
     Fixed("oslo.messaging.heartbeat_rate", 3, unit=Unit.COUNT,
           source=f"{_RABBIT}, heartbeat_rate (default 3)",
           because="Three checks per heartbeat timeout, so that one late check is not a failure."),
-    Fixed("oslo.messaging.retry_interval", 1, source=f"{_RABBIT}, rabbit_retry_interval; guide line 1878",
+    Fixed("oslo.messaging.retry_interval", 1, source=f"{_RABBIT}, rabbit_retry_interval; HA Guide line 1878",
           because="The pause after every broker address has failed. With a list of brokers, a single failure "
                   "never reaches it."),
     Share("oslo.messaging.retry_backoff", 1 / 5, at_least=1, at_most=2, grain=1,
-          source=f"{_RABBIT}, rabbit_retry_backoff; guide line 1880",
+          source=f"{_RABBIT}, rabbit_retry_backoff; HA Guide line 1880",
           because="How much the pause grows with each further round."),
     Fixed("oslo.messaging.interval_max", 1,
           source=f"{_RABBIT}, rabbit_interval_max (default 30); kombu adds rabbit_retry_interval to it",

@@ -6,7 +6,7 @@ from fournines.cluster.timers.definition import Definition, Fixed, Share, Steps
 from fournines.cluster.timers.timer import Unit
 
 _CHECKS = "HAProxy 2.6 configuration manual, 5.2 inter, fastinter, downinter, fall, rise"
-_GUIDE = "guide lines 1918-1930"
+_GUIDE = "HA Guide lines 1918-1930"
 
 
 def _checked(kind: str, inter: tuple[float, float], check: tuple[float, float],
@@ -73,7 +73,7 @@ DEFINITIONS: tuple[Definition, ...] = (
                                                  "timeout tunnel",
           because="It must outlast what clients keep in their pools, and a schema change on a large table."),
     Fixed("haproxy.retries", 3, unit=Unit.COUNT,
-          source="HAProxy 2.6 configuration manual, 4.2 retries, option redispatch; guide line 1917",
+          source="HAProxy 2.6 configuration manual, 4.2 retries, option redispatch; HA Guide line 1917",
           because="Each retry goes to another server, so three reach all servers of a usual cluster."),
     Fixed("haproxy.client_fin", 60, grain=0.01, least=0.01,
           source="HAProxy 2.6 configuration manual, 4.2 timeout client-fin",

@@ -1,4 +1,4 @@
-"""Recipe: everything that decides what is in a node image, as one value. Its hash names the image."""
+"""Recipe: all inputs of a node image as one value. Its hash names the image."""
 
 from __future__ import annotations
 
@@ -12,16 +12,16 @@ from fournines.distros import Distro
 from fournines.lab.image.apt_sources import Archive
 from fournines.layers.api.services import packages_of
 
-FORMAT = 1   # to be raised when the steps in ``builder.py`` change what they make of the same recipe
+FORMAT = 1   # increase when ``builder.py`` builds a different image from the same recipe
 
 DPKG_OPTIONS = (
     "force-unsafe-io",
     "path-exclude=/usr/share/doc/*", "path-exclude=/usr/share/info/*", "path-exclude=/usr/share/lintian/*",
     "path-exclude=/usr/share/locale/*", "path-exclude=/usr/share/man/*",
 )
-# Byte-compiling Python package by package takes as long as the rest of their configuration: while they are
-# installed py3compile does nothing, and one pass at the end uses all processors. What does not compile is no
-# error, as with py3compile itself. Nobody runs the packages' own tests.
+# Byte-compiling each package takes as long as the rest of its configuration. So py3compile is disabled during
+# the installation, and one parallel pass follows. As with py3compile, compile errors are ignored. The
+# packages' own tests are skipped.
 HOOKS = (
     ("essential", 'chroot "$1" dpkg-divert --local --rename --divert /usr/bin/py3compile.packaged'
                   ' /usr/bin/py3compile && ln -s true "$1/usr/bin/py3compile"'),
@@ -32,12 +32,10 @@ HOOKS = (
 )
 APT_OPTIONS = ('APT::Install-Recommends "false"', 'Acquire::Languages "none"')
 
-# Packages enable what they bring. A lab node starts with nothing but the network and a way in; what else runs
-# is for the layers to say.
+# Packages enable their services. A lab node starts only networking and sshd; the layers start the rest.
 PRESET = "enable networking.service\nenable ssh.service\ndisable *\n"
 
-# What a machine of its own gives by a limit, which a computer that may not raise limits cannot give to its
-# containers: LimitRTPRIO in that unit, see the database layer.
+# Replaces the database unit's LimitRTPRIO, which a host that may not raise limits cannot grant to containers.
 MAY_RUN_AHEAD = "[Service]\nAmbientCapabilities=CAP_SYS_NICE\n"
 
 FILES = {
@@ -50,17 +48,17 @@ FILES = {
 # A container cannot create the control groups that libvirt wants for its guests.
 CLOUD_FILES = {"etc/libvirt/qemu.conf": "cgroup_controllers = []\n"}
 
-# What packages make once per installation and no two nodes may share; each node gets or makes its own.
+# Created once per installation, and must not be shared. Each node gets its own.
 PER_NODE = ("etc/hostname", "etc/machine-id", "etc/ssh/ssh_host_*", "var/lib/dbus/machine-id",
             "etc/corosync/qnetd/nssdb/*", "var/lib/rabbitmq/.erlang.cookie", "var/lib/glusterd/glusterd.info")
-# Left over from the build: caches, and settings of this computer's apt.
+# Build leftovers: caches, and the host's apt settings.
 LEFTOVERS = ("etc/apt/apt.conf.d/99mmdebstrap", "var/cache/debconf/*-old", "var/lib/dpkg/*-old")
 
 
 @dataclass(frozen=True, slots=True)
 class Recipe:
-    """What goes into an image. Not in it: how this computer reaches the archives, and how new they are; an
-    image stays as it is until its recipe changes or it is removed."""
+    """The inputs of an image. They exclude how the host reaches the archives and how recent the archives are,
+    so an image is kept until its recipe changes or it is removed."""
 
     format: int
     distro: str
@@ -77,7 +75,7 @@ class Recipe:
 
     @property
     def key(self) -> str:
-        """16 hexadecimal digits of the hash of all of it."""
+        """The first 16 hexadecimal digits of the recipe's hash."""
         return hashlib.sha256(self.as_json().encode()).hexdigest()[:16]
 
     def as_json(self) -> str:
@@ -96,5 +94,5 @@ def recipe_for(distro: Distro, archives: tuple[Archive, ...], layers: Collection
 
 
 def image_path(images: Path, recipe: Recipe) -> Path:
-    """Where the image lies once it is complete."""
+    """The path of the finished image."""
     return images / recipe.key
