@@ -107,7 +107,8 @@ DEFINITIONS: tuple[Definition, ...] = (
           because="The loss of a member arrives as several messages. A DC that schedules at the first one "
                   "finds the others pending, and sleeps for a second or two."),
     Fixed("pacemaker.recheck_interval", 900,
-          source=", cluster options: cluster-recheck-interval (default 15 min); HA Guide line 479",
+          source=f"{_EXPLAINED}, cluster options: cluster-recheck-interval (default 15 min); HA Guide line "
+                 "479",
           because="Since Pacemaker 2.0.3 failures expire by their own timers, so this is only a safety net. "
                   "The HA Guide's 5 min was for version 1.1."),
     Fixed("pacemaker.failure_timeout", 600, source=f"{_EXPLAINED}, resource meta-attributes: failure-timeout "
