@@ -92,7 +92,7 @@ def _kind(field: Schema) -> str:
         case {"const": value}:
             return code(str(value))
         case {"enum": [*values]}:
-            return " or ".join(code(str(value)) for value in values)
+            return " or ".join(dict.fromkeys(code(str(value)) for value in values))
         case {"pattern": str(pattern)}:
             return _IN_WORDS[pattern]
         case {"type": "array", "items": dict(items)}:
