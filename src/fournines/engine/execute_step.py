@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from functools import partial
+from functools import partial, reduce
 from typing import Generic, TypeVar
 
 from fournines.blueprint.predicate import Judgement
@@ -35,6 +35,7 @@ Tell = Callable[[Event], None]
 PATIENCE_S = 60.0   # the probe timeout: a node that is copying data answers slowly
 DAEMON_RELOAD = Unit("daemon-reload")
 _BATCH_BYTES = 4 << 20
+_ENGINE_PROBES = (FILES, PACKAGES, UNITS)
 
 
 class Acting:
@@ -54,8 +55,7 @@ class Acting:
         ``GateTimeout`` and ``NodeError``.
         """
         # These probes should always answer. Retry them, because no answer would count as not up to date.
-        snapshot = await self._observe(planned_for, self._conditions(step, planned_for),
-                                       retry=(FILES, PACKAGES, UNITS))
+        snapshot = await self._observe(self._conditions(step, planned_for), retry=_ENGINE_PROBES)
         decision = (decide(step, snapshot)[0] if step.on is On.FIRST
                     else decide_for(step, planned_for, snapshot))
         if decision.verdict is DecisionKind.NOTHING:
@@ -106,23 +106,26 @@ class Acting:
         """Whether the step has a gate and it holds on the node now."""
         if step.until is None:
             return False
-        snapshot = await self._observe(node, consulted((step.until.holds,), node, self._blueprint.nodes))
+        snapshot = await self._observe(consulted((step.until.holds,), node, self._blueprint.nodes))
         return step.until.holds.judge(snapshot, node).truth is True
 
-    async def _observe(self, node: str, pairs: frozenset[Asked], retry: tuple[str, ...] = ()) -> Snapshot:
-        """Run the probes for an action on ``node``, and retry those in ``retry`` if they get no answer.
+    async def _observe(self, pairs: frozenset[Asked], retry: tuple[str, ...] = ()) -> Snapshot:
+        """Run the probes, and retry those in ``retry`` if they get no answer.
 
-        Actions on computes share their probes of other nodes, such as a controller's list of hypervisors.
+        Concurrent actions share their polls. Otherwise forty steps would each hash every file on a node, and
+        every compute would fetch a controller's list of hypervisors.
         """
-        def poll(which: frozenset[Asked]) -> Awaitable[Snapshot]:
-            return observe_twice(self._nodes, self._blueprint.probes, which, retry, timeout_s=PATIENCE_S)
+        groups: dict[tuple[str, str], set[Asked]] = {}
+        for node, probe in pairs:
+            groups.setdefault((node, probe if probe in _ENGINE_PROBES else ""), set()).add((node, probe))
+        polls = [self._shared_poll(frozenset(group), retry) for _, group in sorted(groups.items())]
+        # Unreachable nodes last, so that a node stays unknown if any of its polls failed.
+        snapshots = sorted(await asyncio.gather(*polls), key=lambda snapshot: bool(snapshot.gone))
+        return reduce(Snapshot.merged, snapshots, Snapshot({}, {}))
 
-        others = frozenset(pair for pair in pairs if pair[0] != node)
-        if node not in self._blueprint.computes or not others:
-            return await poll(pairs)
-        shared = self._polls.setdefault((others, retry), _Shared(partial(poll, others)))
-        of_node, of_others = await asyncio.gather(poll(pairs - others), shared.after_now())
-        return of_others.merged(of_node)
+    def _shared_poll(self, pairs: frozenset[Asked], retry: tuple[str, ...]) -> Awaitable[Snapshot]:
+        poll = partial(observe_twice, self._nodes, self._blueprint.probes, pairs, retry, timeout_s=PATIENCE_S)
+        return self._polls.setdefault((pairs, retry), _Shared(poll)).after_now()
 
     async def _run(self, name: str, requests: Sequence[Request]) -> None:
         """Send the requests in order, and stop at the first failure."""
@@ -138,7 +141,7 @@ class Acting:
         pairs = consulted((gate.holds,), node, self._blueprint.nodes)
 
         async def poll() -> Judgement:
-            return gate.holds.judge(await self._observe(node, pairs), node)
+            return gate.holds.judge(await self._observe(pairs), node)
 
         def progress(last_seen: str, elapsed_s: float) -> None:
             self._tell(ActionWaiting(step.name, node, waiting_for, last_seen, elapsed_s, gate.timeout_s))

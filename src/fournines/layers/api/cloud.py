@@ -41,11 +41,12 @@ def files(site: Site) -> tuple[NodeFile, ...]:
     return (script("api", SCRIPT),) if any(_registries(site)) else ()
 
 
-def _request(site: Site, node: Node, command: str, arguments: Mapping[str, object]) -> Run:
+def _request(site: Site, node: Node, command: str, arguments: Mapping[str, object],
+             timeout_s: float = 60.0) -> Run:
     login = {"url": f"{keystone.SERVICE.member_url(site, node)}/v3", "user": records.ADMIN,
              "project": records.ADMIN_PROJECT, "password": site.secret(records.ADMIN_SECRET)}
     return Run((*NODE_PYTHON, SCRIPT, command), stdin=json.dumps({"login": login, **arguments}),
-               timeout_s=60.0)
+               timeout_s=timeout_s)
 
 
 def _list_request(site: Site, node: Node, service: ApiService, registry: Registry) -> Run:
@@ -113,7 +114,7 @@ def steps(site: Site) -> Iterator[Step]:
                "provider:network_type": "flat", "provider:physical_network": backends.PHYSICAL_NETWORK}
     requests = {node.name: (_request(site, node, "network", {
         "url": f"{neutron.SERVICE.member_url(site, node)}/v2.0", "network": network,
-        "subnet": _subnet(site)}),)
+        "subnet": _subnet(site)}, 600.0),)
         for node in site.cluster.controllers}
     yield Step("api: create the external network", On.FIRST, requests,
                why="routers and floating IPs take their addresses from it",

@@ -23,8 +23,8 @@ class Refusal(Exception):
         self.status = status
 
 
-def ask(method: str, url: str, body: Json | None,
-        headers: Mapping[str, str]) -> tuple[Json, Mapping[str, str]]:
+def ask(method: str, url: str, body: Json | None, headers: Mapping[str, str],
+        timeout_s: float = REQUEST_TIMEOUT_S) -> tuple[Json, Mapping[str, str]]:
     """Send one request, never through a proxy. The error text never contains what was sent."""
     import urllib.error  # slow to import, and the probe that every plan runs needs neither
     import urllib.request
@@ -34,7 +34,7 @@ def ask(method: str, url: str, body: Json | None,
         headers={"Content-Type": "application/json", "Accept": "application/json", **headers})
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     try:
-        with opener.open(request, timeout=REQUEST_TIMEOUT_S) as answer:
+        with opener.open(request, timeout=timeout_s) as answer:
             text = answer.read()
             return (json.loads(text) if text else {}), answer.headers
     except urllib.error.HTTPError as error:

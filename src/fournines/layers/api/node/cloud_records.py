@@ -18,6 +18,7 @@ sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
 from fournines.layers.node.openstack_rest import Json, Refusal, ask, cached_login
 
 TOKEN_CACHE = Path("/run/fournines/admin.token")
+WRITE_S = 240.0   # a new worker's first write is slow, and other services may be starting beside it
 
 
 def collection(url: str, key: str, headers: dict[str, str]) -> Iterator[Json]:
@@ -43,15 +44,15 @@ def ensure_network(url: str, network: Json, subnet: Json, token: str) -> None:
     # A physical network carries one flat network, so this finds it even if it was renamed.
     query = f"provider:physical_network={physical}&provider:network_type=flat"
     found = next(collection(f"{url}/networks?{query}", "networks", headers), None)
-    found = found or ask("POST", f"{url}/networks", {"network": network}, headers)[0]["network"]
+    found = found or ask("POST", f"{url}/networks", {"network": network}, headers, WRITE_S)[0]["network"]
     subnets = collection(f"{url}/subnets?network_id={found['id']}", "subnets", headers)
     existing = next((each for each in subnets if each["cidr"] == subnet["cidr"]), None)
     if existing is None:
-        ask("POST", f"{url}/subnets", {"subnet": {**subnet, "network_id": found["id"]}}, headers)
+        ask("POST", f"{url}/subnets", {"subnet": {**subnet, "network_id": found["id"]}}, headers, WRITE_S)
         return
     changes = {key: subnet[key] for key in ("allocation_pools", "gateway_ip") if existing[key] != subnet[key]}
     if changes:
-        ask("PUT", f"{url}/subnets/{existing['id']}", {"subnet": changes}, headers)
+        ask("PUT", f"{url}/subnets/{existing['id']}", {"subnet": changes}, headers, WRITE_S)
 
 
 def main() -> None:

@@ -81,6 +81,6 @@ SERVICE = ApiService(
     endpoint=Endpoint("image", "OpenStack Image"), errand="/v2/images?limit=1", config=CONFIG,
     migrate=Run(("glance-manage", "db", "sync"), user="glance", timeout_s=600.0),
     migrations="db/sqlalchemy/alembic_migrations/versions",
-    files=files, store=_store, releases=("2025.1", "zed"), listing="/v2/images?limit=1", drill_layer="images",
+    files=files, store=_store, releases=("2025.1", "zed"), listing="/v2/images?limit=1",
     directories=tuple(NodeDirectory(directory, 0o750, "glance", "glance") for directory in (STAGING, TASKS)),
     identity_secret=IDENTITY_SECRET)

@@ -36,7 +36,7 @@ def _config(site: Site, node: Node) -> ini.Document:
 
 
 SERVICE = replace(
-    glance.SERVICE, releases=("2025.1",), needs_layers=("ceph",), agent="", files=files, drill_layer="ceph",
+    glance.SERVICE, releases=("2025.1",), needs_layers=("ceph",), agent="", files=files,
     # Before it deletes an image, Glance looks for its clones in the other pools.
     rbd=RbdClient("glance", (backends.IMAGES_POOL,), (), "glance",
                   (backends.VOLUMES_POOL, backends.DISKS_POOL)))

@@ -130,8 +130,6 @@ class ApiService:
     headers: Mapping[str, str] = field(default_factory=dict, hash=False)
     """HTTP headers that ``errand`` and ``listing`` need, such as a microversion."""
     uses_broker: bool = True
-    drill_layer: str = "api"
-    """The layer that a cluster must have for this service's drills."""
     needs_layers: tuple[str, ...] = ()
     needs_services: tuple[str, ...] = ()
     administrator: bool = False

@@ -18,7 +18,7 @@ case rabbit_boot_state:get() of
         Wanted = application:get_env(rabbit, quorum_cluster_size, 3),
         Incomplete = [Label(Q) || Q <- Queues, length(Replicas(Q)) < min(Wanted, length(Members))],
         Unserved = fun(Q) ->
-                       Serving = [State || {_, State} <- ets:lookup(ra_state, Local(Q)),
+                       Serving = [State || Row <- ets:lookup(ra_state, Local(Q)), State <- [element(2, Row)],
                                            State =:= leader orelse State =:= follower],
                        Serving =:= [] andalso rabbit_amqqueue:exists(amqqueue:get_name(Q))
                    end,
