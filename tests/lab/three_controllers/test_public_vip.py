@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from lab.conftest import connect, on
 from lab.stalls import NODES, VIP
 
@@ -29,7 +27,6 @@ def add_and_check_public_vip(plane):
     assert on(plane.lab, "ctl2", "getent", "hosts", "cloud.example.org").split()[0] == PUBLIC
 
 
-@pytest.mark.long
 def test_the_public_vip_serves_the_apis_and_nothing_else(plane):
     before = plane.file.read_text()
     try:

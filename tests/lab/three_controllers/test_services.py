@@ -31,7 +31,7 @@ def test_latency_critical_daemons_get_real_time_priority_if_allowed(plane: Contr
        refused)
     plane.become_whole()
     assert not runs_ahead("ctl3", "mariadbd")
-    assert on(plane.lab, "ctl3", "journalctl", "--unit=mariadb", "--grep=may not run ahead")
+    assert on(plane.lab, "ctl3", "journalctl", "--unit=mariadb", "--grep=scheduling was refused")
     on(plane.lab, "ctl3", "sh", "-c", f"rm $0 && {anew}", refused)
     plane.become_whole()
     assert runs_ahead("ctl3", "mariadbd") is allowed

@@ -1,4 +1,4 @@
-"""Accounts: what is made, what is told of them, and that no password shows."""
+"""SQL accounts: how they are created and reported, without showing a password."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def test_the_health_account_comes_after_the_one_that_joiners_need() -> None:
     assert "GRANT RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR ON *.*" in fresh[-2]
 
 
-def test_accounts_that_are_right_are_left_alone() -> None:
+def test_correct_accounts_are_not_changed() -> None:
     stored = {"fournines-health": "", "fournines-sst": native_hash("pw")}
     assert system_statements(stored, "fournines-health", ("fournines-sst", "pw")) == []
     assert system_statements(stored, "fournines-health", ("fournines-sst", "new"))

@@ -1,4 +1,4 @@
-"""The database that moves: its group, when its data directory is made, and where its accounts are."""
+"""The active-passive database: its group, its data directory and its accounts."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def seen(*, data: health.Data | Absent, runs: str = "", disk: str = "UpToDate") 
                             RESOURCES: placements} for node in NODES}, {})
 
 
-def test_the_group_is_the_guides(site: Site) -> None:
+def test_the_group_matches_the_ha_guide(site: Site) -> None:
     asked = LAYER.exchange(site.cluster, site.timers)
     (group,) = asked.resources.groups
     assert (group.id, group.members) == ("g_mysql", ("p_ip_mysql", "p_fs_mysql", "p_mysql"))
@@ -75,7 +75,7 @@ def test_it_listens_on_the_address_that_moves_and_both_nodes_have_the_same_files
 
 
 @pytest.mark.skipif(os.getuid() != 0, reason="needs root, to give files to others")
-def test_files_that_bear_another_nodes_number_are_given_to_the_server(site: Site, tmp_path: Path) -> None:
+def test_files_with_another_nodes_uid_are_chowned(site: Site, tmp_path: Path) -> None:
     drop_in = next(each.content.decode() for each in LAYER.contribute(site).files["node2"]
                    if each.path == DROP_IN)
     before = [entry.value for section in systemd.parse(drop_in).sections for entry in section.entries
@@ -102,7 +102,7 @@ def test_files_that_bear_another_nodes_number_are_given_to_the_server(site: Site
     start()
     assert table.stat().st_uid == elsewhere, "a failover between equal nodes walks over all files"
 
-    os.chown(database, elsewhere, elsewhere)   # as a walk leaves it that was cut short
+    os.chown(database, elsewhere, elsewhere)   # as an interrupted chown leaves it
     start()
     assert table.stat().st_uid == known
 
@@ -123,7 +123,7 @@ def test_a_data_directory_is_made_once_and_hides_no_database(site: Site, snapsho
     assert make.only_if.judge(snapshot, "node1").truth is may
 
 
-def test_a_database_that_runs_with_older_files_is_started_anew_before_anything_needs_it(site: Site) -> None:
+def test_a_database_with_older_files_is_restarted_before_it_is_needed(site: Site) -> None:
     steps = {step.name: step for step in LAYER.contribute(site).steps}
     assert procedures.RESTART in steps[procedures.ACCOUNTS].needs
     assert LAYER.exchange(site.cluster, site.timers).before_service_resources == (procedures.RESTART,)
@@ -140,9 +140,9 @@ def test_accounts_are_made_where_it_runs(site: Site) -> None:
     assert [accounts.only_if.judge(running, node).truth for node in NODES] == [False, True]
 
 
-def test_a_database_that_turns_its_roots_login_away_is_told(site: Site) -> None:
-    """Where it runs; on the other node nobody can log in."""
-    (known,) = [each for each in LAYER.contribute(site).invariants if "root may log in" in each.name]
+def test_a_refused_root_login_is_reported(site: Site) -> None:
+    """Only where it runs: the other node has no server."""
+    (known,) = [each for each in LAYER.contribute(site).invariants if "root can log in" in each.name]
     running = seen(data=health.Data(made=True, own=()), runs="node2")
 
     def answers_on(node: str) -> bool | None:
@@ -154,7 +154,7 @@ def test_a_database_that_turns_its_roots_login_away_is_told(site: Site) -> None:
 
 @pytest.mark.parametrize(("spec", "why"), [
     (DatabaseSpec(pattern="active-passive", volume="nothing"), "there is no such volume"),
-    (DatabaseSpec(pattern="active-passive", volume="rabbitmq"), "where MariaDB does not look"),
+    (DatabaseSpec(pattern="active-passive", volume="rabbitmq"), "not MariaDB's data directory"),
 ])
 def test_it_needs_its_volume_where_it_keeps_data(guide: Cluster, spec: DatabaseSpec, why: str) -> None:
     wrong = replace(guide, layers={**guide.layers, "database": spec})
@@ -163,28 +163,28 @@ def test_it_needs_its_volume_where_it_keeps_data(guide: Cluster, spec: DatabaseS
     assert [why in finding.summary for finding in refused.value.findings] == [True]
 
 
-def test_what_a_node_tells_is_read() -> None:
+def test_the_scripts_output_is_parsed() -> None:
     reply = {"rc": 0, "stdout": '{"made": true, "own": ["glance"]}', "stderr": ""}
     assert health.parse_data(reply) == health.Data(made=True, own=("glance",))  # type: ignore[arg-type]
     with pytest.raises(Unreadable):
         health.parse_data({"rc": 0, "stdout": "{}", "stderr": ""})
 
 
-def test_a_directory_with_something_else_is_left_alone(tmp_path: Path) -> None:
+def test_a_directory_with_other_content_is_not_changed(tmp_path: Path) -> None:
     (tmp_path / "letters").mkdir()
-    with pytest.raises(SystemExit, match="letters, which is no data directory"):
+    with pytest.raises(SystemExit, match="letters, which is not a MariaDB data directory"):
         mysql_data.make(tmp_path)
     assert (tmp_path / "letters").is_dir()
 
 
-def test_a_data_directory_is_left_alone(tmp_path: Path) -> None:
+def test_an_existing_data_directory_is_not_changed(tmp_path: Path) -> None:
     (tmp_path / "mysql").mkdir()
     (tmp_path / "ibdata1").write_bytes(b"x")
     mysql_data.make(tmp_path)
     assert sorted(path.name for path in tmp_path.iterdir()) == ["ibdata1", "mysql"]
 
 
-def test_databases_below_the_mount_are_told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_databases_below_the_mount_are_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(mysql_data, "SEEN", tmp_path / "seen")
     for name in ("mysql", "sys", "performance_schema", "glance"):
         (tmp_path / "data" / name).mkdir(parents=True)
@@ -198,7 +198,7 @@ def test_databases_below_the_mount_are_told(tmp_path: Path, monkeypatch: pytest.
 
 
 def moving(guide_site: Site) -> Site:
-    """The guide's cluster, where node1 has databases of before."""
+    """The HA Guide's cluster, with existing databases on node1."""
     layers = guide_site.cluster.layers
     spec = layers["database"]
     assert isinstance(spec, DatabaseSpec)
@@ -209,7 +209,7 @@ def moving(guide_site: Site) -> Site:
 @pytest.mark.parametrize(("one", "other", "may"), [
     (("glance",), (), True), ((), (), False), (("glance",), ("nova",), False),
 ])
-def test_databases_of_before_are_moved_from_the_node_that_is_named(
+def test_existing_databases_are_moved_from_the_named_node(
         site: Site, one: tuple[str, ...], other: tuple[str, ...], may: bool) -> None:
     asked = moving(site)
     step = next(each for each in LAYER.contribute(asked).steps if each.name.startswith("database: move"))
@@ -221,12 +221,12 @@ def test_databases_of_before_are_moved_from_the_node_that_is_named(
     assert step.only_if.judge(told, "node1").truth is may
 
 
-def test_only_a_controller_has_databases_of_before(guide: Cluster) -> None:
+def test_existing_data_must_name_a_controller(guide: Cluster) -> None:
     spec = DatabaseSpec(pattern="active-passive", existing_data="node7")
     wrong = replace(guide, layers={**guide.layers, "database": spec})
     with pytest.raises(ClusterFileError) as refused:
         LAYER.exchange(wrong, derive(wrong))
-    assert "node7, which is no controller" in refused.value.findings[0].summary
+    assert "node7, which is not a controller" in refused.value.findings[0].summary
     with pytest.raises(ValueError, match="for the pattern active-passive"):
         DatabaseSpec(existing_data="node1")
 
@@ -257,7 +257,8 @@ def test_what_is_moved_is_compared_and_done_once(before: Path, tmp_path: Path,
     assert (tmp_path / "mysql-of-before.before-fournines" / "glance" / "images.ibd").exists()
 
 
-def test_a_half_way_copy_is_made_anew(before: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_interrupted_copy_is_repeated(
+        before: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     volume = tmp_path / "volume"
     volume.mkdir()
 
@@ -295,7 +296,7 @@ def test_what_cannot_be_moved_is_refused_and_nothing_is_written(before: Path, tm
     with pytest.raises(SystemExit, match="has room for"):
         mysql_data.move(before, volume)
     assert list(volume.iterdir()) == []
-    with pytest.raises(SystemExit, match="is no data directory"):
+    with pytest.raises(SystemExit, match="is not a MariaDB data directory"):
         mysql_data.move(volume, volume)
 
 

@@ -1,4 +1,4 @@
-"""The database layer: its files, its order, its judgements."""
+"""The database layer: its files, the order of its steps, and its invariants."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ def test_the_scripts_understand_their_settings(site: Site, tmp_path: Path) -> No
 
 
 def test_a_long_check_does_not_make_a_healthy_member_look_silent(site: Site, tmp_path: Path) -> None:
-    """A fifth of 30 s was longer than the silence after which a member serves nobody."""
+    """A fifth of 30 s was longer than the silence after which a member stops serving."""
     cluster = replace(site.cluster, overrides={"haproxy.database.check": "30s"})
     path = tmp_path / "galera.json"
     found = files_of(replace(site, cluster=cluster, timers=derive(cluster)), "ctl1")
@@ -119,12 +119,12 @@ def test_the_listener_leads_to_one_writer(site: Site) -> None:
 
 
 def test_without_a_vip_there_is_no_listener(site: Site) -> None:
-    """As with a load balancer that others run."""
+    """As with an external load balancer."""
     assert LAYER.exchange(replace(site.cluster, vips={}), site.timers).listeners == ()
 
 
 def bootstrap_allowed(site: Site, snapshot: Snapshot) -> tuple[bool | None, bool | None]:
-    """Whether there is nothing to do, and whether it may be done."""
+    """Whether the step is already done, and whether it is allowed."""
     step = next(step for step in procedures.steps(site) if step.name == procedures.ALLOW_BOOTSTRAP)
     assert step.unless is not None
     assert step.only_if is not None
@@ -143,7 +143,7 @@ def test_the_first_bootstrap_needs_every_member_known_and_empty(site: Site) -> N
 
 
 def test_a_ddl_that_was_cut_off_on_all_members_is_no_reason_for_a_first_bootstrap(site: Site) -> None:
-    """Galera's file is blank, but who waits says what InnoDB knows: there is nothing to dump and drop."""
+    """grastate.dat is blank, but a waiting member reports InnoDB's position."""
     def member(uuid: str) -> Mapping[str, object]:
         body = {"serving": False, "status": {}, "waiting": {"why": "ctl3 is unreachable", "uuid": uuid}}
         return {**COPYING, health.STATE: health.parse_state({"body": json.dumps(body)})}
@@ -167,9 +167,9 @@ def test_the_first_bootstrap_destroys_no_databases_of_another_member(site: Site)
     ((STRANGER, EMPTY, EMPTY), True),            # and where the first is bootstrapped from what it has
     ((USED, USED, USED), True),                  # back from an outage
     ((EMPTY, USED, USED), True),                 # an empty machine in place of a broken one
-    ((COPYING, USED, USED), True),               # a copy of all data was interrupted
+    ((COPYING, USED, USED), True),               # a state transfer was interrupted
     ((STRANGER, USED, USED), False),
-    ((USED, None, USED), True),                  # a silent one is no matter of another's
+    ((USED, None, USED), True),                  # an unreachable member does not affect another
     ((STRANGER, None, EMPTY), None),
 ])
 def test_a_member_that_would_lose_databases_is_not_started(
@@ -183,8 +183,8 @@ def test_a_member_that_would_lose_databases_is_not_started(
     assert restart.only_if is not None
     if None not in members:   # without one of them the others' state forbids a restart anyway
         assert restart.only_if.judge(snapshot, "ctl1").truth is allowed
-    assert "would lose them" in start.refusal
-    assert "would lose them" in restart.refusal
+    assert "would replace them" in start.refusal
+    assert "would replace them" in restart.refusal
 
 
 @pytest.mark.parametrize(("uuid", "member", "allowed"), [
@@ -197,7 +197,7 @@ def test_the_databases_of_another_galera_cluster_are_not_replaced(site, uuid, me
     assert start.only_if.judge(snapshot, "ctl1").truth is allowed
 
 
-def test_the_guard_is_judged_by_its_own_unit(site: Site) -> None:
+def test_the_recovery_daemon_is_checked_by_its_unit(site: Site) -> None:
     """The health endpoint answers whether or not it runs."""
     part = LAYER.contribute(site)
     guard = next(each for each in part.services if each.unit == artifacts.GUARD_UNIT)
@@ -247,7 +247,8 @@ def failing(states: dict[str, health.DatabaseState], *, guard: bool = True) -> s
 def test_every_invariant_can_fail(site: Site) -> None:
     well = health.parse_state(answer())
     assert failing(dict.fromkeys(MEMBERS, well)) == set()
-    assert failing(dict.fromkeys(MEMBERS, well), guard=False) == {"every database member has its guard"}
+    assert failing(dict.fromkeys(MEMBERS, well), guard=False) == {
+        "the recovery daemon runs beside every database member"}
     split = health.parse_state(answer(wsrep_cluster_conf_id="8", wsrep_cluster_size="1"))
     assert failing({"ctl1": split, "ctl2": well, "ctl3": well}) == {
         "the database is one primary component of 3", "all database members are in the same component"}
@@ -263,12 +264,12 @@ def test_every_invariant_can_fail(site: Site) -> None:
     assert "every database member holds data of the same cluster" in failing(
         {"ctl1": stranger, "ctl2": well, "ctl3": well})
     frozen = health.parse_state(answer(read_only="ON"))
-    assert "every database member takes writes" in failing({"ctl1": frozen, "ctl2": well, "ctl3": well})
+    assert "every database member accepts writes" in failing({"ctl1": frozen, "ctl2": well, "ctl3": well})
     down = health.DatabaseState(serving=False, reason="stopped")
     assert len(failing({"ctl1": down, "ctl2": well, "ctl3": well})) == 7
 
 
-def test_a_member_that_serves_nobody_says_why() -> None:
+def test_a_member_that_is_not_serving_says_why() -> None:
     down = health.DatabaseState(serving=False, reason="mariadbd has not answered for 2.0 s")
     said = health.SERVING.judge(Snapshot({"ctl1": {health.STATE: down}}, {}), "ctl1").because
     assert said == ("ctl1: database.state.serving is false, expected true: "

@@ -1,4 +1,4 @@
-"""The health endpoint: whom it lets through, and that it answers when mariadbd does not."""
+"""The health endpoint: which members it passes, and that it responds when mariadbd does not."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ SYNCED = {"wsrep_cluster_status": "Primary", "wsrep_ready": "ON", "wsrep_local_s
     ({"wsrep_ready": "OFF"}, False),
     ({"read_only": "ON"}, False),
 ])
-def test_only_a_member_in_step_gets_clients(difference: dict[str, str], serves: bool) -> None:
+def test_only_a_synced_member_gets_clients(difference: dict[str, str], serves: bool) -> None:
     assert verdict(Observation(0.0, SYNCED | difference), 0.1, SETTINGS)[0] is serves
 
 
@@ -43,7 +43,7 @@ def test_no_wsrep_at_all_is_no_member() -> None:
         False, "in no primary component (no wsrep)")
 
 
-def test_an_old_answer_counts_for_nothing() -> None:
+def test_a_stale_result_fails_the_check() -> None:
     serves, reason = verdict(Observation(0.0, SYNCED), 0.7, SETTINGS)
     assert not serves
     assert reason == "mariadbd has not answered for 0.7 s"
@@ -92,7 +92,7 @@ def test_an_answer_that_took_as_long_as_a_silence_proves_nothing() -> None:
 
 def test_the_endpoint_answers_while_mariadbd_hangs() -> None:
     settings = replace(SETTINGS, stale_after_s=0.0)
-    observer = Observer(settings)   # asked once at most, and without an answer since
+    observer = Observer(settings)   # polled at most once, with no response since
     with galera_health.Server(("127.0.0.1", 0), galera_health.handler(observer, settings)) as server:
         thread = threading.Thread(target=server.serve_forever)
         thread.start()
@@ -120,8 +120,8 @@ def _get(port: int, path: str) -> tuple[int, str]:
         connection.close()
 
 
-def test_an_endpoint_that_is_started_anew_knows_of_a_member_that_serves() -> None:
-    """Else three that are restarted in turn have the load balancers believe that nobody serves."""
+def test_a_restarted_endpoint_reports_a_serving_member_at_once() -> None:
+    """Otherwise a rolling restart of three would mark all members down."""
     def connect(_: Settings) -> galera_health.Connection:
         time.sleep(0.05)
         return Steps([0.0], [0.0] * 1000, [])
@@ -163,7 +163,7 @@ def test_a_stopped_mariadbd_is_named() -> None:
         False, "mariadbd does not answer: Can't connect to MySQL server on 'localhost'")
 
 
-def test_what_a_killed_starter_left_behind_counts_for_nothing(tmp_path: Path) -> None:
+def test_the_file_of_a_killed_starter_is_ignored(tmp_path: Path) -> None:
     path = tmp_path / "waiting.json"
     alive = {"pid": os.getpid(), "pid_started": galera_health.process_started(os.getpid()), "why": "ctl2"}
     path.write_text(json.dumps(alive), encoding="utf-8")

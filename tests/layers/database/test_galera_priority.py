@@ -1,4 +1,4 @@
-"""What mariadbd is told where it may not run ahead: all but the priority."""
+"""mariadbd's options where real-time scheduling is refused."""
 
 from __future__ import annotations
 
@@ -20,5 +20,5 @@ def test_the_last_one_counts_however_it_is_written() -> None:
 
 @pytest.mark.parametrize("arguments", [
     [], ["--wsrep_on=1"], [*FILES, "--wsrep_provider_options=pc.recovery=no"]])
-def test_who_asks_for_no_priority_is_told_nothing(arguments: list[str]) -> None:
+def test_options_without_a_priority_are_not_overridden(arguments: list[str]) -> None:
     assert without_priority(arguments) == ""

@@ -1,4 +1,4 @@
-"""Who bootstraps, who joins, who waits: the rule that brings a cluster back without a person."""
+"""Which member bootstraps, joins or waits, so that a cluster restarts unattended."""
 
 from __future__ import annotations
 
@@ -64,20 +64,21 @@ def test_the_last_to_leave_wins_over_an_equal() -> None:
     ((54, 55, 54), {"ctl2"}, "ctl2"),                   # the others lag behind, and lack a write
     ((55, 54, 56), {"ctl1", "ctl2"}, "ctl3"),           # it has come to the end of the DDL
 ])
-def test_who_lost_power_within_a_ddl_counts(seqnos: tuple[int, ...], in_ddl: set[str], chosen: str) -> None:
+def test_a_member_that_lost_power_during_ddl_counts(
+        seqnos: tuple[int, ...], in_ddl: set[str], chosen: str) -> None:
     found = acts([waiting(name, seqno, recorded=name not in in_ddl)
                   for name, seqno in zip(NAMES, seqnos, strict=True)])
     assert found == {name: Act.BOOTSTRAP if name == chosen else Act.WAIT for name in NAMES}
 
 
-def test_a_ddl_that_was_cut_off_changes_nothing_about_who_is_absent() -> None:
+def test_an_interrupted_ddl_does_not_excuse_an_absent_member() -> None:
     members = [waiting("ctl1", 55, recorded=False), waiting("ctl2", 55), Member("ctl3", Phase.UNREACHABLE)]
     assert [decide(name, members).act for name in NAMES[:2]] == [Act.WAIT, Act.WAIT]
 
 
 @pytest.mark.parametrize("absent", [Phase.UNREACHABLE, Phase.ELSEWHERE, Phase.WITHOUT_QUORUM,
                                     Phase.DISCONNECTED, Phase.JOINING])
-def test_nobody_bootstraps_while_a_member_could_hold_more(absent: Phase) -> None:
+def test_no_member_bootstraps_while_another_could_hold_more(absent: Phase) -> None:
     members = [waiting("ctl1", 55), waiting("ctl2", 54), Member("ctl3", absent)]
     decision = decide("ctl1", members)
     assert decision.act is Act.WAIT
@@ -91,13 +92,13 @@ def test_different_clusters_are_never_merged() -> None:
     assert OTHER in decision.why
 
 
-def test_histories_that_went_apart_are_left_to_a_person() -> None:
+def test_diverged_histories_are_left_to_the_operator() -> None:
     decision = decide("ctl1", [waiting("ctl1", 50, last=True), waiting("ctl2", 55), waiting("ctl3", 50)])
     assert decision.act is Act.WAIT
     assert "galera_new_cluster" in decision.why
 
 
-def test_without_any_data_nobody_bootstraps_unasked() -> None:
+def test_without_data_no_member_bootstraps_unasked() -> None:
     assert set(acts([blank(name) for name in NAMES]).values()) == {Act.WAIT}
 
 
@@ -167,7 +168,7 @@ def test_grastate_is_read_as_galera_writes_it() -> None:
 
 @pytest.fixture
 def datadir(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Of a member whose InnoDB is at 55, by the word of the package's galera_recovery."""
+    """A member for which galera_recovery reports InnoDB at 55."""
     programs, directory = tmp_path / "programs", tmp_path / "mysql"
     for made in (programs, directory):
         made.mkdir()
@@ -179,16 +180,16 @@ def datadir(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 @pytest.mark.parametrize(("uuid", "seqno", "copying", "position"), [
-    (UUID, 54, False, Position(UUID, 54)),                      # stopped in good order
+    (UUID, 54, False, Position(UUID, 54)),                      # stopped cleanly
     (UUID, -1, False, Position(UUID, 55)),                      # crashed
     (NOBODY, -1, False, Position(UUID, 55, recorded=False)),    # crashed within a DDL
-    (NOBODY, -1, True, Position(NOBODY, -1)),                   # within a copy of all data
+    (NOBODY, -1, True, Position(NOBODY, -1)),                   # during a state transfer
     (UUID, -1, True, Position(UUID, 55)),                       # what was left of one long ago
     (OTHER, -1, False, Position(UUID, 55, recorded=False)),     # as it began a history of its own
-    (None, None, False, Position(UUID, 55, recorded=False)),    # somebody removed the file
+    (None, None, False, Position(UUID, 55, recorded=False)),    # the file was removed
 ])
-def test_only_a_copy_that_was_cut_off_has_no_position(datadir: Path, uuid: str | None, seqno: int | None,
-                                                      copying: bool, position: Position) -> None:
+def test_only_an_interrupted_state_transfer_has_no_position(
+        datadir: Path, uuid: str | None, seqno: int | None, copying: bool, position: Position) -> None:
     if uuid:
         (datadir / "grastate.dat").write_text(f"uuid:    {uuid}\nseqno:   {seqno}\nsafe_to_bootstrap: 0\n")
     if copying:
@@ -237,8 +238,8 @@ def test_a_history_goes_on_only_where_all_members_were_seen(tmp_path: Path, anew
     assert position_in(file.read_text()) == (Position(NOBODY, -1, True) if anew else Position(UUID, 54, True))
 
 
-def test_who_bootstraps_because_somebody_asks_begins_a_history(joinable: Settings,
-                                                               monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_requested_bootstrap_starts_a_new_history(
+        joinable: Settings, monkeypatch: pytest.MonkeyPatch) -> None:
     """A member that is absent may hold other writes under the same numbers."""
     monkeypatch.setattr(galera_start, "take_token", lambda: "/run/mariadb-wsrep-new-cluster")
     assert wait_for_decision(joinable).act is Act.JOIN
@@ -251,9 +252,9 @@ def test_who_bootstraps_because_somebody_asks_begins_a_history(joinable: Setting
     assert (chosen.act, chosen.anew) == (Act.BOOTSTRAP, False)
 
 
-def test_nobody_begins_a_cluster_with_half_a_copy(joinable: Settings,
-                                                  monkeypatch: pytest.MonkeyPatch) -> None:
-    """The others would take it over, and what they have would be gone."""
+def test_no_cluster_is_bootstrapped_from_an_interrupted_state_transfer(
+        joinable: Settings, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The others would replace their data with it."""
     half = Path(joinable.datadir, ".sst")
     half.mkdir()
     monkeypatch.setattr(galera_start, "take_token", lambda: "/run/mariadb-wsrep-new-cluster")
@@ -266,7 +267,7 @@ def test_nobody_begins_a_cluster_with_half_a_copy(joinable: Settings,
 
     monkeypatch.setattr(galera_start, "publish", publish)
     assert wait_for_decision(joinable).act is Act.BOOTSTRAP
-    assert [why.partition(",")[0] for why in told] == ["a copy of all data was cut off here"]
+    assert [why.partition(",")[0] for why in told] == ["a state transfer was interrupted here"]
 
 
 def test_an_empty_member_joins(joinable: Settings) -> None:
@@ -288,7 +289,7 @@ def test_a_member_whose_tables_know_of_a_cluster_joins(joinable: Settings,
 
 def test_a_server_with_databases_of_its_own_waits_until_they_are_out_of_the_way(
         joinable: Settings, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A copy of the cluster's data would replace them."""
+    """A state transfer would replace them."""
     own = Path(joinable.datadir, "glance")
     own.mkdir()
     told: list[str] = []

@@ -21,10 +21,9 @@ DRILL = SqlAccount("fournines_drill", "fournines_drill", "database.drill")
 
 
 def exchange(cluster: Cluster, timers: Timers) -> Exchange:
-    """One listener that always leads to one writer; an account that drills write with.
+    """A listener with a single writer, and the account for drills.
 
-    The first VIP is on the first controller, so the last one is the first writer: then the loss of one node
-    moves one of the two roles.
+    The VIP starts on the first controller and the writer on the last, so one lost node moves only one role.
     """
     spec = cluster.spec(DatabaseSpec) or DatabaseSpec()
     if spec.pattern == "active-passive":
@@ -43,7 +42,7 @@ def exchange(cluster: Cluster, timers: Timers) -> Exchange:
 
 
 def contribute(site: Site) -> Contribution:
-    """Everything on every controller."""
+    """The files, services and checks of every controller."""
     spec = site.cluster.spec(DatabaseSpec) or DatabaseSpec()
     if spec.pattern == "active-passive":
         from fournines.layers.database import active_passive

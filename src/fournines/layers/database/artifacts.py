@@ -19,7 +19,7 @@ DATADIR = "/var/lib/mysql"
 SCRIPTS, PYTHON = "/usr/lib/fournines", "/usr/bin/python3"
 SCRIPT_NAMES = ("sql_accounts.py", "galera_health.py", "galera_start.py", "galera_priority.py",
                 "mysql_data.py")
-HEALTH_ACCOUNT = "fournines-health"   # system user and database account alike: unix_socket wants it so
+HEALTH_ACCOUNT = "fournines-health"   # both system user and SQL account, as unix_socket requires
 SST_ACCOUNT = "fournines-sst"
 SST_SECRET = "database.sst"           # noqa: S105 - the secret's name
 
@@ -59,7 +59,7 @@ def server(site: Site, spec: DatabaseSpec, node: Node) -> ini.Document:
         # Galera replicates rows, and its appliers insert in another order than the writer.
         "binlog_format": "ROW",
         "innodb_autoinc_lock_mode": 2,
-        # An acknowledged write is on this member's disk: it outlives the loss of power on all members.
+        # An acknowledged write is on this member's disk, so it survives a power loss of all members.
         "innodb_flush_log_at_trx_commit": 1,
         "sync_binlog": 1,
         "wsrep_on": True,
@@ -74,14 +74,14 @@ def server(site: Site, spec: DatabaseSpec, node: Node) -> ini.Document:
         # Reads on a new writer see everything that was acknowledged by the old one.
         "wsrep_sync_wait": 1,
         "wsrep_sst_method": "mariabackup",
-        # The first one first, for the last one is most likely the writer. The final comma allows any.
+        # In file order, because the last member is most likely the writer. The final comma allows any.
         "wsrep_sst_donor": ",".join([each.name for each in members if each != node] + [""]),
     }})
 
 
 def provider_options(site: Site, spec: DatabaseSpec, node: Node) -> str:
-    """``wsrep_provider_options``. Without ``pc.recovery``, because galera_start.py alone decides how a
-    cluster comes back: restoring the last view would start members that ought to wait."""
+    """``wsrep_provider_options``. ``pc.recovery`` is off, because galera_start.py alone decides how a cluster
+    restarts. Restoring the last view would start members that should wait."""
     def seconds(name: str) -> str:
         return f"PT{site.timers.seconds(f'galera.{name}'):g}S"
 
@@ -96,8 +96,8 @@ def provider_options(site: Site, spec: DatabaseSpec, node: Node) -> str:
         "evs.install_timeout": seconds("install_timeout"),
         "gcache.size": f"{spec.gcache_mib}M",
         "pc.recovery": "no",
-        # As Corosync does it: who is late because others compute is taken for lost. galera_priority.py takes
-        # it away where the machine does not allow it.
+        # Real-time priority, like Corosync, so that a busy member is not evicted. galera_priority.py removes
+        # it where the host refuses it.
         "gcomm.thread_prio": "rr:1",
     }
     return ";".join(f"{name}={value}" for name, value in options.items())
@@ -109,7 +109,7 @@ def state_transfer(site: Site) -> ini.Document:
 
 
 def settings(site: Site, spec: DatabaseSpec, node: Node) -> dict[str, object]:
-    """What the node scripts are told; each script names in its ``Settings`` what the keys mean."""
+    """The node scripts' settings. Each script's ``Settings`` class describes its keys."""
     frozen_s, inactive_s = (site.timers.seconds(f"galera.{name}_timeout") for name in ("suspect", "inactive"))
     return {
         "node": node.name,
@@ -123,18 +123,18 @@ def settings(site: Site, spec: DatabaseSpec, node: Node) -> dict[str, object]:
                    "stale_after_s": site.timers.seconds("galera.silence"),
                    "serve_as_donor": spec.serve_as_donor},
         "start": {"ask_timeout_s": 2.0, "ask_every_s": 1.0,
-                  # Longer than any view change: a component that is about to form again is left alone.
+                  # Longer than any view change, so that a component that is re-forming is not restarted.
                   "guard_patience_s": 2 * inactive_s},
     }
 
 
 def accounts_settings() -> dict[str, str]:
-    """What sql_accounts.py is told."""
+    """The settings of sql_accounts.py."""
     return {"socket": SOCKET, "account": HEALTH_ACCOUNT, "sst_file": SST_FILE}
 
 
 def drop_in(site: Site) -> systemd.Document:
-    """How mariadb.service starts: as galera_start.py decides, for as long as that takes, ever again."""
+    """mariadb.service starts as galera_start.py decides, with no start timeout and no restart limit."""
     before = ["network-online.target", HEALTH_UNIT]
     start, accounts = f"{SCRIPTS}/galera_start.py", ACCOUNTS_SCRIPT
     return systemd.document({
@@ -144,23 +144,23 @@ def drop_in(site: Site) -> systemd.Document:
             # + runs it as root: the unit itself runs as mysql.
             "ExecStartPre": ["+" + systemd.command([PYTHON, start, "start"]),
                              "+" + systemd.command([PYTHON, f"{SCRIPTS}/galera_priority.py"])],
-            # The empty one takes Debian's away. It upgrades system tables in the background whenever a member
-            # starts, without the group; beside replicated DDL on a member that has just joined, each was seen
-            # to wait for the other, and flow control then stopped all writes.
+            # The empty value removes Debian's, which upgrades system tables in the background at every start,
+            # outside replication. On a member that had just joined, it deadlocked with replicated DDL, and
+            # flow control then stopped all writes.
             "ExecStartPost": ["", "-+" + systemd.command([PYTHON, accounts, "system"]),
                               "-+" + systemd.command([PYTHON, start, "done"])],
             "ExecStopPost": "-+" + systemd.command([PYTHON, start, "done"]),
-            # Members wait for one another, and a full copy of the data takes as long as it takes.
+            # Members wait for each other, and a state transfer can take any time.
             "TimeoutStartSec": "infinity",
             "Restart": "on-failure",
             "RestartSec": site.timers.seconds("systemd.restart_delay"),
-            # For gcomm.thread_prio: who is not root may ask for no more than this.
+            # The highest real-time priority that the user mysql may request, for gcomm.thread_prio.
             "LimitRTPRIO": 1,
         }})
 
 
 def health_unit(site: Site) -> systemd.Document:
-    """The health endpoint: unprivileged, always there, and before others when the CPU is scarce."""
+    """The health endpoint runs unprivileged, always restarts, and has priority on a busy CPU."""
     return systemd.document({
         "Unit": {"Description": "Health of this Galera member over HTTP", "After": "network-online.target",
                  "Wants": "network-online.target", "StartLimitIntervalSec": 0},
@@ -182,7 +182,7 @@ def health_unit(site: Site) -> systemd.Document:
 
 
 def guard_unit(site: Site) -> systemd.Document:
-    """Brings a member back that runs on without quorum while those that would give it wait."""
+    """The recovery daemon restarts a member that runs without quorum while the others wait for it."""
     return systemd.document({
         "Unit": {"Description": "Return of this Galera member after the loss of quorum", "After": HEALTH_UNIT,
                  "StartLimitIntervalSec": 0},

@@ -55,4 +55,4 @@ def mark_step(members: tuple[str, ...], needs: tuple[str, ...]) -> Step:
                 dict.fromkeys(members, (WriteFile(MEMBER_MARKER, b""),)),
                 why="a state transfer may replace the data of a member, but not those of another cluster",
                 unless=Fact(MEMBER), only_if=health.SERVING,
-                refusal="the member does not serve: see fournines status, then apply again", needs=needs)
+                refusal="the member is not serving: see fournines status, then apply again", needs=needs)

@@ -1,4 +1,4 @@
-"""What the database says of itself, and what has to be true of it."""
+"""Probes and invariants for Galera."""
 
 from __future__ import annotations
 
@@ -30,10 +30,7 @@ IN_STEP = ("Synced", "Donor/Desynced")
 
 @dataclass(frozen=True, slots=True)
 class DatabaseState:
-    """One member as its health endpoint sees it. ``view`` names the component that it is in: the same on all
-    of its members, another after every change. It tells the members too, for both halves of a split count
-    their views on from the same number. ``waits_for`` is empty unless it waits to start; ``has_data`` says
-    that it has data of a cluster, by what it knows itself."""
+    """One member, as its health endpoint reports it."""
 
     serving: bool
     reason: str
@@ -42,34 +39,40 @@ class DatabaseState:
     size: int = 0
     uuid: str = ""
     view: str = ""
+    """Its component's view id and members. Both sides of a split count up from the same id."""
     writable: bool = False
     waits_for: str = ""
+    """What it waits for before it starts, or empty."""
     has_data: bool = False
+    """Whether it knows that it has a cluster's data."""
 
 
 @dataclass(frozen=True, slots=True)
 class History:
-    """What Galera wrote down about a member's data: ``recorded``, it has done so; ``blank``, the data are of
-    no cluster. Both are true in the middle of a copy of all data, and of a DDL."""
+    """What grastate.dat says. Both flags are true during a state transfer and during DDL."""
 
     blank: bool
+    """It names no cluster."""
     recorded: bool
+    """The file exists."""
     uuid: str = NOBODY
 
 
 @dataclass(frozen=True, slots=True)
 class Own:
-    """The databases below the data directory that no server makes by itself."""
+    """The databases in the data directory, other than the server's own."""
 
     names: tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class Accounts:
-    """A digest of every account that owns a database, by user; ``sst`` is ``ok`` or why its login fails."""
+    """The SQL accounts on a member."""
 
     digests: Mapping[str, str] = field(default_factory=dict)
+    """A digest of each account that owns a database, by user."""
     sst: str = ""
+    """``ok``, or why the state transfer account cannot log in."""
 
 
 SERVING = Fact(STATE, "serving", reason="reason")
@@ -77,8 +80,7 @@ HAS_DATA = Either((Fact(HISTORY, "blank", Test.EQ, False), Surely(Fact(STATE, "h
 NO_DATA = Fact(HISTORY, "blank", Test.EQ, True)
 NOTHING_OWN = Fact(OWN, "names", Test.EQ, ())
 LOSES_NOTHING = Either((NOTHING_OWN, Fact(HISTORY, "recorded")))
-"""A full copy of the cluster's data, which is put in place of a member's own, takes nothing from it that is
-nowhere else."""
+"""A state transfer to this member destroys no data that exist only there."""
 
 
 def parse_state(reply: JsonValue) -> DatabaseState:
@@ -86,7 +88,7 @@ def parse_state(reply: JsonValue) -> DatabaseState:
     body = _object(_object(reply).get("body"))
     status, waiting = _object(body.get("status")), body.get("waiting")
     if not isinstance(body.get("serving"), bool):
-        raise Unreadable("the health endpoint's answer has no verdict")
+        raise Unreadable("the health endpoint's response has no field serving")
     reason = str(body.get("reason", ""))
     waits_for = str(_object(waiting).get("why", "")) if waiting else ""
     if not status:
@@ -134,7 +136,7 @@ def parse_accounts(reply: JsonValue) -> Accounts:
 
 
 def parse_user(reply: JsonValue) -> bool:
-    """From ``getent passwd``: 2 says that there is no such user."""
+    """From ``getent passwd``, which exits with 2 for an unknown user."""
     rc = _object(reply).get("rc")
     if rc not in {0, 2}:
         raise Unreadable(f"getent exited with {rc}")
@@ -153,7 +155,7 @@ def _object(value: JsonValue) -> dict[str, JsonValue]:
 
 
 def probes(cluster: Cluster) -> tuple[Probe, ...]:
-    """Asked of every controller."""
+    """The probes for every controller."""
     nodes = cluster.controllers
     return (
         Probe(STATE, {node.name: HttpGet(f"http://{node.management}:{HEALTH_PORT}/state") for node in nodes},
@@ -170,36 +172,35 @@ def probes(cluster: Cluster) -> tuple[Probe, ...]:
 
 
 def invariants(members: tuple[str, ...]) -> tuple[Invariant, ...]:
-    """What ``verify`` judges."""
+    """What ``verify`` checks."""
     count = len(members)
-    look = "look at `fournines status` and at `journalctl -u mariadb -u fournines-galera-health` on the node"
+    look = "see `fournines status`, and `journalctl -u mariadb -u fournines-galera-health` on the node"
     return (
         Invariant(f"the database is one primary component of {count}",
                   OnEvery(members, Fact(STATE, "size", Test.EQ, count)), f"start what is down; {look}"),
         Invariant("every database member is in a primary component",
                   OnEvery(members, Fact(STATE, "primary")), look),
         Invariant("all database members are in the same component", Agree(members, STATE, "view"),
-                  "if it stays so, there are two histories: decide whose writes since the split stay. On "
-                  "each member of the other component: save what may be missed (mariadb-dump), "
-                  f"systemctl stop mariadb, rm {DATADIR}/grastate.dat, systemctl start mariadb: it takes a "
-                  "full copy"),
+                  "if this persists it is a split-brain: decide which component's writes to keep. On each "
+                  "member of the other: save what you need (mariadb-dump), systemctl stop mariadb, rm "
+                  f"{DATADIR}/grastate.dat, systemctl start mariadb. It then gets a full state transfer"),
         Invariant("every database member holds data of the same cluster", Agree(members, STATE, "uuid"),
-                  "decide which cluster's data stay; empty the data directory of the other members"),
-        Invariant("every database member is in step",
+                  "decide which cluster's data to keep, and empty the data directory of the other members"),
+        Invariant("every database member is synced",
                   OnEvery(members, Fact(STATE, "state", Test.IN, IN_STEP)), look),
-        Invariant("every database member takes writes", OnEvery(members, Fact(STATE, "writable")),
-                  "find out who set read_only, then: SET GLOBAL read_only = OFF"),
+        Invariant("every database member accepts writes", OnEvery(members, Fact(STATE, "writable")),
+                  "find out why read_only was set, then: SET GLOBAL read_only = OFF"),
         Invariant("every database member serves clients", OnEvery(members, SERVING), look),
-        Invariant("every database member has its guard", OnEvery(members, Fact(GUARD)),
-                  "look at journalctl -u fournines-galera-guard on that node; then: fournines apply"),
+        Invariant("the recovery daemon runs beside every database member", OnEvery(members, Fact(GUARD)),
+                  "see journalctl -u fournines-galera-guard on that node; then: fournines apply"),
         Invariant("the account for state transfers works on every database member",
                   OnEvery(members, Fact(ACCOUNTS, "sst", Test.EQ, "ok")),
-                  "systemctl restart mariadb on one member after the other: each start repairs the account"),
+                  "run systemctl restart mariadb on one member at a time: each start repairs the account"),
     )
 
 
 def membership(members: tuple[str, ...]) -> Members:
-    """A majority has to stay: fewer would not know whether the others went on without them. So a member of a
-    component that somebody made beside the others' is not well, though it serves."""
+    """A majority must remain. A member of a smaller component that was bootstrapped by hand counts as
+    unhealthy even if it serves, because the others may have continued without it."""
     majority = len(members) // 2 + 1
     return Members("database", All((SERVING, Fact(STATE, "size", Test.GE, majority))), members, majority)

@@ -8,21 +8,20 @@ from typing import Literal
 
 @dataclass(frozen=True, slots=True)
 class DatabaseSpec:
-    """SQL for every service.
+    """The SQL database of all services.
 
-    ``pattern``: with active-active, MariaDB with Galera on every controller, each holding all data; one of
-    them takes all writes until it fails. With active-passive, one MariaDB, where Pacemaker has its volume, at
-    an address that moves with it.
+    ``pattern``: active-active runs MariaDB with Galera on every controller, and one member takes all writes
+    until it fails. active-passive runs one MariaDB under Pacemaker, with a volume and a VIP.
 
-    ``volume`` names the one of the layer storage or san that it keeps its data on, ``vip`` the address where
-    it listens (else internal, or the first): both for active-passive. So is ``existing_data``: the controller
-    whose data directory of before is moved onto the volume, when that is new; without it a new one is made.
-    ``gcache_mib``, ``applier_threads`` and ``serve_as_donor`` are for active-active.
+    For active-passive: ``volume`` names a volume of layer storage or san. ``vip`` names its address, by
+    default the service VIP. ``existing_data`` names a controller whose data directory is moved onto a new
+    volume. Without it, a new data directory is created.
 
-    ``buffer_pool_mib`` is InnoDB's cache: give it what the data need and the machine can spare.
-    ``gcache_mib`` is how much of the latest writes a member keeps so that another may come back without a
-    full copy. ``serve_as_donor``: a member that sends a full copy to another may go on serving clients.
-    """
+    For active-active: ``gcache_mib`` is how much of the latest writes a member keeps, so that another can
+    rejoin without a full state transfer. ``applier_threads`` apply replicated writes. With
+    ``serve_as_donor``, a member keeps serving clients while it sends a state transfer.
+
+    ``buffer_pool_mib`` is InnoDB's cache. Give it what the data need and the node can spare."""
 
     pattern: Literal["active-active", "active-passive"] = "active-active"
     volume: str = "mysql"
@@ -35,10 +34,10 @@ class DatabaseSpec:
     serve_as_donor: bool = True
 
     def __post_init__(self) -> None:
-        """Sizes and counts have to be positive, and data of before can only be moved onto a volume."""
+        """Sizes and counts must be positive, and only active-passive can move existing data."""
         if self.existing_data and self.pattern != "active-passive":
-            raise ValueError("existing_data is for the pattern active-passive: a member of Galera's that has "
-                             "databases is bootstrapped from them")
+            raise ValueError("existing_data is for the pattern active-passive; Galera bootstraps from the "
+                             "first controller's databases by itself")
         for name in ("buffer_pool_mib", "gcache_mib", "max_connections", "applier_threads"):
             if getattr(self, name) < 1:
                 raise ValueError(f"{name} must be at least 1")

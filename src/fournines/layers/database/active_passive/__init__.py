@@ -1,4 +1,4 @@
-"""Pattern active-passive: one MariaDB where its volume is, with its address, as a group of Pacemaker's."""
+"""Pattern active-passive: one MariaDB in a Pacemaker group with its volume and VIP."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ PACKAGES = ("mariadb-server", "python3-pymysql")
 
 
 def exchange(cluster: Cluster, timers: Timers, spec: DatabaseSpec, drill: SqlAccount) -> Exchange:
-    """Its group; an account that drills write with. Raises ClusterFileError where it has no volume."""
+    """The resource group and the account for drills. Raises ClusterFileError if the volume is missing."""
     volume = volume_of(cluster, spec)
     return Exchange(
         sql_accounts=(drill,), secrets=(SecretNeed(drill.secret, SecretKind.PASSWORD),),
@@ -33,7 +33,7 @@ def exchange(cluster: Cluster, timers: Timers, spec: DatabaseSpec, drill: SqlAcc
 
 
 def contribute(site: Site, spec: DatabaseSpec) -> Contribution:
-    """The same on both nodes; Pacemaker chooses."""
+    """The same files on both nodes."""
     volume, nodes = volume_of(site.cluster, spec), site.controllers
     files = dict.fromkeys(nodes, artifacts.files(site, spec, volume))
     return Contribution(
@@ -47,17 +47,18 @@ def contribute(site: Site, spec: DatabaseSpec) -> Contribution:
 
 
 def volume_of(cluster: Cluster, spec: DatabaseSpec) -> Volume:
-    """Where the data are. Raises ClusterFileError where there is no such volume, or it belongs elsewhere."""
+    """The database's volume. Raises ClusterFileError if it is missing or mounted elsewhere."""
     volume = volume_named(cluster, spec.volume)
     if volume is None:
         raise _wrong(f"the database's volume is {spec.volume}, and there is no such volume",
                      how_to_write(spec.volume, DATADIR))
     names = [node.name for node in cluster.controllers]
     if spec.existing_data and spec.existing_data not in names:
-        raise _wrong(f"existing_data names {spec.existing_data}, which is no controller",
+        raise _wrong(f"existing_data names {spec.existing_data}, which is not a controller",
                      f"write one of {', '.join(names)}")
     if volume.mount != DATADIR:
-        raise _wrong(f"volume {volume.name} is mounted at {volume.mount}, where MariaDB does not look",
+        raise _wrong(f"volume {volume.name} is mounted at {volume.mount}, which is not MariaDB's data "
+                     "directory",
                      f"write mount: {DATADIR}")
     return volume
 

@@ -1,4 +1,4 @@
-"""The files of the one MariaDB, the same on both nodes: configuration, unit, scripts and agent."""
+"""The files of the active-passive MariaDB, the same on both nodes: configuration, unit, scripts, agent."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from fournines.layers.shipped_library import script
 
 AGENT = "mariadb"
 DATA_SETTINGS = "/etc/fournines/mysql-data.json"
-STOP_S = 120   # for what is in memory only; a stop that takes longer is forced
+STOP_S = 120   # to flush dirty pages; a slower stop is forced
 
 
 def vip_of(cluster: Cluster, spec: DatabaseSpec) -> Vip:
@@ -50,34 +50,34 @@ def server(site: Site, spec: DatabaseSpec) -> ini.Document:
     """MariaDB's configuration; docs/layers/database.md gives the reason for each setting."""
     pool = f"{spec.buffer_pool_mib}M"
     return ini.my_cnf({"mysqld": {
-        # The guide's 50.56.179.138 is no address of its cluster. The VIP is there first, see resources.py.
+        # The HA Guide's 50.56.179.138 is not in its own cluster. The VIP starts first, see resources.py.
         "bind_address": vip_of(site.cluster, spec).address,
         "skip_name_resolve": True,
         "max_connections": spec.max_connections,
         "default_storage_engine": "InnoDB",
         "innodb_buffer_pool_size": pool,
-        # Its default reserves 8 TiB of addresses, which not every machine has.
+        # The default reserves 8 TiB of address space, which not every machine allows.
         "innodb_buffer_pool_size_max": pool,
         # An acknowledged write is on this disk, and by DRBD's protocol C on the other node's too.
         "innodb_flush_log_at_trx_commit": 1,
         "innodb_flush_method": "O_DIRECT",
-        # A pool that is filled at the start would read while the service is waited for.
+        # Loading the pool at start-up would compete with clients after a failover.
         "innodb_buffer_pool_load_at_startup": False,
     }})
 
 
 def drop_in() -> systemd.Document:
-    """How mariadb.service starts: at once, as Pacemaker says, and only then."""
+    """mariadb.service starts without delay, and only when Pacemaker starts it."""
     return systemd.document({
         "Unit": {"StartLimitIntervalSec": 0},
         "Service": {
             # + runs it as root.
             "ExecStartPre": ["+" + systemd.command(each) for each in given_to("mysql", DATADIR)],
-            # Debian's goes through a shell and Galera's recovery, and then looks at all tables; in a failover
-            # every client waits for that.
+            # Debian's command runs a shell and Galera's recovery and then checks all tables, which would
+            # lengthen every failover.
             "ExecStart": ["", "/usr/sbin/mariadbd"],
             "ExecStartPost": "",
-            # What ended is started again where Pacemaker says.
+            # Pacemaker decides where to restart it.
             "Restart": "no",
             "TimeoutStartSec": "infinity",
             "TimeoutStopSec": STOP_S,

@@ -1,4 +1,4 @@
-"""What is known of the one MariaDB, and what has to be true of it."""
+"""Probes and invariants for the active-passive MariaDB."""
 
 from __future__ import annotations
 
@@ -32,11 +32,12 @@ DATA, BOOT, READY = "database.data", "database.boot", "database.ready"
 
 @dataclass(frozen=True, slots=True)
 class Data:
-    """``made``: this node has seen a data directory on the volume. ``own`` are the databases that somebody
-    made in the directory below the mount, on this node only; empty where the volume is mounted over it."""
+    """The data directory as one node sees it."""
 
     made: bool
+    """This node has seen a data directory on the volume."""
     own: tuple[str, ...]
+    """Local databases under the mount point. Empty while the volume is mounted."""
 
 
 def parse_data(reply: JsonValue) -> Data:
@@ -46,7 +47,7 @@ def parse_data(reply: JsonValue) -> Data:
         said = json.loads(str(printed))
         return Data(bool(said["made"]), tuple(map(str, said["own"])))
     except (ValueError, KeyError, TypeError) as error:
-        raise Unreadable(f"not what mysql_data.py tells: {error}") from None
+        raise Unreadable(f"unexpected output of mysql_data.py: {error}") from None
 
 
 def left(nodes: tuple[str, ...]) -> LeftAlone:
@@ -55,12 +56,12 @@ def left(nodes: tuple[str, ...]) -> LeftAlone:
 
 
 def in_force(nodes: tuple[str, ...]) -> InForce:
-    """What MariaDB was started with."""
+    """The configuration that MariaDB was started with."""
     return InForce("database", "mariadb", MARIADB, (MARIADB_UNIT,), nodes)
 
 
 def probes(nodes: tuple[str, ...], files: Mapping[str, Sequence[NodeFile]]) -> tuple[Probe, ...]:
-    """Asked of both nodes; only one has accounts to tell about. ``files``: what is written on each."""
+    """The probes for both nodes. ``files`` are the rendered files by node."""
     def run(script: str) -> dict[str, Run]:
         return dict.fromkeys(nodes, Run((*NODE_PYTHON, script, "facts"), timeout_s=10))
 
@@ -70,28 +71,28 @@ def probes(nodes: tuple[str, ...], files: Mapping[str, Sequence[NodeFile]]) -> t
 
 
 def invariants(nodes: tuple[str, ...]) -> tuple[Invariant, ...]:
-    """What ``verify`` judges."""
+    """What ``verify`` checks."""
     return (
         on_one_node("the database", MARIADB, nodes),
-        # Pacemaker tells what its last monitor saw, and in maintenance none looks.
+        # Pacemaker reports its last monitor's result, and runs no monitors during maintenance.
         Invariant("the database is ready", OnAny(nodes, Fact(READY)),
-                  f"look at crm_mon -1, and at journalctl -u {MARIADB_UNIT} where Pacemaker has it"),
-        left(nodes).invariant("systemd does not start the database"),
+                  f"see crm_mon -1, and journalctl -u {MARIADB_UNIT} on the node that runs it"),
+        left(nodes).invariant("mariadb.service is disabled at boot"),
         in_force(nodes).invariant(),
-        # Its monitor is then content with any answer: no reason to restart what serves.
-        Invariant("root may log in by the socket where MariaDB runs",
+        # The monitor then accepts any response, because that is no reason to restart a serving database.
+        Invariant("root can log in through the socket where MariaDB runs",
                   OnEvery(nodes, Either((Not(Runs(MARIADB, nodes)), Answers(ACCOUNTS)))),
-                  "its monitor cannot read a row until then, and no accounts are made. In MariaDB, by the "
-                  "password: ALTER USER root@localhost IDENTIFIED VIA unix_socket OR mysql_native_password "
-                  "USING PASSWORD('...')", Severity.WARNING),
+                  "until then its monitor cannot read a row, and no accounts are created. Log in with the "
+                  "password and run: ALTER USER root@localhost IDENTIFIED VIA unix_socket OR "
+                  "mysql_native_password USING PASSWORD('...')", Severity.WARNING),
     )
 
 
 def seats(nodes: tuple[str, ...]) -> tuple[Seat, ...]:
-    """Where it is."""
+    """The node that runs the database."""
     return (Seat("database", Runs(MARIADB, nodes), nodes),)
 
 
 def membership(volume: Volume, nodes: tuple[str, ...]) -> Members:
-    """Those with all data; one is enough."""
+    """One node with all data is enough."""
     return Members("database", volume.has_data, nodes, 1)

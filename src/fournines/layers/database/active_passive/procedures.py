@@ -1,5 +1,4 @@
-"""How the one MariaDB comes into being: left to Pacemaker, a data directory on its volume, new or of before,
-its accounts."""
+"""The steps for the active-passive MariaDB: disable it at boot, fill its volume, and create accounts."""
 
 from __future__ import annotations
 
@@ -26,7 +25,7 @@ RESTART = restart_of("database", MARIADB)
 ACCOUNTS = "database: make the accounts and their databases"
 NOTHING_OWN = Fact(health.DATA, "own", Test.EQ, ())
 MAKE_S, SEEN_S = 300.0, 60.0
-MOVE_S = 12 * 3600.0   # of hundreds of GiB: read, written on both nodes, and read twice more to be compared
+MOVE_S = 12 * 3600.0   # for hundreds of GiB, which are copied and then read twice to compare them
 
 
 def put_there(spec: DatabaseSpec) -> str:
@@ -36,18 +35,18 @@ def put_there(spec: DatabaseSpec) -> str:
 
 
 def before_resources(spec: DatabaseSpec) -> tuple[str, ...]:
-    """What has to be done before Pacemaker may have the database."""
+    """The steps that must succeed before Pacemaker gets the database."""
     return (LEAVE, put_there(spec))
 
 
 def steps(site: Site, spec: DatabaseSpec, volume: Volume) -> tuple[Step, ...]:
-    """All of them."""
+    """All steps."""
     nodes = site.controllers
     return (
         health.left(nodes).stop(STOP, MARIADB),
         health.left(nodes).let_go(LEAVE, why="systemd would start it at boot, on both nodes", needs=(STOP,)),
         _move(spec, volume, nodes) if spec.existing_data else _make(volume, nodes),
-        health.in_force(nodes).restart("its clients wait for as long as its stop and its start take",
+        health.in_force(nodes).restart("clients wait while it stops and starts",
                                        (LOAD_RESOURCES,)),
         _accounts(site),
     )
@@ -62,12 +61,11 @@ def _make(volume: Volume, nodes: tuple[str, ...]) -> Step:
     return Step(MAKE, On.FIRST,
                 {node: (Run((*NODE_PYTHON, DATA_SCRIPT, "make"), timeout_s=MAKE_S),)
                  for node in nodes},
-                why=f"volume {volume.name} has an empty file system, and MariaDB starts from its own tables",
+                why=f"volume {volume.name} is empty, and MariaDB needs its system tables",
                 unless=made, only_if=All((volume.free(nodes), OnEvery(nodes, NOTHING_OWN))),
-                refusal="the volume has to be up to date on this node and in use nowhere, and no node may "
-                        f"have databases of before below {DATADIR}, which it would hide: say under layers: "
-                        "database: whose are to be moved onto it (existing_data: NODE), or move that "
-                        "directory away",
+                refusal="the volume must be up to date on this node and not in use, and no node may have "
+                        f"databases in {DATADIR}, which the mount would hide: set existing_data: NODE in "
+                        "layer database to move them onto the volume, or move that directory away",
                 until=Gate(made, SEEN_S), needs=(volume.ready, LEAVE))
 
 
@@ -76,19 +74,20 @@ def _move(spec: DatabaseSpec, volume: Volume, nodes: tuple[str, ...]) -> Step:
     others = tuple(each for each in nodes if each != node)
     return Step(put_there(spec), On.FIRST,
                 {node: (Run((*NODE_PYTHON, DATA_SCRIPT, "move"), timeout_s=MOVE_S),)},
-                why=f"volume {volume.name} has an empty file system, and what {node} has in {DATADIR} is to "
-                    "go with it; the files are compared, and those of before are kept beside it",
+                why=f"volume {volume.name} is empty, and gets a verified copy of {DATADIR} on {node}; the "
+                    "original is kept",
                 unless=made,
                 only_if=All((volume.free(nodes), Fact(health.DATA, "own", Test.NE, ()),
                              OnEvery(others, NOTHING_OWN))),
-                refusal=f"the volume has to be up to date on {node} and in use nowhere, there have to be "
-                        f"databases in its {DATADIR}, and none in that of {' and '.join(others)}, which it "
-                        "would hide: move that directory away, or take existing_data out of the cluster file",
+                refusal=f"the volume must be up to date on {node} and not in use. Its {DATADIR} must have "
+                        f"databases, and that of {' and '.join(others)} none, because the mount would hide "
+                        "them: move that directory away, or remove existing_data from the cluster file",
                 until=Gate(made, SEEN_S), needs=(volume.ready, LEAVE))
 
 
 def _accounts(site: Site) -> Step:
-    """Where MariaDB runs. Passwords travel on standard input; what is there is known by digests."""
+    """Create the accounts where MariaDB runs. Passwords go to standard input, and existing accounts are
+    compared by digest."""
     nodes, wanted = site.controllers, accounts(site)
     content = json.dumps({"accounts": [{"user": each.user, "host": each.host, "password": each.password,
                                         "database": each.database} for each in wanted]})
@@ -98,5 +97,5 @@ def _accounts(site: Site) -> Step:
     return Step(ACCOUNTS, On.FIRST, {node: (apply,) for node in nodes},
                 why="every service gets its own database and an account that owns nothing else",
                 unless=as_wanted, only_if=Runs(MARIADB, nodes),
-                refusal="accounts are made where the database runs, and it runs nowhere: see crm_mon -1",
+                refusal="the database is not running on any node: see crm_mon -1",
                 until=Gate(as_wanted, SEEN_S), needs=(LOAD_RESOURCES, RESTART))

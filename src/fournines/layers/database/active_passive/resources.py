@@ -1,4 +1,4 @@
-"""The database as Pacemaker runs it: address, file system and MariaDB, where its volume may be mounted."""
+"""The database's Pacemaker group: address, file system and MariaDB, colocated with its volume."""
 
 from __future__ import annotations
 
@@ -12,18 +12,17 @@ from fournines.layers.database.active_passive.artifacts import AGENT, STOP_S, vi
 from fournines.layers.database.spec import DatabaseSpec
 
 MARIADB, GROUP = "p_mysql", "g_mysql"
-START_S = 300.0   # the recovery of what was under way when the other node died included
-ADDRESS_EVERY = 5   # a look starts dozens of processes; the service's own monitor asks at this address
+START_S = 300.0   # includes InnoDB's crash recovery
+ADDRESS_EVERY = 5   # its monitor starts dozens of processes, and MariaDB's own also tests the address
 
 
 def resources(cluster: Cluster, timers: Timers, spec: DatabaseSpec, volume: Volume) -> Resources:
-    """The guide's group, in its order: MariaDB can only listen on an address that is there."""
+    """The address starts first, because MariaDB binds to it."""
     vip = address(cluster, timers, vip_of(cluster, spec).name)
     every_s = timers.seconds("pacemaker.monitor_interval")
     vip = replace(vip, operations=operations(timers, monitor_s=ADDRESS_EVERY * every_s))
     mariadb = Primitive(MARIADB, f"ocf:openstack:{AGENT}", {}, on_disk(volume, timers, operations(
         timers, monitor_s=every_s, start_s=START_S, stop_s=1.5 * STOP_S)))
-    # Before the broker, where a node does not start everything at once: it takes a fraction of the time, and
-    # more waits for it.
+    # It starts before the broker if actions are throttled: it is much faster, and more depends on it.
     group = Group(GROUP, (vip.id, volume.mounted_id, MARIADB), meta={"priority": "1"})
     return Resources(primitives=(vip, mariadb), groups=(group,)) + volume.carries(GROUP)

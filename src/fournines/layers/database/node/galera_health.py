@@ -1,12 +1,12 @@
 #!/usr/bin/python3
-"""The health of this Galera member over HTTP: the endpoint that the guide leaves as "coming soon".
+"""The HTTP health endpoint of this Galera member.
 
-    GET /        200 when this member may take clients, else 503; the reason as text
-    GET /state   200 and all that is known, as JSON; also while mariadbd is stopped, waits its turn, or hangs
+    GET /        200 if this member may serve clients, else 503, with the reason as text
+    GET /state   200 and the full state as JSON, even while mariadbd is stopped, waiting or hung
 
-One thread keeps one connection and asks every ``poll_s``; requests are answered from what it saw last. So any
-number of checks costs the database the same, every answer is immediate, and a mariadbd that accepts but never
-answers shows as an observation that grows old. Shipped as /usr/lib/fournines/galera_health.py.
+One thread polls every ``poll_s`` on one connection, and requests are answered from its last result. So any
+number of checks costs the database the same, every response is immediate, and a hung mariadbd shows as a
+stale result. Installed as /usr/lib/fournines/galera_health.py.
 """
 
 from __future__ import annotations
@@ -25,13 +25,12 @@ from typing import Protocol
 SETTINGS = "/etc/fournines/galera.json"
 WAITING, JOINING = "/run/fournines/galera/waiting.json", "/run/fournines/galera/joining"
 SYNCED, DONOR = "4", "2"
-PROOFS = 2   # the first one may be let through by the change of view that shuts this member out
+PROOFS = 2   # the first may succeed through the view change that evicts this member
 
 
 @dataclass(frozen=True)
 class Settings:
-    """What the endpoint is told; durations in seconds. After a silence of ``frozen_s`` the cluster may have
-    gone on without this member, which does not know it yet when it wakes."""
+    """The endpoint's settings, with durations in seconds."""
 
     node: str
     address: str
@@ -41,6 +40,7 @@ class Settings:
     poll_s: float
     stale_after_s: float
     frozen_s: float
+    """After a silence this long, the member may have been evicted without knowing it yet."""
     serve_as_donor: bool
 
     @classmethod
@@ -53,13 +53,15 @@ class Settings:
 
 @dataclass(frozen=True)
 class Observation:
-    """``at`` is monotonic seconds; ``problem`` is why mariadbd gave no answer, then ``status`` is empty.
-    ``unproven`` is how often the group has still to answer a member that was silent for long."""
+    """The result of one poll."""
 
     at: float
+    """Monotonic seconds."""
     status: Mapping[str, str]
     problem: str = ""
+    """Why mariadbd did not respond. ``status`` is then empty."""
     unproven: int = 0
+    """How many causal reads must still succeed after a long silence."""
 
 
 def verdict(seen: Observation, now: float, settings: Settings) -> tuple[bool, str]:
@@ -80,7 +82,7 @@ def verdict(seen: Observation, now: float, settings: Settings) -> tuple[bool, st
     if status.get("read_only", "OFF") != "OFF":
         return False, f"read_only is {status['read_only']}"
     if seen.unproven:
-        return False, "mariadbd was silent, and the group has yet to show that it hears it"
+        return False, "mariadbd was silent, and the group has not yet confirmed its membership"
     return True, f"{status.get('wsrep_local_state_comment')}, cluster of {status.get('wsrep_cluster_size')}"
 
 
@@ -93,7 +95,7 @@ class Connection(Protocol):
 
 
 class SocketConnection:
-    """Over the UNIX socket, authenticated by the operating system: there is no password to steal."""
+    """A connection over the UNIX socket. The operating system authenticates it, so it has no password."""
 
     def __init__(self, settings: Settings) -> None:
         import pymysql
@@ -103,7 +105,7 @@ class SocketConnection:
             unix_socket=settings.socket, user=settings.account, autocommit=None, connect_timeout=5,
             write_timeout=5, read_timeout=settings.frozen_s + 5)
         with self._connection.cursor() as cursor:
-            # Waiting for causality, a member that cannot reach the others would hang instead of saying so.
+            # With causal reads, a partitioned member would hang instead of reporting its state.
             cursor.execute("SET SESSION wsrep_sync_wait = 0")
 
     def status(self) -> dict[str, str]:
@@ -115,22 +117,22 @@ class SocketConnection:
             return {**status, **dict(cursor.fetchall())}
 
     def is_heard(self) -> bool:
-        """Whether the group acknowledges this member now. A read that waits for causality makes Galera ask
-        the others, and ends when all of them have answered."""
+        """Whether the group acknowledges this member. A causal read completes only after all members have
+        responded."""
         from pymysql import MySQLError
 
         with self._connection.cursor() as cursor:
             cursor.execute("SET SESSION wsrep_sync_wait = 1")
             try:
                 return bool(cursor.execute("SELECT 1"))
-            except MySQLError:   # no primary component, or the wait was given up
+            except MySQLError:   # no primary component, or the wait timed out
                 return False
             finally:
                 cursor.execute("SET SESSION wsrep_sync_wait = 0")
 
 
 class Observer:
-    """Asks again and again; ``latest`` is replaced as a whole, so readers need no lock."""
+    """Polls mariadbd. ``latest`` is replaced atomically, so readers need no lock."""
 
     def __init__(self, settings: Settings, connect: Callable[[Settings], Connection] = SocketConnection,
                  clock: Callable[[], float] = time.monotonic) -> None:
@@ -139,17 +141,17 @@ class Observer:
         self._clock = clock
         self._connection: Connection | None = None
         self._asked = threading.Event()
-        self.latest = Observation(clock(), {}, "mariadbd has not been asked yet")
+        self.latest = Observation(clock(), {}, "mariadbd has not been polled yet")
 
     def observe(self) -> None:
-        """Ask once; connect where there is no connection."""
+        """Poll once, and connect first if needed."""
         before, unproven = self.latest.at, self.latest.unproven
         try:
             self._connection = self._connection or self._connect(self._settings)
             heard = unproven > 0 and self._connection.is_heard()
             status, problem = self._connection.status(), ""
             unproven -= int(heard)
-        except Exception as error:  # whatever the driver raises means the same: no answer, for this reason
+        except Exception as error:  # any driver error means that there is no response
             self._connection = None
             said = error.args[-1] if error.args else type(error).__name__
             status, problem = {}, f"mariadbd does not answer: {said}"
@@ -160,9 +162,8 @@ class Observer:
         self._asked.set()
 
     def begin(self, stop: threading.Event) -> None:
-        """Ask from now on, until ``stop`` is set. Returns with the first answer: an endpoint that is started
-        anew would else call a member that serves unwell, and so all of them in turn. One that hangs is not
-        waited for."""
+        """Poll until ``stop`` is set. Returns after the first result, or a rolling restart of the endpoints
+        would report every healthy member as down in turn. It does not wait for a hung mariadbd."""
         threading.Thread(target=self._run, args=(stop,), daemon=True).start()
         self._asked.wait(self._settings.stale_after_s)
 
@@ -173,8 +174,8 @@ class Observer:
 
 
 def waiting(path: str = WAITING) -> dict[str, object] | None:
-    """What ``galera_start.py`` published, while it waits; None when it does not. Its process is told by
-    number and start time, so that what a killed one left behind counts for nothing."""
+    """What ``galera_start.py`` published while it waits, else None. Its PID and start time are checked, so a
+    file that a killed process left is ignored."""
     try:
         published = json.loads(Path(path).read_text(encoding="utf-8"))
         alive = process_started(published["pid"]) == published["pid_started"]
@@ -189,7 +190,7 @@ def process_started(pid: int) -> str:
 
 
 def state(seen: Observation, now: float, settings: Settings) -> dict[str, object]:
-    """The answer to ``/state``."""
+    """The response to ``/state``."""
     serving, reason = verdict(seen, now, settings)
     fresh = not seen.problem and now - seen.at <= settings.stale_after_s
     return {"node": settings.node, "serving": serving, "reason": reason, "age_s": round(now - seen.at, 3),
@@ -211,10 +212,10 @@ def handler(observer: Observer, settings: Settings) -> type[BaseHTTPRequestHandl
                 serving, reason = verdict(seen, now, settings)
                 self._answer(200 if serving else 503, "text/plain; charset=utf-8", reason + "\n")
             else:
-                self._answer(404, "text/plain; charset=utf-8", "ask for / or /state\n")
+                self._answer(404, "text/plain; charset=utf-8", "use / or /state\n")
 
         do_HEAD = do_GET
-        do_OPTIONS = do_GET  # HAProxy's check when no method is named
+        do_OPTIONS = do_GET  # HAProxy's default check method
 
         def _answer(self, code: int, kind: str, body: str) -> None:
             content = body.encode()
@@ -239,14 +240,14 @@ class Server(ThreadingMixIn, TCPServer):
     request_queue_size = 128
 
     def handle_error(self, request: object, client_address: object) -> None:
-        """A client that goes away mid-answer is not worth a line."""
+        """Do not log clients that disconnect during the response."""
         error = sys.exception()
         if not isinstance(error, ConnectionError | TimeoutError):
             print(f"{client_address}: {error!r}", file=sys.stderr, flush=True)
 
 
 def report_changes(observer: Observer, settings: Settings) -> None:
-    """A journal line whenever the verdict changes; for ever."""
+    """Log every change of the verdict, forever."""
     last = ""
     while True:
         serving, reason = verdict(observer.latest, time.monotonic(), settings)

@@ -1,13 +1,14 @@
 #!/usr/bin/python3
-"""Lets Galera's group thread run ahead of other processes where the machine allows it. Runs before mariadbd.
+"""Drop Galera's real-time priority if the host refuses it. Runs before mariadbd.
 
-    galera_priority.py       leaves in OPTIONS_ENVIRONMENT what mariadbd is to be told beside its files
+    galera_priority.py   write mariadbd's extra options to OPTIONS_ENVIRONMENT
 
-The member's file asks for real-time scheduling (``gcomm.thread_prio``), and a member that asks and is refused
-cannot join: then it is told the same options without this one. Who may is decided by the unit's limit
-(``LimitRTPRIO``, which holds for this process too) or its ``AmbientCapabilities``, and by the kernel: one
-with RT_GROUP_SCHED refuses it in every control group without a budget for it, see sched(7).
-Shipped as /usr/lib/fournines/galera_priority.py; standard library only.
+The configuration requests real-time scheduling (``gcomm.thread_prio``), and a member that is refused cannot
+join. It then gets the same options without that one. Permission depends on the unit's ``LimitRTPRIO``, which
+applies to this process too, on its ``AmbientCapabilities``, and on the kernel: with RT_GROUP_SCHED a control
+group needs a real-time budget, see sched(7).
+
+Installed as /usr/lib/fournines/galera_priority.py. Standard library only.
 """
 
 from __future__ import annotations
@@ -22,8 +23,7 @@ OPTION, PRIORITY = "--wsrep_provider_options", "gcomm.thread_prio="
 
 
 def without_priority(arguments: Sequence[str]) -> str:
-    """What takes the place of the last such option among mariadbd's, with all but the priority; empty where
-    that asks for none. Pure."""
+    """The last provider options without the priority, as an argument. Empty if they request none."""
     named = [each.partition("=") for each in arguments]
     options = [value for name, _, value in named if name.replace("-", "_") == OPTION.replace("-", "_")]
     if not options or PRIORITY not in options[-1]:
@@ -32,7 +32,7 @@ def without_priority(arguments: Sequence[str]) -> str:
 
 
 def may_run_ahead() -> bool:
-    """Whether mariadbd may: tried as its user, or with the capability where the unit gives that to it."""
+    """Whether mariadbd may use real-time scheduling, tested as its user or with the unit's capability."""
     given = subprocess.run(["systemctl", "show", "--property=AmbientCapabilities", UNIT], text=True,
                            stdout=subprocess.PIPE, check=True, timeout=60).stdout
     user = None if "cap_sys_nice" in given else "mysql"
@@ -48,7 +48,7 @@ def main() -> None:
     if instead and may_run_ahead():
         instead = ""
     elif instead:
-        print("mariadbd may not run ahead of others here: starved of a processor, it is left out", flush=True)
+        print("real-time scheduling was refused: this member may be evicted when the CPU is busy", flush=True)
     path = Path(OPTIONS_ENVIRONMENT)
     path.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
     path.write_text(f"MYSQLD_OPTS={instead}\n", encoding="utf-8")

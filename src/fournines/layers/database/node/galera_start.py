@@ -1,20 +1,21 @@
 #!/usr/bin/python3
-"""Decides how this Galera member starts: join, bootstrap, or wait. Runs as root before mariadbd.
+"""Decide whether this Galera member joins, bootstraps or waits. Runs as root before mariadbd.
 
-    galera_start.py start    returns when mariadbd may start; the decision is in START_ENVIRONMENT
-    galera_start.py done     mariadbd has started, or has given up: it joins no longer
-    galera_start.py guard    restarts a member that runs without quorum when the others wait for it; for ever
+    galera_start.py start   return when mariadbd may start, with the decision in START_ENVIRONMENT
+    galera_start.py done    record that mariadbd has finished joining, or has failed
+    galera_start.py guard   keep running, and restart a member without quorum that the others wait for
 
-1. A peer is in a primary component: join it, one after the other in the configured order.
-2. Somebody asks for a bootstrap with a one-time token: bootstrap.
-3. Else every member has to be here, waiting, with its position known; the most advanced one bootstraps and
-   the others join it. A member that is missing could be more advanced: then wait, say so, and never guess.
+1. If a peer is in a primary component, join it, one member at a time in the configured order.
+2. If a one-time token requests a bootstrap, bootstrap.
+3. Otherwise wait until every member is waiting with a known position, because a missing one could be more
+advanced. Then the most advanced bootstraps, and the others join.
 
-A server with databases that never was in this cluster does not join: the state transfer would replace them.
+A server with databases that was never in this cluster does not join, because the state transfer would replace
+them.
 
-Members learn of one another through the health endpoint (galera_health.py). Positions do not change while
-their members wait, and all judge the same positions by the same rule: exactly one finds itself chosen.
-Shipped as /usr/lib/fournines/galera_start.py; standard library only.
+Members see each other through the health endpoint (galera_health.py). Positions do not change while they wait
+and all apply the same rule, so exactly one is chosen. Installed as /usr/lib/fournines/galera_start.py.
+Standard library only.
 """
 
 from __future__ import annotations
@@ -39,10 +40,10 @@ RUN = "/run/fournines/galera"
 WAITING = f"{RUN}/waiting.json"
 JOINING = f"{RUN}/joining"
 START_ENVIRONMENT = f"{RUN}/start.env"
-YIELD_FOR_S = 30.0   # a member that could join by now but does not may be unable to; do not wait longer
+YIELD_FOR_S = 30.0   # an earlier member that has not joined by then may be unable to
 # The engine's token, and the file that the operator's galera_new_cluster leaves while it restarts the unit.
 TOKENS = ("/run/fournines/galera-bootstrap", "/run/mariadb-wsrep-new-cluster")
-# What mariabackup receives, in the data directory: made before that is emptied, removed once all is in place.
+# mariabackup's receive directory. It is created before the data directory is emptied, and removed at the end.
 HALF_A_COPY = ".sst"
 MEMBER_MARKER = "/var/lib/fournines/galera-member"   # written by apply once the node has served here
 NOBODY = "00000000-0000-0000-0000-000000000000"
@@ -51,18 +52,19 @@ POSITION = re.compile(r"([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}):(-?\d+)")
 
 @dataclass(frozen=True)
 class Position:
-    """How far a member's data goes. ``last``: it was the last of its component (safe_to_bootstrap).
-    ``recorded``: Galera's file names this history too. It does not after a crash within a DDL; a bootstrap
-    then begins a new history, and everybody else takes a full copy."""
+    """How far a member's data go."""
 
     uuid: str
     seqno: int
     last: bool = False
+    """It was the last of its component (safe_to_bootstrap)."""
     recorded: bool = True
+    """grastate.dat has this UUID too. After a crash during DDL it does not, and a bootstrap then starts a new
+    history, which forces a full state transfer on all others."""
 
     @property
     def blank(self) -> bool:
-        """It has never been in a cluster and holds nothing of one."""
+        """It has never been in a cluster."""
         return self.uuid == NOBODY
 
     def __str__(self) -> str:
@@ -70,7 +72,7 @@ class Position:
 
 
 class Phase(StrEnum):
-    """What a member does, seen from outside."""
+    """A member's state, as its peers see it."""
 
     PRIMARY = "in a primary component"
     WITHOUT_QUORUM = "running without quorum"
@@ -83,14 +85,15 @@ class Phase(StrEnum):
 
 @dataclass(frozen=True)
 class Member:
-    """One member at one moment; ``position`` only while it waits, ``cluster`` (its state UUID) only in a
-    primary component."""
+    """One member at one moment."""
 
     name: str
     phase: Phase
     position: Position | None = None
+    """Set only while it waits."""
     detail: str = ""
     cluster: str = field(default="", compare=False)
+    """Its state UUID, set only in a primary component."""
 
     def __str__(self) -> str:
         what = f"{self.phase.value} with {self.position}" if self.position else self.phase.value
@@ -107,40 +110,41 @@ class Act(StrEnum):
 
 @dataclass(frozen=True)
 class Decision:
-    """What to do, and the sentence that explains it. ``anew``: bootstrap with a history of its own."""
+    """An action and its reason."""
 
     act: Act
     why: str
     anew: bool = False
+    """Bootstrap with a new state UUID."""
 
 
 def decide(me: str, members: Sequence[Member], *, yields: bool = True) -> Decision:
-    """The rule, for a member that waits. ``members`` in the configured order, ``me`` included; with
-    ``yields`` those that wait before it go first. Two that join at once can trip over each other's state
-    transfer. Pure."""
+    """The rule for a waiting member. ``members`` are in the configured order and include ``me``. With
+    ``yields``, earlier members join first, because simultaneous state transfers can disturb each other."""
     if primary := [member.name for member in members if member.phase is Phase.PRIMARY]:
         before = [member.name for member in members[:[member.name for member in members].index(me)]
                   if yields and member.phase is Phase.WAITING]
         before += [member.name for member in members if member.phase is Phase.JOINING]
         if before:
-            return Decision(Act.WAIT, f"{' and '.join(before)}: to join {' and '.join(primary)} first")
+            return Decision(Act.WAIT, f"{' and '.join(before)} must join {' and '.join(primary)} first")
         return Decision(Act.JOIN, f"{' and '.join(primary)}: in a primary component")
     if absent := [member for member in members if member.position is None]:
         return Decision(Act.WAIT, f"{'; '.join(map(str, absent))}: may hold later writes than those here")
     positions = {member.name: member.position for member in members
                  if member.position and not member.position.blank}
     if not positions:
-        return Decision(Act.WAIT, "no member holds data of a cluster: `fournines apply` makes the first one")
+        return Decision(Act.WAIT, "no member has cluster data: `fournines apply` bootstraps the first one")
     if len({position.uuid for position in positions.values()}) > 1:
         found = ", ".join(f"{name} {position.uuid}" for name, position in positions.items())
-        return Decision(Act.WAIT, f"the members hold data of different clusters ({found}): decide which one "
-                                  "stays, and empty the data directory of the others")
+        return Decision(Act.WAIT, f"the members hold data of different clusters ({found}): decide which to "
+                                  "keep, and empty the data directory of the others")
     chosen = max(positions, key=lambda name: (positions[name].last, positions[name].seqno,
                                               positions[name].recorded))
     further = [name for name in positions if positions[name].seqno > positions[chosen].seqno]
     if further:
-        return Decision(Act.WAIT, f"{chosen} was the last to leave, yet {' and '.join(further)} went on: "
-                                  "their histories differ; run galera_new_cluster on the one that is right")
+        return Decision(Act.WAIT, f"{chosen} was the last to leave, but {' and '.join(further)} went "
+                                  "further: their histories differ; run galera_new_cluster on the one to "
+                                  "keep")
     why = f"{chosen} is the most advanced ({positions[chosen].seqno})"
     return Decision(Act.BOOTSTRAP, why) if chosen == me else Decision(Act.WAIT, f"{why} and will bootstrap")
 
@@ -149,7 +153,7 @@ def should_restart(me: Member, others: Sequence[Member]) -> str:
     """Why a running member should restart, to join or to be chosen; empty where it should not. Pure."""
     phases = [member.phase for member in others]
     if me.phase is Phase.DISCONNECTED:
-        return "this member runs outside the cluster, which it cannot enter again without a restart"
+        return "this member is disconnected from the cluster, and cannot rejoin without a restart"
     if me.phase is not Phase.WITHOUT_QUORUM or Phase.WAITING not in phases:
         return ""
     if all(phase in {Phase.WAITING, Phase.WITHOUT_QUORUM} for phase in phases):
@@ -158,7 +162,7 @@ def should_restart(me: Member, others: Sequence[Member]) -> str:
 
 
 def member_from(name: str, state: Mapping[str, object]) -> Member:
-    """The member that the answer of its health endpoint describes. Pure."""
+    """The member that a health endpoint's response describes."""
     waiting, status = state.get("waiting"), state.get("status")
     if isinstance(status, Mapping) and status:
         if status.get("wsrep_cluster_status") == "Primary":
@@ -182,7 +186,7 @@ def position_in(grastate: str) -> Position:
     return Position(found.get("uuid", NOBODY), int(found.get("seqno", -1)), last)
 
 
-# ------------------------------------------------------------------------------------------------ the outside
+# I/O
 
 
 @dataclass(frozen=True)
@@ -205,7 +209,7 @@ class Settings:
 
 
 def ask(name: str, settings: Settings) -> Member:
-    """Ask the member's health endpoint; never through a proxy that the environment may name."""
+    """Query the member's health endpoint, ignoring any proxy in the environment."""
     direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     try:
         with direct.open(f"http://{settings.members[name]}:{settings.port}/state",
@@ -216,15 +220,17 @@ def ask(name: str, settings: Settings) -> Member:
 
 
 def ask_all(names: Sequence[str], settings: Settings) -> list[Member]:
-    """All of them at once, answers in the same order."""
+    """Query the members in parallel. The results are in the same order."""
     with ThreadPoolExecutor(max_workers=max(1, len(names))) as pool:
         return list(pool.map(lambda name: ask(name, settings), names))
 
 
 def recover(datadir: str) -> Position:
     """This member's position: from grastate.dat after a clean stop, else from InnoDB through the package's
-    own galera_recovery (``mariadbd --wsrep-recover``). Galera blanks that file for as long as a DDL or a copy
-    of all data lasts; only where the copy was cut off are the data void. Raises CalledProcessError."""
+    galera_recovery (``mariadbd --wsrep-recover``).
+
+    Galera blanks that file during DDL and state transfers. Only an interrupted state transfer leaves invalid
+    data. Raises CalledProcessError."""
     path = Path(datadir, "grastate.dat")
     recorded = position_in(path.read_text(encoding="utf-8", errors="replace") if path.exists() else "")
     if recorded.seqno >= 0 or (recorded.blank and Path(datadir, HALF_A_COPY).exists()):
@@ -264,7 +270,7 @@ def write(path: str, content: str) -> None:
 
 
 def publish(position: Position, why: str) -> None:
-    """Let the health endpoint show that this member waits, where it stands and what for."""
+    """Publish this member's position and what it waits for, through the health endpoint."""
     started = Path("/proc/self/stat").read_text(encoding="utf-8").rpartition(")")[2].split()[19]
     write(WAITING, json.dumps({"pid": os.getpid(), "pid_started": started, "uuid": position.uuid,
                                "seqno": position.seqno, "last": position.last, "recorded": position.recorded,
@@ -272,8 +278,8 @@ def publish(position: Position, why: str) -> None:
 
 
 def take_token() -> str:
-    """The token that asks for a bootstrap, removed because it counts once; empty when there is none. The
-    operator's own is left to galera_new_cluster, which removes it."""
+    """The path of a bootstrap token, or empty. Ours is removed, because it counts once. galera_new_cluster
+    removes its own."""
     for token in TOKENS:
         if Path(token).exists():
             if token.startswith("/run/fournines/"):
@@ -283,7 +289,7 @@ def take_token() -> str:
 
 
 def wait_for_decision(settings: Settings) -> Decision:
-    """Look at the peers until it is clear what to do, however long that takes: systemd sets no limit."""
+    """Poll the peers until there is a decision. systemd sets no time limit."""
     peers = [name for name in settings.members if name != settings.node]
     position: Position | None = None
     joinable_since: float | None = None
@@ -293,21 +299,22 @@ def wait_for_decision(settings: Settings) -> Decision:
         token, half = take_token(), Path(settings.datadir, HALF_A_COPY).exists()
         joinable = any(member.phase is Phase.PRIMARY for member in seen.values())
         if token and not joinable and not half:
-            # Who is absent may hold other writes under the numbers that come next: nobody joins by number.
-            return Decision(Act.BOOTSTRAP, f"asked for by {token}", anew=True)
+            # An absent member may hold other writes with the next seqnos, so start a new history.
+            return Decision(Act.BOOTSTRAP, f"requested by {token}", anew=True)
         joinable_since = (joinable_since or time.monotonic()) if joinable else None
         yields = joinable_since is None or time.monotonic() - joinable_since < YIELD_FOR_S
-        # Not to join: then InnoDB is recovered by mariadbd's own start, and only once.
+        # Skipped before a join, because mariadbd's own start recovers InnoDB anyway.
         position = position or (None if joinable else recover(settings.datadir))
         seen[settings.node] = Member(settings.node, Phase.WAITING, position)
         decision = decide(settings.node, [seen[name] for name in settings.members], yields=yields)
         cluster = next((member.cluster for member in seen.values() if member.cluster), "")
         if decision.act is Act.JOIN and (own := own_databases(settings.datadir, cluster)):
-            position = position or recover(settings.datadir)   # the server's own tables know of a cluster too
+            position = position or recover(settings.datadir)   # InnoDB may still have a cluster's position
             decision = refuse(own, settings) if position.blank or is_foreign(position, cluster) else decision
         if decision.act is Act.WAIT and token and half:
-            decision = Decision(Act.WAIT, "a copy of all data was cut off here, and the others would copy "
-                                          "what is left: end this, and run galera_new_cluster on another")
+            decision = Decision(Act.WAIT, "a state transfer was interrupted here, so the data are "
+                                          "incomplete: stop this start, and run galera_new_cluster on "
+                                          "another member")
         if decision.act is not Act.WAIT:
             return decision
         if decision.why != said:
@@ -318,15 +325,15 @@ def wait_for_decision(settings: Settings) -> Decision:
 
 
 def refuse(own: Sequence[str], settings: Settings) -> Decision:
-    """To join, with databases that would be gone."""
+    """The decision to wait, because joining would destroy these databases."""
     return Decision(Act.WAIT, f"{', '.join(own)} in {settings.datadir}: not of this cluster, and a state "
                               "transfer would replace them; dump and drop them, or move that directory "
                               "away and make an empty one (mariadb-install-db --user=mysql)")
 
 
 def start(settings: Settings) -> None:
-    """Decide, and leave the decision for mariadbd's command line. A variable that is set to nothing also
-    overrides one that was left behind in the manager's environment."""
+    """Decide, and write the decision for mariadbd's command line. An empty variable also overrides a stale
+    one in systemd's environment."""
     write(START_ENVIRONMENT, "_WSREP_NEW_CLUSTER=\n")
     done()
     try:
@@ -344,9 +351,9 @@ def start(settings: Settings) -> None:
 
 
 def allow_bootstrap(datadir: str, *, anew: bool) -> None:
-    """Galera refuses to bootstrap after a crash unless its own file says that this member was the last; a
-    member that was chosen among all is as good. The others' joining takes it back. With ``anew`` the file
-    names no history: Galera begins one, and who comes with another takes a full copy."""
+    """Set safe_to_bootstrap, without which Galera refuses to bootstrap after a crash. Galera clears it when
+    others join. With ``anew`` the UUID is cleared too, so Galera starts a new history and every other member
+    gets a full state transfer."""
     path = Path(datadir, "grastate.dat")
     if not path.exists():
         return
@@ -362,13 +369,13 @@ def allow_bootstrap(datadir: str, *, anew: bool) -> None:
 
 
 def done() -> None:
-    """This member joins no longer, nor does it wait."""
+    """Record that this member is neither joining nor waiting."""
     for path in (JOINING, WAITING):
         Path(path).unlink(missing_ok=True)
 
 
 def guard(settings: Settings) -> None:
-    """Restart mariadbd when ``should_restart`` has said so for ``guard_patience_s`` without a break."""
+    """Restart mariadbd once ``should_restart`` has held for ``guard_patience_s`` without a break."""
     since: float | None = None
     while True:
         time.sleep(settings.ask_every_s * 2)
@@ -386,8 +393,8 @@ def guard(settings: Settings) -> None:
 
 def main(arguments: Sequence[str]) -> None:
     """``start``, ``done`` or ``guard``."""
-    os.umask(0o022)  # the unit's own would hide from the health endpoint what is written for it
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # so that what was published is withdrawn
+    os.umask(0o022)  # the unit's umask would hide the files from the health endpoint
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # so that the published state is removed
     match arguments:
         case ["start"]:
             start(Settings.load())
@@ -396,7 +403,7 @@ def main(arguments: Sequence[str]) -> None:
         case ["guard"]:
             guard(Settings.load())
         case _:
-            raise SystemExit("say start, done or guard")
+            raise SystemExit("usage: start | done | guard")
 
 
 if __name__ == "__main__":

@@ -1,12 +1,12 @@
 #!/usr/bin/python3
-"""MariaDB's data directory: what is in it, and how it comes onto the volume that moves with it.
+"""Inspect MariaDB's data directory, and put one on the database's volume.
 
-    mysql_data.py own DIRECTORY   a JSON list: the databases that somebody made in a data directory
-    mysql_data.py facts     a JSON object: whether this node saw one there, and databases below the mount
-    mysql_data.py make      makes one, where the volume has none; before Pacemaker has the volume
-    mysql_data.py move      instead of that: moves the one of before there, which is below the mount
+    mysql_data.py own DIRECTORY  print a JSON list of the user databases in a data directory
+    mysql_data.py facts          print a JSON object, see ``facts``
+    mysql_data.py make           create a data directory on the empty volume, before Pacemaker has it
+    mysql_data.py move           instead, move the existing one from under the mount point
 
-Shipped as /usr/lib/fournines/mysql_data.py; standard library only.
+Installed as /usr/lib/fournines/mysql_data.py. Standard library only.
 """
 
 from __future__ import annotations
@@ -24,16 +24,16 @@ from contextlib import contextmanager
 from pathlib import Path
 
 SETTINGS = "/etc/fournines/mysql-data.json"
-SEEN = Path("/var/lib/fournines/mysql-data")   # says that this node saw a data directory on the volume
+SEEN = Path("/var/lib/fournines/mysql-data")   # this node has seen a data directory on the volume
 UNFINISHED = ".fournines-unfinished"
 OF_THE_SERVER = ("mysql", "performance_schema", "sys", "test", "lost+found")
-OF_BEFORE = ".before-fournines"                # ends the name of a data directory that was moved from
+OF_BEFORE = ".before-fournines"                # the suffix of the original after a move
 TOOL_TIMEOUT_S = 280.0
 COPY_TIMEOUT_S = 6 * 3600.0
 
 
 def run(*argv: str, timeout_s: float = TOOL_TIMEOUT_S) -> None:
-    """A command that has to succeed; its last words where it does not."""
+    """Run a command. If it fails, exit with the end of its output."""
     done = subprocess.run(argv, capture_output=True, text=True, stdin=subprocess.DEVNULL,
                           timeout=timeout_s, check=False)
     if done.returncode:
@@ -42,8 +42,8 @@ def run(*argv: str, timeout_s: float = TOOL_TIMEOUT_S) -> None:
 
 @contextmanager
 def primary(volume: str, *, promotes: bool) -> Iterator[None]:
-    """This node may mount the volume: DRBD allows for one. Of a disk that nodes share nobody has it, says the
-    step that starts this script."""
+    """Promote a DRBD volume for the duration. For a shared disk, the calling step has checked that no node
+    has it mounted."""
     if promotes:
         run("drbdadm", "primary", volume)
     try:
@@ -55,7 +55,7 @@ def primary(volume: str, *, promotes: bool) -> Iterator[None]:
 
 @contextmanager
 def mounted(device: str, kind: str) -> Iterator[Path]:
-    """A file system at a place of its own."""
+    """Mount a file system at a temporary directory."""
     with tempfile.TemporaryDirectory(dir="/run", prefix="fournines-volume-") as place:
         run("mount", "-t", kind, device, place)
         try:
@@ -73,24 +73,24 @@ def volume(settings: dict[str, str]) -> Iterator[Path]:
 
 
 def is_data(directory: Path) -> bool:
-    """Whether it is a data directory of a MariaDB that was set up to its end."""
+    """Whether it is a fully initialised data directory."""
     return (directory / "mysql").is_dir() and (directory / "ibdata1").is_file()
 
 
 def is_finished(directory: Path) -> bool:
-    """Whether a data directory was put there, and put there whole."""
+    """Whether it holds a data directory that was written completely."""
     return is_data(directory) and not (directory / UNFINISHED).exists()
 
 
 @contextmanager
 def filling(directory: Path) -> Iterator[None]:
-    """An empty directory becomes a data directory, or bears the mark that it did not. What an earlier attempt
-    left half-way is cleared away; anything else is refused."""
+    """Mark the directory as unfinished while it is filled. The remains of an earlier attempt are removed, and
+    any other content is refused."""
     mark = directory / UNFINISHED
     found = [each.name for each in directory.iterdir() if each.name != "lost+found"]
     if found and not mark.exists():
-        raise SystemExit(f"the volume holds {', '.join(sorted(found)[:5])}, which is no data directory of "
-                         "MariaDB: nothing was written")
+        raise SystemExit(f"the volume holds {', '.join(sorted(found)[:5])}, which is not a MariaDB data "
+                         "directory: nothing was written")
     for each in directory.iterdir():
         if each != mark and each.name != "lost+found":
             run("rm", "-rf", str(each))
@@ -103,7 +103,7 @@ def filling(directory: Path) -> Iterator[None]:
 
 
 def make(directory: Path) -> None:
-    """A new data directory in an empty one; root is known by the kernel's word."""
+    """Create a data directory in an empty one. root authenticates through the socket."""
     if is_finished(directory):
         print("the volume has a data directory already")
         return
@@ -116,13 +116,13 @@ def make(directory: Path) -> None:
 
 
 def move(source: Path, directory: Path) -> None:
-    """A copy of the data directory ``source`` in an empty one, compared file by file. ``source`` is read
-    only; raises SystemExit where it is in use, has links, or does not fit."""
+    """Copy the data directory ``source`` into an empty one, and compare every file. ``source`` is not
+    changed. Raises SystemExit if it is in use, has symlinks, or does not fit."""
     if source.is_mount():
-        raise SystemExit(f"{source} is a file system of its own, over which the volume cannot be mounted: "
-                         "unmount it, take it out of /etc/fstab, and copy its files into the directory below")
+        raise SystemExit(f"{source} is a mount point, so the volume cannot be mounted there: unmount it, "
+                         "remove it from /etc/fstab, and copy its files into the directory")
     if not is_data(source):
-        raise SystemExit(f"{source} is no data directory of MariaDB: nothing was written")
+        raise SystemExit(f"{source} is not a MariaDB data directory: nothing was written")
     if user := in_use(source):
         raise SystemExit(f"process {user} works in {source}: shut that server down first")
     before = tree(source)
@@ -139,13 +139,13 @@ def move(source: Path, directory: Path) -> None:
     differing = sorted(str(name) for name in before.keys() | after.keys()
                        if before.get(name) != after.get(name))
     if differing:
-        raise SystemExit(f"on the volume {len(differing)} files are not as in {source}, the first is "
-                         f"{differing[0]}: it has to be emptied, and {source} is as it was")
+        raise SystemExit(f"{len(differing)} files on the volume differ from {source}, the first is "
+                         f"{differing[0]}: empty the volume; {source} is unchanged")
     print(f"moved {len(before)} files, each of which was compared, from {source}")
 
 
 def in_use(directory: Path) -> int | None:
-    """A server that has it as its working directory, as MariaDB and MySQL have."""
+    """The PID of a process with this working directory, as MariaDB and MySQL have."""
     for entry in Path("/proc").iterdir():
         if entry.name.isdigit():
             try:
@@ -157,13 +157,13 @@ def in_use(directory: Path) -> int | None:
 
 
 def tree(top: Path) -> dict[Path, tuple[int, int, int, int, str]]:
-    """Everything below ``top``: mode, owner, group, size and digest. What a server leaves for as long as it
-    runs (sockets, pipes) is left out; raises SystemExit for a link, which leads out of the volume."""
+    """Mode, owner, group, size and digest of everything below ``top``, except sockets and pipes. Raises
+    SystemExit for a symlink, which could point outside the volume."""
     found: dict[Path, tuple[int, int, int, int, str]] = {}
     for path in sorted(top.rglob("*")):
         status = path.lstat()
         if stat.S_ISLNK(status.st_mode):
-            raise SystemExit(f"{path} is a link to {os.readlink(path)}: put what it leads to in its place")
+            raise SystemExit(f"{path} is a link to {os.readlink(path)}: replace it with its target")
         if stat.S_ISDIR(status.st_mode) or stat.S_ISREG(status.st_mode):
             is_file = stat.S_ISREG(status.st_mode)
             found[path.relative_to(top)] = (status.st_mode, status.st_uid, status.st_gid,
@@ -178,15 +178,15 @@ def digest(path: Path) -> str:
 
 
 def set_aside(datadir: Path) -> None:
-    """The directory that was moved from keeps its files under another name; an empty one takes its place."""
+    """Rename the original directory, and create an empty one in its place."""
     status, old = datadir.stat(), Path(f"{datadir}{OF_BEFORE}")
     if old.exists():
-        raise SystemExit(f"{old} is there already: look whether it is needed, and remove it")
+        raise SystemExit(f"{old} already exists: remove it if it is not needed")
     datadir.rename(old)
     datadir.mkdir(mode=0o700)
     os.chown(datadir, status.st_uid, status.st_gid)
     datadir.chmod(stat.S_IMODE(status.st_mode))
-    print(f"what was in {datadir} is in {old}; remove it once the database has been seen to have everything")
+    print(f"the original {datadir} is now {old}; remove it once you have checked the database")
 
 
 def facts(datadir: Path, device: Path) -> dict[str, object]:
@@ -198,14 +198,14 @@ def facts(datadir: Path, device: Path) -> dict[str, object]:
 
 
 def own_databases(datadir: Path) -> list[str]:
-    """Those that somebody made, and no server by itself."""
+    """The databases other than the server's own."""
     if not datadir.is_dir():
         return []
     return sorted(each.name for each in datadir.iterdir() if each.is_dir() and each.name not in OF_THE_SERVER)
 
 
 def is_on(device: Path, directory: Path) -> bool:
-    """Whether a directory is of the file system on a device."""
+    """Whether a directory is on the device's file system."""
     try:
         return directory.stat().st_dev == device.stat().st_rdev
     except OSError:
@@ -213,13 +213,13 @@ def is_on(device: Path, directory: Path) -> bool:
 
 
 def remember() -> None:
-    """This node saw a data directory on the volume."""
+    """Record that this node has seen a data directory on the volume."""
     SEEN.parent.mkdir(parents=True, exist_ok=True)
     SEEN.touch()
 
 
 def main(arguments: Sequence[str]) -> None:
-    """``own``, ``facts``, ``make`` or ``move``; all but the first are told of a volume."""
+    """Run one command. All but ``own`` read the volume's settings."""
     if arguments[:1] == ["own"]:
         print(json.dumps(own_databases(Path(arguments[1]))))
         return
@@ -235,10 +235,10 @@ def main(arguments: Sequence[str]) -> None:
         case ["move"]:
             with volume(settings) as directory:
                 move(datadir, directory)
-            remember()   # first: should the next not come to its end, all is on the volume nevertheless
+            remember()   # first: the data are on the volume even if the rename is interrupted
             set_aside(datadir)
         case _:
-            raise SystemExit("say own, facts, make or move")
+            raise SystemExit("usage: own DIRECTORY | facts | make | move")
 
 
 if __name__ == "__main__":

@@ -1,12 +1,11 @@
 #!/usr/bin/python3
-"""The accounts of the database: makes them and tells about them. Runs as root, over the UNIX socket.
+"""Create and report SQL accounts. Runs as root over the UNIX socket.
 
-    sql_accounts.py system   makes those that the cluster itself needs; after every start of mariadbd
-    sql_accounts.py apply    makes those listed as JSON on standard input, where passwords are not seen
-    sql_accounts.py facts    a JSON object: a digest of each as it is, and whether the SST account
-                             works, which only Galera has
+    sql_accounts.py system   create the cluster's own accounts; runs after every start of mariadbd
+    sql_accounts.py apply    create the accounts listed as JSON on standard input
+    sql_accounts.py facts    print a JSON object: each account's digest, and whether Galera's SST login works
 
-Shipped as /usr/lib/fournines/sql_accounts.py; the standard library and Debian's python3-pymysql.
+Installed as /usr/lib/fournines/sql_accounts.py. Needs Debian's python3-pymysql.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ from typing import NamedTuple, Protocol
 
 SETTINGS = "/etc/fournines/sql.json"
 READY_WITHIN_S = 60.0
-# What mariabackup asks for when it streams a state transfer (mariadb-backup 10.11, check_all_privileges).
+# What mariabackup needs to stream a state transfer (mariadb-backup 10.11, check_all_privileges).
 SST_PRIVILEGES = "RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR"
 WHOLE_DATABASE = ("Select", "Insert", "Update", "Delete", "Create", "Drop", "Alter", "Index", "References")
 
@@ -36,7 +35,7 @@ class Cursor(Protocol):
 
 
 class Account(NamedTuple):
-    """An account that owns a database; ``host`` is where it may come from, as MariaDB writes it."""
+    """An account that owns a database. ``host`` is its allowed source, in MariaDB's notation."""
 
     user: str
     host: str
@@ -45,7 +44,7 @@ class Account(NamedTuple):
 
     @property
     def digest(self) -> str:
-        """What ``facts`` says of the account when it is as it should be."""
+        """What ``facts`` reports for the account when it is correct."""
         return digest([(self.host, native_hash(self.password), self.database)])
 
 
@@ -55,7 +54,7 @@ def native_hash(password: str) -> str:
 
 
 def digest(rows: Iterable[tuple[str, str, str]]) -> str:
-    """Of (host, stored password, database) rows. It shows a difference and gives nothing away."""
+    """A digest of (host, stored password, database) rows, which reveals no password hash."""
     return hashlib.sha256(json.dumps(sorted(rows)).encode()).hexdigest()[:16]
 
 
@@ -65,8 +64,8 @@ def identifier(name: str) -> str:
 
 
 def statements(account: Account) -> list[tuple[str, tuple[str, ...]]]:
-    """SQL that makes the account and its database what they should be, whatever they were. In a GRANT an
-    underscore is a wildcard and has to be escaped."""
+    """Idempotent SQL for the account and its database. In a GRANT, an underscore is a wildcard and must be
+    escaped."""
     who = (account.user, account.host)
     granted = identifier(account.database.replace("_", "\\_"))
     stored = native_hash(account.password)
@@ -80,7 +79,7 @@ def statements(account: Account) -> list[tuple[str, tuple[str, ...]]]:
 
 
 def facts(cursor: Cursor) -> dict[str, str]:
-    """User -> digest of what is stored: passwords in their stored form and the databases owned whole."""
+    """By user, a digest of its password hashes and of the databases that it fully owns."""
     owns = " AND ".join(f"d.{privilege}_priv = 'Y'" for privilege in WHOLE_DATABASE)
     cursor.execute(
         "SELECT g.User, g.Host, JSON_VALUE(g.Priv, '$.authentication_string'), "  # noqa: S608 - all of it is ours
@@ -95,8 +94,8 @@ def facts(cursor: Cursor) -> dict[str, str]:
 
 def system_statements(stored: Mapping[str, str], health: str, sst: tuple[str, str]) -> list[
         tuple[str, tuple[str, ...]]]:
-    """What is missing of the system's accounts. The health account comes last: once the health endpoint
-    answers, others join, and for that the SST account has to be there."""
+    """SQL for the missing system accounts. The health account comes last, because other members join as soon
+    as the endpoint responds, and then need the SST account."""
     user, password = sst
     wanted = native_hash(password)
     needed: list[tuple[str, tuple[str, ...]]] = []
@@ -118,11 +117,11 @@ def sst_login(path: str) -> tuple[str, str]:
     return found[1], found[2]
 
 
-# ------------------------------------------------------------------------------------------------ the outside
+# I/O
 
 
 def connect(socket: str, user: str = "root", password: str = "") -> Cursor:
-    """A cursor of a new connection; it takes no statement before the member is ready."""
+    """A cursor on a new connection. It accepts no statement until the member is ready."""
     import pymysql
 
     return pymysql.connect(unix_socket=socket, user=user, password=password, autocommit=None,
@@ -141,7 +140,7 @@ def tried_sst_login(socket: str, path: str) -> str:
 
 
 def wait_until_ready(cursor: Cursor, within_s: float) -> None:
-    """A member that has just joined answers a little before it takes statements."""
+    """A member that has just joined accepts connections shortly before it accepts statements."""
     deadline = time.monotonic() + within_s
     cursor.execute("SET SESSION wsrep_sync_wait = 0, autocommit = ON")
     while True:
@@ -176,13 +175,13 @@ def main(arguments: Sequence[str]) -> None:
             print(json.dumps({"accounts": facts(cursor),
                               "sst": tried_sst_login(socket, sst_file) if sst_file else ""}))
         case _:
-            raise SystemExit("say system, apply or facts")
+            raise SystemExit("usage: system | apply | facts")
 
 
 if __name__ == "__main__":
-    # Without site (python3 -S) it starts in half the time, which every plan waits for; PyMySQL is Debian's.
+    # It runs with python3 -S, which halves its start-up time in every plan, so Debian's path is added.
     sys.path.append("/usr/lib/python3/dist-packages")
-    # PyMySQL would load it, for a login method that MariaDB does not have, at twice the time of every plan.
+    # PyMySQL would import it for a login method that MariaDB lacks, which doubles the start-up time.
     sys.modules["cryptography"] = None  # type: ignore[assignment]
     import pymysql
 
