@@ -1,4 +1,4 @@
-"""The secrets that layers ask for, as values: ``secrets.py`` makes them, layers only name them."""
+"""The secrets that layers request. Layers only name them, and ``secrets.py`` creates them."""
 
 from __future__ import annotations
 
@@ -15,16 +15,17 @@ class SecretKind(StrEnum):
     COROSYNC_KEY = "corosync-key"      # random bytes, as base64
     QUORUM_CERTIFICATES = "quorum-certificates"   # of an arbitrator and of the members that it serves
     CEPH_KEY = "ceph-key"              # a cephx key, as ceph-authtool prints it
-    GIVEN = "given"                    # another system's: the operator gives it once, by the environment
+    GIVEN = "given"                    # external: the operator provides it, by environment or file
 
 
 @dataclass(frozen=True, slots=True)
 class SecretNeed:
-    """A secret that has to exist before the cluster can be built. ``subject`` is whom certificates name."""
+    """A secret that must exist before the cluster can be built."""
 
     name: str
     kind: SecretKind
     subject: str = ""
+    """The subject name, for certificates."""
     file: str = ""
     """For a given secret: the file that holds it, relative to the cluster file."""
     must_contain: str = ""
@@ -32,4 +33,4 @@ class SecretNeed:
 
 
 LAB_SWITCHES = SecretNeed("lab.switches", SecretKind.GIVEN)
-"""The password of the power switches of a lab's machines, which the lab knows."""
+"""The password of the lab's BMC, which the lab provides."""

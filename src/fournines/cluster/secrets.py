@@ -1,7 +1,7 @@
-"""The secret store: what a cluster needs to keep to itself, made once and kept encrypted with age.
+"""The secret store: a cluster's secrets, created once and encrypted with age.
 
-One file beside the cluster file, opened by the operator's identity. It is replaced only after it has been
-read: a store that cannot be opened is never overwritten.
+It is one file beside the cluster file, which the operator's identity decrypts. A store that cannot be read is
+never overwritten.
 """
 
 from __future__ import annotations
@@ -83,7 +83,7 @@ def _made(need: SecretNeed) -> str:
 
 
 class SecretStore:
-    """The secrets of one cluster by name. ``notes`` are for the operator: what was made in opening it."""
+    """The secrets of one cluster by name. ``notes`` tell the operator what was created when it was opened."""
 
     def __init__(self, path: Path, identity: Identity, held: Held, notes: tuple[str, ...] = ()) -> None:
         self._path = path
@@ -97,19 +97,18 @@ class SecretStore:
 
     def ensure(self, needs: Iterable[SecretNeed], given: Mapping[str, str] | None = None,
                ) -> Mapping[str, str]:
-        """The values of ``needs`` by name; those that are not there yet are made and stored first. ``given``
-        are values of other systems' secrets by name: they replace what is stored.
+        """The values of ``needs`` by name. Missing ones are created and stored first. ``given`` has external
+        secrets by name, which replace the stored ones.
 
-        Raises ``SecretsError`` where one is stored as another kind, was never given, or the store cannot be
-        read or written.
-        """
+        Raises ``SecretsError`` if a secret is stored as another kind or was never given, or if the store
+        cannot be read or written."""
         asked = {need.name: need for need in needs}
         wanted = {name: need.kind for name, need in asked.items()}
         told = {name: (kind, (given or {})[name]) for name, kind in wanted.items()
                 if kind is SecretKind.GIVEN and name in (given or {})}
         news = {name: value for name, value in told.items() if self._held.get(name) != value}
         if news or wanted.keys() - self._held.keys():
-            with _alone(self._path):
+            with _locked(self._path):
                 held = {**self._stored(), **told}
                 missing = {name: kind for name, kind in wanted.items() if name not in held}
                 _refuse_ungiven([name for name, kind in missing.items() if kind is SecretKind.GIVEN])
@@ -118,7 +117,7 @@ class SecretStore:
             if self._held[name][0] is not kind:
                 raise SecretsError(f"the secret {name} is stored as {self._held[name][0].value}, "
                                    f"but {kind.value} is needed",
-                                   hint="the store is of another version of Fournines: use that one")
+                                   hint="another version of Fournines wrote the store: use that one")
         return {name: self._held[name][1] for name in wanted}
 
     def get(self, name: str) -> str | None:
@@ -127,12 +126,12 @@ class SecretStore:
 
     def rotate_fernet_keys(self, name: str, max_active_keys: int = LEAST_ACTIVE_KEYS) -> None:
         """Make the staged key of ``name`` primary and stage a new one. Raises ``SecretsError``."""
-        with _alone(self._path):
+        with _locked(self._path):
             held = self._stored()
             kind, value = held.get(name, (None, ""))
             if kind is not SecretKind.FERNET_KEYS:
                 raise SecretsError(f"there are no Fernet keys called {name} in {self._path}",
-                                   hint="apply the cluster first: that makes them")
+                                   hint="apply the cluster first, which creates them")
             rotated = FernetKeys.from_json(value).rotated(_fernet_key(), max_active_keys)
             self._store({**held, name: (kind, rotated.as_json())})
 
@@ -141,7 +140,7 @@ class SecretStore:
         return self._mask(text)
 
     def _stored(self) -> Held:
-        """What is in the file now: another run may have added to it. What cannot be read is not replaced."""
+        """The file's current content, because another run may have added to it."""
         return _read(self._path, self._identity) if self._path.exists() else self._held
 
     def _store(self, held: Held) -> None:
@@ -151,19 +150,18 @@ class SecretStore:
             write_durably(self._path, self._identity.encrypt(plain.encode()))
         except OSError as error:
             raise SecretsError(f"the secrets {self._path} cannot be written: {error.strerror}",
-                               hint="make room or make it writable; what was there is unchanged") from error
+                               hint="free disk space or make it writable; the file is unchanged") from error
         self._held = held
         self._mask = _mask_of(held)
 
 
 def variable_of(name: str) -> str:
-    """The environment variable that gives a secret of another system: ``fencing.bmc`` is
-    FOURNINES_SECRET_FENCING_BMC."""
+    """The environment variable for an external secret: ``fencing.bmc`` is FOURNINES_SECRET_FENCING_BMC."""
     return "FOURNINES_SECRET_" + re.sub(r"[^A-Z0-9]", "_", name.upper())
 
 
 def given_by(environment: Mapping[str, str], needs: Iterable[SecretNeed]) -> dict[str, str]:
-    """Of other systems' secrets those that the environment holds, by name."""
+    """The external secrets that are set in the environment, by name."""
     return {need.name: environment[variable_of(need.name)] for need in needs
             if need.kind is SecretKind.GIVEN and environment.get(variable_of(need.name))}
 
@@ -189,21 +187,19 @@ def _refuse_ungiven(names: list[str]) -> None:
     if names:
         raise SecretsError(f"the secret store does not hold {', '.join(names)}",
                            hint=f"set {' and '.join(map(variable_of, names))} in the environment for one "
-                                "run: what is given so is kept encrypted from then on")
+                                "run; the value is then stored encrypted")
 
 
 def open_store(path: Path, identity: IdentityFile) -> SecretStore:
-    """The store in ``path``; empty where there is none yet (the first ``ensure`` makes it).
+    """Open the store at ``path``. If there is none it is empty, and the first ``ensure`` creates it.
 
-    An identity that does not exist is made, but not where a store is waiting for another one.
-    Raises ``SecretsError``.
-    """
+    A missing identity is created, unless the store exists. Raises ``SecretsError``."""
     notes: tuple[str, ...] = ()
     if identity.may_create and not identity.path.exists():
         if _is_there(path):
             raise SecretsError(f"{path} is there, but the identity {identity.path} that opens it is not",
                                hint="restore the identity from your backup")
-        with _alone(identity.path):
+        with _locked(identity.path):
             if not identity.path.exists():
                 create_identity(identity.path)
                 notes = (f"made a new identity: {identity.path}. Back it up: without it the secrets of your "
@@ -217,7 +213,7 @@ def _is_there(path: Path) -> bool:
         return path.exists()
     except PermissionError:
         raise SecretsError(f"{path.parent} is another user's",
-                           hint="run this as the user who made the cluster") from None
+                           hint="run this as the user that created the cluster") from None
 
 
 def _read(path: Path, identity: Identity) -> Held:
@@ -250,8 +246,8 @@ def _mask_of(held: Held) -> Mask:
 
 
 @contextmanager
-def _alone(path: Path) -> Iterator[None]:
-    """One run at a time may replace ``path``; its directory is made. The lock ends with the process."""
+def _locked(path: Path) -> Iterator[None]:
+    """Lock ``path`` against other runs, and create its directory. The lock ends with the process."""
     try:
         make_private_directory(path.parent)
         descriptor = os.open(path.parent, os.O_RDONLY | os.O_DIRECTORY)

@@ -174,12 +174,12 @@ def probes(cluster: Cluster) -> tuple[Probe, ...]:
 def invariants(members: tuple[str, ...]) -> tuple[Invariant, ...]:
     """What ``verify`` checks."""
     count = len(members)
-    look = "see `fournines status`, and `journalctl -u mariadb -u fournines-galera-health` on the node"
+    remedy = "see `fournines status`, and `journalctl -u mariadb -u fournines-galera-health` on the node"
     return (
         Invariant(f"the database is one primary component of {count}",
-                  OnEvery(members, Fact(STATE, "size", Test.EQ, count)), f"start what is down; {look}"),
+                  OnEvery(members, Fact(STATE, "size", Test.EQ, count)), f"start what is down; {remedy}"),
         Invariant("every database member is in a primary component",
-                  OnEvery(members, Fact(STATE, "primary")), look),
+                  OnEvery(members, Fact(STATE, "primary")), remedy),
         Invariant("all database members are in the same component", Agree(members, STATE, "view"),
                   "if this persists it is a split-brain: decide which component's writes to keep. On each "
                   "member of the other: save what you need (mariadb-dump), systemctl stop mariadb, rm "
@@ -187,10 +187,10 @@ def invariants(members: tuple[str, ...]) -> tuple[Invariant, ...]:
         Invariant("every database member holds data of the same cluster", Agree(members, STATE, "uuid"),
                   "decide which cluster's data to keep, and empty the data directory of the other members"),
         Invariant("every database member is synced",
-                  OnEvery(members, Fact(STATE, "state", Test.IN, IN_STEP)), look),
+                  OnEvery(members, Fact(STATE, "state", Test.IN, IN_STEP)), remedy),
         Invariant("every database member accepts writes", OnEvery(members, Fact(STATE, "writable")),
                   "find out why read_only was set, then: SET GLOBAL read_only = OFF"),
-        Invariant("every database member serves clients", OnEvery(members, SERVING), look),
+        Invariant("every database member serves clients", OnEvery(members, SERVING), remedy),
         Invariant("the recovery daemon runs beside every database member", OnEvery(members, Fact(GUARD)),
                   "see journalctl -u fournines-galera-guard on that node; then: fournines apply"),
         Invariant("the account for state transfers works on every database member",

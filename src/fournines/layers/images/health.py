@@ -92,12 +92,12 @@ def probes(nodes: tuple[str, ...], keepers: tuple[str, ...]) -> tuple[Probe, ...
 def invariants(nodes: tuple[str, ...], keepers: tuple[str, ...]) -> tuple[Invariant, ...]:
     """What ``verify`` checks."""
     copies = len(keepers)
-    look = "see `gluster volume status images` and `journalctl -u glusterd -u fournines-images` there"
+    remedy = "see `gluster volume status images` and `journalctl -u glusterd -u fournines-images` there"
     return (
         Invariant(f"every node has the images mounted at {MOUNT}",
-                  OnEvery(nodes, Fact(VOLUME, "mounted")), look),
+                  OnEvery(nodes, Fact(VOLUME, "mounted")), remedy),
         Invariant(f"every node is connected to all {copies} bricks of the images",
-                  OnEvery(nodes, Fact(VOLUME, "copies", Test.EQ, copies)), look),
+                  OnEvery(nodes, Fact(VOLUME, "copies", Test.EQ, copies)), remedy),
         Invariant("no image needs healing", OnEvery(nodes, Fact(VOLUME, "pending", Test.EQ, 0)),
                   "self-heal runs by itself; see `gluster volume heal images info`"),
         Invariant("the brick watchdog runs beside every brick", OnEvery(keepers, Fact(GUARD)),
