@@ -58,7 +58,7 @@ def _unit(site: Site) -> systemd.Document:
     """A user that exists while it runs, and to whom systemd hands the only file that it may read."""
     keepers = [service.user for service in chosen(site.cluster) if service.store(site)]
     return systemd.document({
-        "Unit": {"Description": "Whether the APIs of this node serve, for the load balancers",
+        "Unit": {"Description": "Synthetic API checks for HAProxy's agent-check",
                  "After": "network-online.target", "Wants": "network-online.target",
                  "StartLimitIntervalSec": 0},
         "Service": {

@@ -1,18 +1,19 @@
 #!/usr/bin/python3
-"""Whether the APIs of this node serve: a client's errand at each of them, again and again.
+"""Synthetic checks of this node's APIs, served to HAProxy as an agent-check.
 
-A health page says that a process answers, and needs nothing for it. Requests need the database, Keystone and
-the service's own keys. So a user that can do little else asks each service for something real, with a token;
-whoever connects to ``port`` and writes the name of a service is told the weight that it deserves, which is
-how HAProxy asks (agent-check, section 5.2 of its configuration manual): ``100%``, or ``0%`` after failures.
+A health page only shows that a process responds. Real requests also need the database, Keystone and the
+service's keys. So this daemon regularly sends an authenticated request to each API, as an unprivileged user.
+HAProxy connects to ``port`` and sends a service's name, and gets a weight back: ``100%``, or ``0%`` after
+failures (agent-check, section 5.2 of HAProxy's configuration manual).
 
-Every answer below 500 is service: who may not have something is refused by an API that works. None in time is
-no failure: where all are busy, the one that still answers would get what is too much for three. Without a
-token nothing is known. A service that keeps files in a store that all members share has to reach that, too,
-and in time: its health page does not wait for it.
-One that is about to be stopped gets nothing new either (``leave.py``), nor once it is started again before it
-has answered: it accepts requests while it still loads.
-Shipped as /usr/lib/fournines/errands.py.
+* Any status below 500 is a success: a refusal comes from a working API.
+* A timeout is not a failure. If all servers are busy, the last one would otherwise get the load of all.
+* Without a token, nothing is checked.
+* A service with a shared store must also reach the store in time. Its health page does not test that.
+* A draining service (``leave.py``) gets weight 0 until it has restarted and responded, because it accepts
+  connections while it is still loading.
+
+Installed as /usr/lib/fournines/errands.py.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ from pathlib import Path
 from socketserver import StreamRequestHandler, ThreadingTCPServer
 from urllib.parse import urlsplit
 
-TOKEN_LIVES_S = 1500.0     # Keystone's live for an hour
+TOKEN_LIVES_S = 1500.0     # Keystone's tokens last an hour
 LOGIN_PAUSE_S = 10.0       # each login costs Keystone a password hash
 ANSWER_S = 10.0
 UNAUTHORIZED, FAILED = 401, 500
@@ -40,37 +41,42 @@ UNAUTHORIZED, FAILED = 401, 500
 
 @dataclass(frozen=True)
 class Settings:
-    """What the program is told. ``fastinterval_s`` is for who failed the last errand. ``errands`` maps a
-    service to what it is asked for, where ``{user}`` and ``{project}`` stand for the ids of the one who asks.
-    ``identity`` is Keystone's address for everybody. ``stores``: service to the directory of its files and
-    the unit that writes there; it has ``store_answer_s`` to answer. ``marks``: service to the file that is
-    there while it leaves."""
+    """The content of errands.json."""
 
     address: str
     port: int
     interval_s: float
+    """The pause between checks."""
     fastinterval_s: float
+    """The pause after a failed check, and while the service drains."""
     fall: int
+    """The number of consecutive failures that takes a service out."""
     store_answer_s: float
+    """The timeout for checking a store."""
     identity: str
+    """Keystone's URL at the VIP."""
     user: str
     password: str = field(repr=False)
     project: str
     errands: Mapping[str, str]
+    """Each service's URL to GET. ``{user}`` and ``{project}`` stand for the caller's IDs."""
     stores: Mapping[str, tuple[str, str]] = field(default_factory=dict)
+    """A service's store directory, and the unit that writes there."""
     marks: Mapping[str, str] = field(default_factory=dict)
+    """Each service's file that exists while it drains."""
     headers: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    """A service's extra HTTP headers."""
 
     @classmethod
     def load(cls) -> Settings:
-        """From what systemd hands over (LoadCredential)."""
+        """Read the settings from systemd's LoadCredential."""
         handed = Path(os.environ["CREDENTIALS_DIRECTORY"], "settings")
         return cls(**json.loads(handed.read_text(encoding="utf-8")))
 
 
 @dataclass(frozen=True)
 class Token:
-    """``text`` goes into the header; ``user`` and ``project`` are ids."""
+    """``text`` goes into the header. ``user`` and ``project`` are IDs."""
 
     text: str = field(repr=False)
     user: str
@@ -79,7 +85,7 @@ class Token:
 
 def request(method: str, url: str, headers: Mapping[str, str], body: str | None,
             timeout_s: float) -> tuple[int, Message, bytes]:
-    """Status, headers and body of the answer. OSError or HTTPException where there is none."""
+    """The response's status, headers and body. Raises OSError or HTTPException if there is none."""
     parts = urlsplit(url)
     connection = http.client.HTTPConnection(parts.hostname or "", parts.port, timeout=timeout_s)
     try:
@@ -91,9 +97,11 @@ def request(method: str, url: str, headers: Mapping[str, str], body: str | None,
 
 
 def trouble(store: str, unit: str) -> str:
-    """Why ``unit`` can keep no file there; empty where it can. A volume that has lost most of its copies
-    still tells its size, and nothing else. Where none is mounted, the directory below is closed to writers
-    (``images_volume.py``)."""
+    """Why ``unit`` cannot write to ``store``, or an empty string.
+
+    A volume without quorum still reports its size, but fails other calls. The mount point of an unmounted
+    volume is not writable (see ``images_volume.py``).
+    """
     try:
         if not os.stat(store).st_mode & stat.S_IWUSR:
             return f"{store} is closed to writers, as it is while its volume is not mounted"
@@ -105,18 +113,17 @@ def trouble(store: str, unit: str) -> str:
 
 
 def mounts_of(unit: str) -> str:
-    """The mounts as the processes of ``unit`` have them: what one may write to, another may not. Empty while
-    there are none."""
+    """The mountinfo of a process of ``unit``, which may have its own mount namespace. Empty if none runs."""
     for cgroup in Path("/proc").glob("[0-9]*/cgroup"):
-        with suppress(OSError):   # a process that has ended meanwhile
+        with suppress(OSError):   # the process has exited
             if f"/{unit}\n" in cgroup.read_text():
                 return cgroup.with_name("mountinfo").read_text()
     return ""
 
 
 def is_read_only(path: str, mounts: str) -> bool:
-    """By the lines of /proc/PID/mountinfo: the mount itself, or its file system, which the kernel makes so on
-    an error. Of two on one directory, the later hides the other."""
+    """Whether the mount of ``path`` is read-only, or its file system is, as after an I/O error. ``mounts`` is
+    /proc/PID/mountinfo. Of two mounts on one directory, the later one counts."""
     later_first = [line.split() for line in reversed(mounts.splitlines())]
     above = [mount for mount in later_first if os.path.commonpath((mount[4], path)) == mount[4]]
     nearest = max(above, key=lambda mount: len(mount[4]), default=None)
@@ -124,7 +131,7 @@ def is_read_only(path: str, mounts: str) -> bool:
 
 
 class Store:
-    """A directory that may never answer. Nothing ends a look at it, so there is one at a time."""
+    """A directory that may hang. A hung check cannot be cancelled, so only one runs at a time."""
 
     def __init__(self, path: str, unit: str, answer_s: float) -> None:
         self._path, self._unit, self._answer_s = path, unit, answer_s
@@ -132,7 +139,7 @@ class Store:
         self._look: Future[str] | None = None
 
     def trouble(self) -> str:
-        """As the function, or that it does not answer in time."""
+        """The result of ``trouble``, or a message if it times out."""
         if self._look is None or self._look.done():
             self._look = self._thread.submit(trouble, self._path, self._unit)
         answered = wait([self._look], self._answer_s).done
@@ -140,7 +147,7 @@ class Store:
 
 
 class Account:
-    """Whose errands they are. ``token`` is None while there is none; it is replaced as a whole."""
+    """The user that runs the checks. ``token`` is None before the first login, and is replaced atomically."""
 
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
@@ -148,12 +155,12 @@ class Account:
         self.token: Token | None = None
 
     def refused(self, token: Token) -> None:
-        """A service did not take it: the user's password was changed, or Keystone's keys."""
+        """Renew a token that a service rejected, as after a change of the password or of Keystone's keys."""
         if token is self.token:
             self._renew.set()
 
     def log_in(self) -> bool:
-        """Whether there is a new token; the one of before stays where Keystone gives none."""
+        """Get a new token and return whether that worked. The old token is kept on failure."""
         asked, domain = self._settings, {"id": "default"}
         body = {"auth": {
             "identity": {"methods": ["password"], "password": {
@@ -172,7 +179,7 @@ class Account:
         return True
 
     def run(self) -> None:
-        """For ever."""
+        """Renew the token until the process ends."""
         while True:
             self._renew.clear()
             renewed = self.log_in()
@@ -182,7 +189,7 @@ class Account:
 
 
 class Errand:
-    """One service, which serves until it has failed ``fall`` times in a row."""
+    """The check of one service, which is up until it has failed ``fall`` times in a row."""
 
     def __init__(self, name: str, url: str, settings: Settings, account: Account) -> None:
         self._name = name
@@ -198,21 +205,21 @@ class Errand:
 
     @property
     def served(self) -> bool:
-        """Whether requests are worth sending here."""
+        """Whether the service should get requests."""
         return self._failures < self._settings.fall
 
     def weight(self) -> str:
-        """What load balancers are told."""
+        """The agent-check response."""
         self._left = self._left or os.path.exists(self._mark)
         return "100%" if self.served and not self._left else "0%"
 
     @property
     def pause_s(self) -> float:
-        """Until the next errand."""
+        """The time until the next check."""
         return self._settings.fastinterval_s if self._failures or self._left else self._settings.interval_s
 
     def run_once(self) -> None:
-        """Ask once, and tell the journal where that changes what the load balancers are told, or why."""
+        """Check once, and log a change of the state or of the reason for a failure."""
         token = self._account.token
         if token is None:
             return
@@ -242,14 +249,14 @@ class Errand:
                   flush=True)
 
     def run(self) -> None:
-        """For ever."""
+        """Check until the process ends."""
         while True:
             self.run_once()
             time.sleep(self.pause_s)
 
 
 class Server(ThreadingTCPServer):
-    """A thread for each that asks."""
+    """One thread per connection."""
 
     daemon_threads = True
     allow_reuse_address = True
@@ -257,13 +264,13 @@ class Server(ThreadingTCPServer):
 
 
 def handler(errands: Mapping[str, Errand]) -> type[StreamRequestHandler]:
-    """Answers with the weight of the service that is named; a stranger's name gets no answer."""
+    """A handler that responds with the named service's weight. An unknown name gets no response."""
 
     class Handler(StreamRequestHandler):
-        timeout = 5   # one that writes nothing does not keep its thread
+        timeout = 5   # a silent client must not hold its thread
 
         def handle(self) -> None:
-            with suppress(ConnectionError, TimeoutError):   # a load balancer may be reloaded while it asks
+            with suppress(ConnectionError, TimeoutError):   # HAProxy may be reloaded during a check
                 errand = errands.get(self.rfile.readline(100).decode("ascii", "replace").strip())
                 if errand is not None:
                     self.wfile.write(f"{errand.weight()}\n".encode())
@@ -272,7 +279,7 @@ def handler(errands: Mapping[str, Errand]) -> type[StreamRequestHandler]:
 
 
 def main() -> None:
-    """Ask and answer until stopped."""
+    """Run the checks and the server until stopped."""
     settings = Settings.load()
     account = Account(settings)
     errands = {name: Errand(name, url, settings, account) for name, url in settings.errands.items()}

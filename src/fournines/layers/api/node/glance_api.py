@@ -1,12 +1,14 @@
 #!/usr/bin/python3 -P
-"""Glance's API as its package starts it, but for how its workers keep files and look for garbage.
+"""Start glance-api with durable image writes, optional threaded file I/O, and less garbage collection.
 
     glance_api.py [--files-in-threads] OPTIONS OF glance-api
 
-An image is on the disks before it is acknowledged: the file store only closes it. A worker has one thread for
-all its requests and the health page; with ``--files-in-threads`` it goes on with those while a file takes its
-time (decision 87; Glance 25 and glance_store 4.1).
-Shipped as /usr/lib/fournines/glance_api.py; needs Glance, and nothing of ours.
+The file store only closes an image file. This wrapper syncs it before the upload is acknowledged.
+
+A worker serves all its requests and its health page from one thread, so a slow file would block the health
+check. ``--files-in-threads`` moves file I/O to a thread pool.
+
+Written for Glance 25 and glance_store 4.1. Installed as /usr/lib/fournines/glance_api.py; needs only Glance.
 """
 
 from __future__ import annotations
@@ -23,12 +25,12 @@ if TYPE_CHECKING:
     from typing import Any
 
 PACKAGED, IN_THREADS = "/usr/bin/glance-api", "--files-in-threads"
-# What is left to write at the end has to take less than a load balancer waits for the answer, on any disk.
+# Even on a slow disk, the final sync must finish within the load balancer's server timeout.
 SYNC_EVERY_BYTES = 128 * 1024 * 1024
 
 
 class Durable(io.BufferedWriter):
-    """A file that is on its disk once it is closed. OSError where it is not, as from ``write``."""
+    """A file that is synced when it is closed. A failed sync raises OSError, as ``write`` does."""
 
     _unsynced_bytes = 0
 
@@ -55,27 +57,29 @@ class Durable(io.BufferedWriter):
 
 
 def open_image(path: str, mode: str) -> io.BufferedIOBase:
-    """``open`` for the file store, which asks for ``rb`` or ``wb``."""
+    """``open`` for the file store, which uses ``rb`` or ``wb``."""
     raw = io.FileIO(path, mode)
     return Durable(raw) if raw.writable() else io.BufferedReader(raw)
 
 
 def use_threads(store: Any) -> None:
-    """All that the module ``store`` does to files. Only for a worker: threads do not outlive a fork."""
+    """Run the file operations of the module ``store`` in threads. Call it in a worker: threads do not survive
+    a fork."""
     proxy = import_module("eventlet.tpool").Proxy
     store.open = proxy(open_image, autowrap=(io.BufferedIOBase,))
     store.os = proxy(os, autowrap_names=("path",))
 
 
 def main(options: list[str]) -> None:
-    """Returns when Glance ends."""
-    sys.argv = [PACKAGED, *(each for each in options if each != IN_THREADS)]   # it finds files by its name
-    api = import_module("glance.cmd.api")   # first, for it has eventlet patch what the others import
+    """Run Glance until it exits."""
+    sys.argv = [PACKAGED, *(each for each in options if each != IN_THREADS)]   # it finds its files by argv[0]
+    api = import_module("glance.cmd.api")   # first, because it applies eventlet's monkey patches
     store: Any = import_module("glance_store._drivers.filesystem")
     store.open = open_image
     if IN_THREADS in options:
         os.register_at_fork(after_in_child=partial(use_threads, store))
-    # What is there when the workers are forked stays; each would stand still to look through it for garbage.
+    # Objects that exist at the fork are permanent. Otherwise each worker would pause to scan them for
+    # garbage.
     os.register_at_fork(before=gc.freeze)
     api.main()
 

@@ -1,13 +1,14 @@
 #!/usr/bin/python3
-"""Keystone's records and the services' schemas: tells what is there, makes what should be.
+"""Read and create Keystone's records, and read the services' schema revisions.
 
-    identity_records.py facts PACKAGE:MIGRATIONS:CONFIG...   a JSON object; asks the databases, as root
-    identity_records.py apply                                what to make, as JSON on standard input
-    identity_records.py serve                                asks each service as a client, tells the seconds
+    identity_records.py facts PACKAGE:MIGRATIONS:CONFIG...   query the databases as root; print JSON
+    identity_records.py apply                                create the records given as JSON on stdin
+    identity_records.py serve                                call each API as a client; print the seconds
 
-Runs on a controller, as /usr/lib/fournines/identity_records.py, with the standard library and, for facts,
-Debian's python3-pymysql. ``apply`` may be repeated: what is right is left alone, and so are the tokens of
-users whose password is right.
+``apply`` is idempotent. It does not change correct records, and does not reset a working password, which
+would revoke the user's tokens.
+
+Installed on controllers as /usr/lib/fournines/identity_records.py. ``facts`` needs Debian's python3-pymysql.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
 from fournines.layers.node.openstack_rest import Json, Refusal, ask, cached_login, token
 
 SQL_TIMEOUT_S = 3
-PAUSES_S = (1.0, 2.0, 4.0)     # together longer than a failover takes
+PAUSES_S = (1.0, 2.0, 4.0)     # in total longer than a failover
 NO_SUCH_TABLE = 1146
 KEPT_TOKEN = Path("/run/fournines/client.token")
 
@@ -36,8 +37,8 @@ KEPT_TOKEN = Path("/run/fournines/client.token")
 
 
 def facts(services: Iterable[str]) -> Json:
-    """The schema of each service, and the records once Keystone has tables for them. Ends the script where a
-    database does not answer."""
+    """Each service's schema revisions, and Keystone's records once its tables exist. Exits if a database does
+    not respond."""
     import pymysql
 
     try:
@@ -47,7 +48,7 @@ def facts(services: Iterable[str]) -> Json:
 
 
 def known(services: Iterable[str]) -> Json:
-    """As ``facts``; lets MySQLError through."""
+    """Like ``facts``, but raises MySQLError."""
     schemas: Json = {}
     records: Json = {"mark": "", "endpoints": [], "users": []}
     for service in services:
@@ -80,7 +81,7 @@ def connect(config: str, section: str = "database", name: str = "") -> Any:
 
 
 def rows(connection: Any, query: str) -> list[list[str]]:
-    """All rows as text; none where the table does not exist yet."""
+    """All rows as text, or none if the table does not exist yet."""
     import pymysql
 
     with connection.cursor() as cursor:
@@ -99,7 +100,7 @@ def column(connection: Any, query: str) -> list[str]:
 
 
 def identity_records(connection: Any) -> Json:
-    """The records that this script makes, as far as they can be seen without a password."""
+    """The records that this script creates, except for passwords."""
     marks = column(connection,
                    "SELECT description FROM project WHERE name = 'service' AND domain_id = 'default'")
     return {
@@ -115,7 +116,7 @@ def identity_records(connection: Any) -> Json:
 
 
 def package_folder(package: str) -> Path:
-    """Where a Python package lies, without importing it."""
+    """The directory of a Python package, found without importing it."""
     spec = importlib.util.find_spec(package)
     if spec is None or not spec.submodule_search_locations:
         sys.exit(f"the Python package {package} is not installed")
@@ -123,7 +124,7 @@ def package_folder(package: str) -> Path:
 
 
 def heads(folder: Path) -> list[str]:
-    """The newest revision of each of Alembic's branches: those that no other one builds on."""
+    """The newest revision of each Alembic branch."""
     texts = [path.read_text(encoding="utf-8") for path in folder.rglob("*.py")]
     revisions = {name for text in texts for name in assigned(text, "revision")}
     older = {name for text in texts
@@ -132,7 +133,7 @@ def heads(folder: Path) -> list[str]:
 
 
 def assigned(text: str, name: str) -> list[str]:
-    """The text, or the texts of a tuple, assigned to ``name`` at the top of a revision file."""
+    """The string, or the strings of a tuple, assigned to ``name`` at the top level of a revision file."""
     found = re.search(rf"^{name} = (.*)$", text, re.MULTILINE)
     return re.findall(r"['\"]([^'\"]+)['\"]", found[1]) if found else []
 
@@ -141,7 +142,7 @@ def assigned(text: str, name: str) -> list[str]:
 
 
 class Identity:
-    """Keystone's API at one URL, as the user it was opened for."""
+    """Keystone's API at one URL, logged in as one user."""
 
     def __init__(self, url: str, user: str, password: str, project: str) -> None:
         self.url = url
@@ -152,7 +153,8 @@ class Identity:
         return ask(method, self.url + path, body, {"X-Auth-Token": self.token})[0]
 
     def ensure(self, kind: str, look: Mapping[str, str], wanted: Json) -> Json:
-        """The one of ``kind`` (plural) that ``look`` finds, made or corrected to have ``wanted``."""
+        """Find the record of ``kind`` (plural) that matches ``look``. Create or update it to have ``wanted``.
+        """
         one = "policy" if kind == "policies" else kind.removesuffix("s")
         listed = self.ask("GET", f"/{kind}?{urllib.parse.urlencode(look)}")[kind]
         if not listed:
@@ -164,7 +166,7 @@ class Identity:
 
 
 def apply(wanted: Json) -> None:
-    """Everything in ``wanted``, the mark last: it says that all of it is there."""
+    """Create everything in ``wanted``. The mark comes last, because it means that all records exist."""
     admin = wanted["admin"]
     identity = Identity(wanted["url"], admin["user"], admin["password"], admin["project"])
     roles = {name: identity.ensure("roles", {"name": name}, {})["id"] for name in wanted["roles"]}
@@ -178,7 +180,8 @@ def apply(wanted: Json) -> None:
 
 
 def apply_patiently(wanted: Json) -> None:
-    """As ``apply``. A VIP or a writer that moves meanwhile answers 5xx for a moment; what was made stays."""
+    """Run ``apply``, retrying the 5xx and connection errors that a failover of the VIP or the writer causes.
+    """
     for pause_s in PAUSES_S:
         try:
             return apply(wanted)
@@ -190,8 +193,8 @@ def apply_patiently(wanted: Json) -> None:
 
 
 def ensure_user(identity: Identity, url: str, user: Json, project: str, role: str) -> None:
-    """The user, enabled, with its role on its project. The password is set only where it does not work:
-    setting it ends every token that the user has."""
+    """Ensure that the user is enabled and has its role. The password is set only if it does not work, because
+    setting it revokes the user's tokens."""
     look = {"name": user["name"], "domain_id": "default"}
     listed = identity.ask("GET", f"/users?{urllib.parse.urlencode(look)}")["users"]
     if not listed:
@@ -229,8 +232,8 @@ def issue_again(asked: Json) -> tuple[str, Json]:
 
 
 def serve(asked: Json) -> Json:
-    """What a client does: get a token here and, with it, run an errand at each service here (ApiService).
-    Seconds each took."""
+    """Get a token from the local Keystone and send each service's synthetic check. Return the seconds of
+    each."""
     began = time.monotonic()
     issued, of = issue_again(asked)
     seconds = {"token": round(time.monotonic() - began, 3)}
@@ -243,7 +246,7 @@ def serve(asked: Json) -> Json:
 
 
 def main() -> None:
-    """One verb, one JSON object or nothing on standard output; a failure is one line on standard error."""
+    """Run one subcommand. It prints at most one JSON object; an error is one line on stderr."""
     try:
         match sys.argv[1:]:
             case ["facts", *services]:
@@ -259,8 +262,9 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    # Without site (python3 -S) it starts in half the time, for every plan; the packages are Debian's.
+    # Every plan runs this script, and python3 -S halves its start time. Debian's packages are then not on the
+    # path.
     sys.path.append("/usr/lib/python3/dist-packages")
-    # PyMySQL would load it, for a login method that MariaDB does not have, at twice the time of every plan.
+    # PyMySQL would import it for a login method that MariaDB lacks, which doubles this probe's time.
     sys.modules["cryptography"] = None  # type: ignore[assignment]
     main()

@@ -1,8 +1,9 @@
-"""Keystone's API as its package makes it, loaded with half of the work; what uWSGI evaluates.
+"""Keystone's WSGI application for uWSGI, loaded in half the time.
 
-Half of a start goes into XML schemas that pysaml2 builds as it is imported, and that nobody asks but who logs
-in by SAML. Here each is built when it is first asked (measured with Keystone 22 and pysaml2 7.0).
-Shipped as /usr/lib/fournines/keystone_wsgi.py; needs Keystone, and nothing of ours.
+Half of the start goes into XML schemas that pysaml2 builds on import and that only SAML logins use. This
+module builds each on first use (measured with Keystone 22 and pysaml2 7.0).
+
+Installed as /usr/lib/fournines/keystone_wsgi.py; needs only Keystone.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class Later:
-    """What ``make`` makes, made when it is first asked anything."""
+    """A lazy proxy: it calls ``make`` on the first attribute access."""
 
     def __init__(self, make: Callable[..., Any], *arguments: object, **options: object) -> None:
         self._make = partial(make, *arguments, **options)
@@ -33,7 +34,7 @@ class Later:
 
 
 def import_saml_without_its_schemas() -> None:
-    """Where there is no such module, Keystone does without, or says so itself."""
+    """Import pysaml2's schema module with lazy schemas. If it is missing, Keystone handles that itself."""
     with suppress(ImportError):
         xmlschema: Any = import_module("xmlschema")
         schema = xmlschema.XMLSchema
@@ -45,12 +46,12 @@ def import_saml_without_its_schemas() -> None:
 
 
 def load() -> Any:
-    """The application. What is there once it is loaded stays: Python need not look through it for garbage,
-    neither meanwhile nor later, when that would give each process a copy of its own."""
+    """Load the application and freeze its objects. Garbage collection would slow the load, and would later
+    copy the shared pages into each worker."""
     gc.disable()
     import_saml_without_its_schemas()
     made = import_module("keystone.server.wsgi").initialize_public_application()
-    import_module("sqlalchemy.orm").configure_mappers()   # or each process does, while its first client waits
+    import_module("sqlalchemy.orm").configure_mappers()   # otherwise each worker's first request does it
     gc.freeze()
     gc.enable()
     return made

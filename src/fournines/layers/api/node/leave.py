@@ -1,11 +1,12 @@
 #!/usr/bin/python3
-"""Let a service of this node go without a request lost: no new ones come, and those under way get answers.
+"""Drain a local API before it stops: no new requests arrive, and in-flight requests finish.
 
     leave.py MARK PORT
 
-While the file MARK is there, ``errands.py`` tells the load balancers to send nobody here. Once all of them
-have asked, this waits until nobody is connected to the service, which listens on PORT: each connection is one
-request. Shipped as /usr/lib/fournines/leave.py; systemd runs it as the service's user (ExecStop).
+While the file MARK exists, ``errands.py`` reports weight 0 to HAProxy. Once every HAProxy has polled, this
+script waits until the service on PORT has no connections. Each connection is one request.
+
+Installed as /usr/lib/fournines/leave.py. systemd runs it as the service's user (ExecStop).
 """
 
 from __future__ import annotations
@@ -17,15 +18,15 @@ from pathlib import Path
 
 ASKED_WITHIN_S = Path("/etc/fournines/balancers-ask-within-s")
 SOCKETS = Path("/proc/net/tcp")
-LOCAL, STATE, USER = 1, 3, 7   # its columns: an address as HEX:HEX; the state in hex; who opened it
+LOCAL, STATE, USER = 1, 3, 7   # its columns: the address as HEX:HEX, the state in hex, the owner's UID
 ESTABLISHED, LISTEN = "01", "0A"
 LOOK_EVERY_S = 0.1
-PATIENCE_S = 45.0   # kolla-ansible gives a container 60 s to end altogether
+PATIENCE_S = 45.0   # kolla-ansible gives a container 60 s in total to stop
 
 
 def connected(port: int) -> int:
-    """How many are, those included whom the service has not accepted yet, but not those of a load balancer on
-    this node, which has the same port at another address."""
+    """Count established connections to the service, including its accept queue. Exclude the local HAProxy,
+    which binds the same port on another address."""
     rows = [line.split() for line in SOCKETS.read_text(encoding="ascii").splitlines()[1:]]
     own = {row[LOCAL] for row in rows if row[STATE] == LISTEN and int(row[USER]) == os.getuid()
            and int(row[LOCAL].rpartition(":")[2], 16) == port}
@@ -33,7 +34,7 @@ def connected(port: int) -> int:
 
 
 def main(mark: str, port: int) -> None:
-    """Returns when the service may be ended."""
+    """Return when the service may be stopped."""
     Path(mark).touch()
     time.sleep(float(ASKED_WITHIN_S.read_text(encoding="ascii")))
     end = time.monotonic() + PATIENCE_S
