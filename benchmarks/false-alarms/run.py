@@ -35,7 +35,7 @@ from fournines.drills.clients.history import HistoryWriter, read
 from fournines.drills.clients.process import crowd
 from fournines.drills.model.settings import PERIOD_S
 from fournines.lab.lab import Lab
-from fournines.layers.api.errands import UNIT as AGENT_CHECK
+from fournines.layers.api.agent_check import UNIT as AGENT_CHECK
 from fournines.layers.cache.artifacts import GUARD_UNIT as CACHE_GUARD
 from fournines.layers.loadbalancer.haproxy_config import SOCKET
 from fournines.layers.loadbalancer.witness import UNIT as VRRP_QUORUM

@@ -10,7 +10,7 @@ from markdown import code, table
 
 from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.files import NodeDirectory, NodeFile
-from fournines.layers.api import errands
+from fournines.layers.api import agent_check
 from fournines.layers.cache import artifacts as cache
 from fournines.layers.database import artifacts as database
 from fournines.layers.images import artifacts as images
@@ -94,7 +94,7 @@ def _ports(example: Example) -> Iterator[tuple[str, str, str, str]]:
     low, high = images.PORTS
     own = (
         ("management", database.HEALTH_PORT, "Galera health endpoint", "HAProxy, starting members"),
-        ("management", errands.PORT, "synthetic API checks", "HAProxy's agent-check"),
+        ("management", agent_check.PORT, "synthetic API checks", "HAProxy's agent-check"),
         ("management", alive.REACH_PORT, "HAProxy", "the other HAProxies (reachability checks)"),
         ("management", cache.PORT, "memcached", "services on every controller"),
         ("replication", database.GROUP_PORT, "Galera", "group communication"),

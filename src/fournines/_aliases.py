@@ -131,6 +131,8 @@ MODULES = {
     "lab.uml_start": "lab.drivers.uml_start",
     "lab.wires": "lab.network.bridges",
     # layers
+    "layers.api.errands": "layers.api.agent_check",
+    "layers.api.leaving": "layers.api.drain",
     # nodes
     "nodes.agent.asking": "nodes.agent.sockets",
     "nodes.agent.lasting": "nodes.agent.transient_units",

@@ -11,7 +11,7 @@ from fournines.blueprint.predicate import Predicate
 from fournines.blueprint.requests import Request, Run, RunInUnit
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot, Unreadable
 from fournines.errors import ClusterFileError
-from fournines.layers.api import LAYER, errands, health, procedures, records
+from fournines.layers.api import LAYER, agent_check, health, procedures, records
 from fournines.layers.api.health import Records, Schema
 from fournines.layers.api.services import SERVICES, chosen
 from fournines.layers.api.services.neutron import RPC_UNIT
@@ -128,7 +128,7 @@ def test_another_region_is_made_before_services_are_put_into_it(site: Site) -> N
 
 def test_never_two_of_three(site: Site) -> None:
     *apis, beside = procedures.services(site)
-    assert beside.unit == errands.UNIT, "which no client talks to"
+    assert beside.unit == agent_check.UNIT, "which no client talks to"
     for service in apis:
         probe = health.health_probe(next(item for item in SERVICES if item.unit == service.unit))
         assert service.others_ok is not None

@@ -7,7 +7,7 @@ from pathlib import Path
 import real_haproxy
 
 from fournines.cluster.timers.chains import API_FAILS
-from fournines.layers.api import errands
+from fournines.layers.api import agent_check
 from fournines.layers.layer import Site
 from fournines.layers.loadbalancer import artifacts
 
@@ -19,7 +19,8 @@ BUSY_S = 1.5   # slack for a busy host
 def write_settings(site: Site, folder: Path) -> None:
     """The synthetic checks' settings, in a folder per node."""
     for node in site.cluster.controllers:
-        settings = next(file for file in errands.files(site, node) if file.path == errands.SETTINGS)
+        settings = next(file for file in agent_check.files(site, node)
+                        if file.path == agent_check.SETTINGS)
         (folder / node.name).mkdir()
         (folder / node.name / "settings").write_text(real_haproxy.moved(settings.content.decode()))
 

@@ -11,7 +11,16 @@ from dataclasses import replace
 from fournines.blueprint.contribution import Contribution, Exchange, Listener
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
-from fournines.layers.api import active_passive, cloud, errands, health, procedures, records, rules, settings
+from fournines.layers.api import (
+    active_passive,
+    agent_check,
+    cloud,
+    health,
+    procedures,
+    records,
+    rules,
+    settings,
+)
 from fournines.layers.api.services import chosen
 from fournines.layers.api.services.service import ApiService
 from fournines.layers.api.spec import ApiSpec
@@ -40,7 +49,7 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 def _listeners(cluster: Cluster, service: ApiService, members: tuple[str, ...]) -> Iterator[Listener]:
     vip = cluster.service_vip.name
     yield Listener(service.name, vip, service.port, "api", members, check_path=service.check_path,
-                   unit=service.unit, repeatable_post=service.repeatable_post, errand_port=errands.PORT,
+                   unit=service.unit, repeatable_post=service.repeatable_post, errand_port=agent_check.PORT,
                    at_once=service.wsgi.at_once(cluster) if service.wsgi else 0, public=True)
     for each in service.frontends:
         yield Listener(each.name, vip, each.port, "api", members, check_path=each.check_path, unit=each.unit,
@@ -60,7 +69,7 @@ def _contribute(site: Site) -> Contribution:
         directories=dict.fromkeys(site.controllers, directories),
         files={node.name: (script("api", records.SCRIPT), *library("openstack_rest"), *cloud.files(site),
                            *keys, *agents,
-                           *(() if is_active_passive else errands.files(site, node)),
+                           *(() if is_active_passive else agent_check.files(site, node)),
                            *(item for service in services
                              for item in (*service.files(site, node), *service.manage_files(site))))
                for node in site.cluster.controllers},

@@ -11,7 +11,7 @@ from fournines.blueprint.predicate import All, Answers, Fact, OnAny, OnEvery, Pr
 from fournines.blueprint.requests import HttpGet, JsonValue, TcpConnect
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.unit_active import active
-from fournines.layers.api import active_passive, errands, records, settings
+from fournines.layers.api import active_passive, agent_check, records, settings
 from fournines.layers.api.services import chosen
 from fournines.layers.api.services.service import ApiService, Database, Frontend
 from fournines.layers.layer import Site
@@ -107,7 +107,7 @@ def probes(site: Site) -> tuple[Probe, ...]:
                    parse_status) for service in chosen(site.cluster) if service.port)
     facts = records.facts_request(site)
     others = (active_passive.probes(site) if settings.is_active_passive(site.cluster) else
-              (errands.probe(site), *(active(companion_probe(unit), unit, site.controllers)
+              (agent_check.probe(site), *(active(companion_probe(unit), unit, site.controllers)
                                       for service in chosen(site.cluster) for unit in service.companions)))
     frontends = (Probe(frontend_probe(each), {node.name: TcpConnect(str(node.management), each.port, 5.0)
                                               for node in nodes}, _is_open)
@@ -154,7 +154,7 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
     """What ``verify`` judges."""
     return (
         *(active_passive.invariants(site) if settings.is_active_passive(site.cluster) else
-          (errands.invariant(site),)),
+          (agent_check.invariant(site),)),
         *(item for service in chosen(site.cluster) for item in _of_service(site, service)),
         Invariant("Keystone's endpoints lead to the VIP", OnAny(site.controllers, records.bootstrapped(site)),
                   "fournines apply"),

@@ -10,7 +10,7 @@ from fournines.blueprint.predicate import Fact, OnAny, OnOthers
 from fournines.blueprint.requests import Request, RunInUnit
 from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.cluster.topology import Cluster, Node
-from fournines.layers.api import active_passive, errands, health, records, settings, units
+from fournines.layers.api import active_passive, agent_check, health, records, settings, units
 from fournines.layers.api.services import chosen
 from fournines.layers.api.services.keystone import SERVICE as KEYSTONE
 from fournines.layers.api.services.service import ApiService, Database
@@ -90,7 +90,7 @@ def services(site: Site) -> tuple[Service, ...]:
                 needs=(*_migration_names(service), BOOTSTRAP if service is KEYSTONE else RECORD,
                        *_started(site, service.needs_services)))
         for service in chosen(site.cluster) for unit in service.units),
-        errands.service(site, RECORD))
+        agent_check.service(site, RECORD))
 
 
 def steps(site: Site) -> tuple[Step, ...]:

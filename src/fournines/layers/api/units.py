@@ -13,7 +13,7 @@ from collections.abc import Mapping, Sequence
 from fournines.artifacts import systemd
 from fournines.artifacts.document import Scalar
 from fournines.blueprint.files import NodeFile
-from fournines.layers.api import leaving, settings
+from fournines.layers.api import drain, settings
 from fournines.layers.layer import Site
 
 
@@ -32,7 +32,7 @@ def unit_file(site: Site, unit: str, user: str, description: str, command: Seque
     balanced = port > 0 and not is_active_passive
     wants: Mapping[str, Scalar] = {
         "Description": f"{description} (written by Fournines)",
-        "After": f"network-online.target {leaving.TELLS}" if balanced else "network-online.target",
+        "After": f"network-online.target {drain.TELLS}" if balanced else "network-online.target",
         "Wants": "network-online.target",
         # Its database may be away for hours; it has to be back when that is.
         "StartLimitIntervalSec": 0,
@@ -44,14 +44,14 @@ def unit_file(site: Site, unit: str, user: str, description: str, command: Seque
             "User": user,
             "Group": user,
             "WorkingDirectory": "~",
-            "RuntimeDirectory": f"{user} lock/{user}{f' {leaving.directory(user)}' if balanced else ''}",
+            "RuntimeDirectory": f"{user} lock/{user}{f' {drain.directory(user)}' if balanced else ''}",
             "CacheDirectory": user,
             **({"ExecStartPre": systemd.command(("/usr/bin/mountpoint", "-q", mount))} if mount else {}),
             "ExecStart": systemd.command(command),
             **({} if is_active_passive else {"Restart": "always",
                                              "RestartSec": site.timers.seconds("systemd.restart_delay")}),
             "LimitNOFILE": 65535,
-            **(leaving.settings(user, port) if balanced else {"TimeoutStopSec": 15}),
+            **(drain.settings(user, port) if balanced else {"TimeoutStopSec": 15}),
         },
         **({} if is_active_passive else {"Install": {"WantedBy": "multi-user.target"}}),
     })

@@ -13,12 +13,12 @@ from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, Service
 from fournines.blueprint.unit_active import active
 from fournines.cluster.topology import Node
-from fournines.layers.api import leaving, records, settings
+from fournines.layers.api import drain, records, settings
 from fournines.layers.api.services import chosen
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
 
-UNIT, PORT = leaving.TELLS, 9201
+UNIT, PORT = drain.TELLS, 9201
 SCRIPT, SETTINGS = "/usr/lib/fournines/errands.py", "/etc/fournines/errands.json"
 UNIT_FILE = f"/etc/systemd/system/{UNIT}"
 RUNS = "api.errands"
@@ -27,7 +27,7 @@ _READY_S = 20.0
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """The program, what it is told, and its unit."""
-    return (script("api", SCRIPT), *leaving.files(site),
+    return (script("api", SCRIPT), *drain.files(site),
             NodeFile(SETTINGS, (json.dumps(_settings(site, node), indent=1) + "\n").encode(), 0o600,
                      secret=True),
             NodeFile(UNIT_FILE, systemd.emit(_unit(site)).encode()))
@@ -48,7 +48,7 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
         "project": records.DRILL_PROJECT,
         "errands": records.errands(site, node),
         "headers": records.headers(site),
-        "marks": {service.name: leaving.mark(service.user) for service in chosen(site.cluster)},
+        "marks": {service.name: drain.mark(service.user) for service in chosen(site.cluster)},
         "stores": {service.name: (store, service.unit) for service in chosen(site.cluster)
                    if (store := service.store(site))},
     }

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.layers.api import errands as rendered
+from fournines.layers.api import agent_check as rendered
 from fournines.layers.api.node import errands
 from fournines.layers.api.node.errands import Account, Errand, Server, Settings, Store
 from fournines.layers.layer import Site
