@@ -21,7 +21,7 @@ _TRANSIENT_QUORUM_SINCE = (14, 7)   # the oslo.messaging version that added the 
 
 
 def one_address(cluster: Cluster, layer: str) -> IPv4Address | None:
-    """Where the one member of a layer is whose pattern is active-passive: at its own VIP."""
+    """The VIP of a layer whose pattern is active-passive. None for any other pattern."""
     settings = cluster.layers.get(layer)
     if getattr(settings, "pattern", "") != ACTIVE_PASSIVE:
         return None
@@ -29,15 +29,15 @@ def one_address(cluster: Cluster, layer: str) -> IPv4Address | None:
 
 
 def _several_brokers(cluster: Cluster) -> list[IPv4Address]:
-    """The VIP of the load balancers, which know who lives: a client that has a list of brokers tries the dead
-    one once more before it turns to another."""
+    """The load balancer's VIP if there is one. Given a list of brokers, oslo.messaging retries the dead one
+    before it tries another."""
     if "loadbalancer" in cluster.layers:
         return [cluster.service_vip.address]
     return [node.management for node in cluster.controllers]
 
 
 def messaging(site: Site, account: BrokerAccount) -> Mapping[str, Section]:
-    """The broker, and how long it is waited for."""
+    """The broker's URL, queue types and timeouts."""
     timers = site.timers
     login = f"{account.user}:{quote(site.secret(account.secret), safe='')}"
     one = one_address(site.cluster, "messaging")
@@ -49,12 +49,12 @@ def messaging(site: Site, account: BrokerAccount) -> Mapping[str, Section]:
             "rpc_response_timeout": round(timers.seconds("oslo.messaging.rpc_response_timeout")),
         },
         "oslo_messaging_rabbit": {
-            # A quorum needs members; the one broker's queues are on the disk that both nodes have.
+            # A single broker has no quorum queues. Its durable queues are on the volume that moves with it.
             **({"amqp_durable_queues": True} if one else {"rabbit_quorum_queue": True}),
             # Reply and fanout queues too. Otherwise they are lost with the broker that has them.
             **({"rabbit_transient_quorum_queue": True}
                if not one and site.distro.oslo_messaging >= _TRANSIENT_QUORUM_SINCE else {}),
-            # Who knows one address cannot turn to another: the pause between two attempts is how late he is.
+            # With one address there is no other broker to try, so the retry interval adds to the gap.
             **({"rabbit_interval_max": round(timers.seconds("oslo.messaging.interval_max"))}
                if len(addresses) == 1 else {}),
             "heartbeat_timeout_threshold": round(timers.seconds("oslo.messaging.heartbeat_timeout")),

@@ -1,4 +1,4 @@
-"""For every test of the API layer: a cluster with all layers, and the smallest one."""
+"""Fixtures for the API layer: a cluster with all layers, and a minimal one."""
 
 from __future__ import annotations
 

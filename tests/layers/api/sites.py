@@ -1,4 +1,4 @@
-"""Sites as the engine would hand them to this layer: made-up secrets, real timers."""
+"""Sites for the API layer, with made-up secrets and real timers."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def make_cluster(spec: ApiSpec | None = None, others: tuple[str, ...] = OTHERS) 
 
 
 def make_site(cluster: Cluster) -> Site:
-    """Secrets are recognizable: ``secret(NAME)``, with characters that URLs and option files must escape."""
+    """Each secret contains its name, and characters that URLs and option files must escape."""
     timers = derive(cluster)
     exchange = LAYER.exchange(cluster, timers)
     secrets = {need.name: json.dumps(FERNET) if need.kind is SecretKind.FERNET_KEYS else f"p@$%/{need.name}"

@@ -1,4 +1,4 @@
-"""Pattern active-passive: what Pacemaker is asked to run, and what must have gone before."""
+"""The active-passive APIs: their Pacemaker resources, and the steps before the first start."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from .sites import make_cluster, make_site
 
 ALL = ("keystone", "glance", "cinder", "neutron", "ceilometer-central")
 API_VIP = IPv4Address("192.168.42.103")
-PATIENT = Recovery(30.0)   # fencing takes its time
+PATIENT = Recovery(30.0)   # long enough for fencing
 NODES = ("ctl1", "ctl2", "ctl3")
 
 
@@ -59,7 +59,7 @@ def text(site: Site, path: str, node: str = "ctl2") -> str:
     return found.content.decode()
 
 
-def test_the_resources_are_those_of_the_guide_without_what_is_gone(site: Site) -> None:
+def test_the_resources_match_the_ha_guide_without_retired_services(site: Site) -> None:
     resources = site.exchange.service_resources
     assert [item.id for item in resources.primitives] == [
         "p_ip_api", "p_keystone", "p_glance-api", "p_cinder-api", "p_neutron-server",
@@ -69,7 +69,7 @@ def test_the_resources_are_those_of_the_guide_without_what_is_gone(site: Site) -
         "ocf:openstack:neutron-server", "ocf:openstack:ceilometer-agent-central"]
 
 
-def test_all_are_with_the_address_and_after_it_and_keystone_is_first_of_those_that_start(site: Site) -> None:
+def test_services_follow_the_vip_and_keystone_starts_first(site: Site) -> None:
     resources = site.exchange.service_resources
     services = [item.id for item in resources.primitives[1:]]
     assert resources.groups == ()
@@ -80,7 +80,7 @@ def test_all_are_with_the_address_and_after_it_and_keystone_is_first_of_those_th
                       **{("p_keystone", name): "Optional" for name in services[1:]}}
 
 
-def test_nothing_of_it_is_behind_the_load_balancer_or_started_by_systemd(site: Site) -> None:
+def test_no_service_is_load_balanced_or_started_by_systemd(site: Site) -> None:
     assert site.exchange.listeners == ()
     assert LAYER.contribute(site).services == ()
     for service in chosen(site.cluster):
@@ -90,7 +90,7 @@ def test_nothing_of_it_is_behind_the_load_balancer_or_started_by_systemd(site: S
             assert "Restart" not in {entry.key for entry in document.sections[1].entries}
 
 
-def test_no_secret_is_in_the_configuration_of_the_cluster(site: Site) -> None:
+def test_the_cib_contains_no_secret(site: Site) -> None:
     written = cib.emit(Configuration(resources=site.exchange.service_resources))
     assert "p_keystone" in written
     assert not [name for name, value in site.secrets.items() if value in written]
@@ -107,7 +107,7 @@ def test_every_service_listens_on_the_vip_and_reaches_the_others_there(site: Sit
     assert text(site, "/etc/neutron/neutron.conf", "ctl1") == text(site, "/etc/neutron/neutron.conf", "ctl2")
 
 
-def test_ceilometer_alone_sees_what_all_projects_have(site: Site) -> None:
+def test_only_ceilometer_has_the_admin_role(site: Site) -> None:
     """Cinder lists the volumes of every project to an administrator only."""
     wanted = json.loads(records.apply_request(site, site.cluster.node("ctl1")).stdin)
     roles = {user["name"]: user["role"] for user in wanted["users"]}
@@ -118,19 +118,19 @@ def test_ceilometer_alone_sees_what_all_projects_have(site: Site) -> None:
 
 @pytest.mark.parametrize(("service", "processes"), [("keystone", 8), ("cinder", 4), ("neutron", 4)])
 def test_each_process_serves_one_request_at_a_time(site: Site, service: str, processes: int) -> None:
-    """They bring locks that two threads cannot wait for."""
+    """eventlet's locks can deadlock two threads."""
     told = text(site, f"/etc/{service}/fournines-uwsgi.ini").splitlines()
     assert {"threads = 1", f"processes = {processes}"} <= {*told}
 
 
-def test_the_one_database_and_the_one_broker_are_at_their_own_vips() -> None:
+def test_an_active_passive_database_and_broker_use_their_own_vips() -> None:
     site = make_group(one_database=True)
     config = text(site, "/etc/cinder/cinder.conf")
     assert "@192.168.42.104:3306/cinder" in config
     assert "wsrep" not in config
     assert "@192.168.42.102:5672/" in config
     assert "rabbit_quorum_queue" not in config
-    assert "rabbit_interval_max = 1\n" in config   # there is no other broker to turn to meanwhile
+    assert "rabbit_interval_max = 1\n" in config   # there is no other broker to try
     (migrate,) = [step for step in procedures.steps(site) if step.name == "api: migrate the schema of cinder"]
     (command,) = migrate.do["ctl1"]
     assert isinstance(command, RunInUnit)
@@ -154,7 +154,7 @@ def test_tables_and_the_administrator_come_before_the_first_start(site: Site) ->
     assert set(site.exchange.before_service_resources) <= set(steps)
 
 
-def test_records_are_made_between_keystone_and_those_whose_new_files_name_them(site: Site) -> None:
+def test_records_are_created_after_keystone_restarts_and_before_the_others(site: Site) -> None:
     steps = {step.name: step for step in procedures.steps(site)}
     restarts = {name: step.needs for name, step in steps.items() if name.startswith("api: restart ")}
     keystone = "api: restart p_keystone"
@@ -165,7 +165,7 @@ def test_records_are_made_between_keystone_and_those_whose_new_files_name_them(s
 
 
 def placed(**where: str) -> Snapshot:
-    """Where each node says that p_keystone runs."""
+    """A snapshot in which each node reports where p_keystone runs."""
     nodes = {node: Placements(**{name: value for name, value in {
         "node": node, "quorate": True, "dc": "ctl1", "online": NODES, "offline": (),
         "placed": tuple(Placed("p_keystone", holder, "Started") for holder in said.split())}.items()
@@ -179,7 +179,7 @@ def test_a_service_that_runs_nowhere_or_twice_is_found(site: Site, holders: str,
     assert once.holds.judge(placed(ctl1=holders, ctl2=holders, ctl3=holders), "ctl1").truth is holds
 
 
-def test_each_service_is_started_anew_with_all_its_files(site: Site) -> None:
+def test_each_service_is_restarted_when_any_of_its_files_changes(site: Site) -> None:
     steps = {step.name: step for step in procedures.steps(site)}
     probes = {probe.name: probe for probe in health.probes(site)}
     for service in chosen(site.cluster):
@@ -191,12 +191,12 @@ def test_each_service_is_started_anew_with_all_its_files(site: Site) -> None:
         assert files == [item.path for item in service.files(site, site.cluster.node("ctl2"))]
 
 
-def test_what_the_probes_answer_is_read() -> None:
+def test_the_boot_probe_is_parsed() -> None:
     assert parse_boot({"a.service": {"enabled": "enabled"}, "b.service": {"enabled": "static"},
                              "c.service": {"enabled": "disabled"}}) == Boot(("a.service",))
 
 
-def test_what_cannot_be_is_refused() -> None:
+def test_invalid_combinations_are_refused() -> None:
     with pytest.raises(Wrong, match="may run on one node only"):
         ApiSpec(services=("keystone", "ceilometer-central"))
     spec = ApiSpec(pattern="active-passive")

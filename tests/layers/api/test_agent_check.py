@@ -1,4 +1,4 @@
-"""The program that runs errands at the APIs of a node: what it calls service, and what it tells of it."""
+"""The synthetic check daemon: what counts as a failure, and what it reports."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ TOKEN = {"token": {"user": {"id": "u1"}, "project": {"id": "p1"}}}
 
 
 class Cloud:
-    """Keystone and an API at one address. ``status``: of the API's answers, 0 for none in time."""
+    """Keystone and an API at one address. ``status`` is the API's response status, or 0 for a timeout."""
 
     def __init__(self) -> None:
         self.status, self.logins, self.asked = 200, 201, ""
@@ -34,7 +34,7 @@ class Cloud:
                     self.send_response(cloud.status)
                     self.end_headers()
                 else:
-                    self.rfile.read(1)   # until the one who asks has gone
+                    self.rfile.read(1)   # until the client disconnects
 
             def do_POST(self) -> None:
                 self.rfile.read(int(self.headers["Content-Length"]))
@@ -44,7 +44,7 @@ class Cloud:
                 self.wfile.write(json.dumps(TOKEN).encode())
 
             def log_message(self, format: str, *args: object) -> None:
-                """Not here."""
+                """Log nothing."""
 
         self.server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         self.url = f"http://127.0.0.1:{self.server.server_address[1]}"
@@ -76,7 +76,7 @@ def errand(cloud: Cloud, settings: Settings) -> Errand:
 
 
 def outcomes(cloud: Cloud, errand: Errand, *statuses: int) -> list[bool]:
-    """Whether it is served, after each of these answers."""
+    """Whether the service is up after each of these responses."""
     served = []
     for cloud.status in statuses:
         errand.run_once()
@@ -84,19 +84,19 @@ def outcomes(cloud: Cloud, errand: Errand, *statuses: int) -> list[bool]:
     return served
 
 
-def test_a_second_failure_in_a_row_is_no_service(cloud: Cloud, errand: Errand) -> None:
+def test_two_consecutive_failures_take_a_service_out(cloud: Cloud, errand: Errand) -> None:
     assert outcomes(cloud, errand, 500, 200, 503, 500, 500, 200) == [True, True, True, False, False, True]
     assert cloud.asked == "/v3/p1/volumes?limit=1 with t1"
 
 
-def test_the_journal_is_told_why_and_when_that_changes(
+def test_changes_of_state_and_reason_are_logged(
         cloud: Cloud, errand: Errand, capsys: pytest.CaptureFixture[str]) -> None:
     outcomes(cloud, errand, 500, 500, 500, 502, 502, 200, 200)
     assert [line.rsplit(": ")[-1] for line in capsys.readouterr().out.splitlines()] == [
         "500", "502", "cinder serves again"]
 
 
-def test_who_failed_is_asked_again_soon(cloud: Cloud, errand: Errand) -> None:
+def test_a_failed_service_is_checked_again_sooner(cloud: Cloud, errand: Errand) -> None:
     pauses_s = []
     for cloud.status in (200, 500, 500, 500, 200):
         errand.run_once()
@@ -105,11 +105,11 @@ def test_who_failed_is_asked_again_soon(cloud: Cloud, errand: Errand) -> None:
 
 
 @pytest.mark.parametrize("status", [401, 403, 404, 409])
-def test_a_refusal_is_service(cloud: Cloud, errand: Errand, status: int) -> None:
+def test_a_4xx_response_is_a_success(cloud: Cloud, errand: Errand, status: int) -> None:
     assert outcomes(cloud, errand, status, status, status) == [True] * 3
 
 
-def test_a_late_answer_changes_nothing(cloud: Cloud, errand: Errand, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_timeout_changes_nothing(cloud: Cloud, errand: Errand, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(errands, "ANSWER_S", 0.05)
     assert outcomes(cloud, errand, 0, 0, 0) == [True] * 3
     monkeypatch.setattr(errands, "ANSWER_S", 10.0)
@@ -118,7 +118,7 @@ def test_a_late_answer_changes_nothing(cloud: Cloud, errand: Errand, monkeypatch
     assert outcomes(cloud, errand, 0) == [False]
 
 
-def test_who_cannot_keep_files_does_not_serve(cloud: Cloud, settings: Settings, tmp_path: Path) -> None:
+def test_an_unwritable_store_is_a_failure(cloud: Cloud, settings: Settings, tmp_path: Path) -> None:
     account = Account(settings)
     account.log_in()
 
@@ -134,12 +134,12 @@ def test_who_cannot_keep_files_does_not_serve(cloud: Cloud, settings: Settings, 
     assert not served(str(tmp_path / "closed")), "as below a volume that is not mounted"
 
 
-def test_a_store_that_hangs_is_trouble_and_holds_one_thread(monkeypatch: pytest.MonkeyPatch) -> None:
-    looks: list[str] = []
+def test_a_hung_store_is_a_failure_and_blocks_only_one_thread(monkeypatch: pytest.MonkeyPatch) -> None:
+    checks: list[str] = []
     goes_on = threading.Event()
 
     def hangs(store: str, unit: str) -> str:
-        looks.append(store)
+        checks.append(store)
         return "" if goes_on.wait(10) else "never went on"
 
     monkeypatch.setattr(errands, "trouble", hangs)
@@ -147,7 +147,7 @@ def test_a_store_that_hangs_is_trouble_and_holds_one_thread(monkeypatch: pytest.
     assert [store.trouble() for _ in range(3)] == ["/images does not answer"] * 3
     goes_on.set()
     assert any(store.trouble() == "" for _ in range(200))
-    assert len(looks) <= 2
+    assert len(checks) <= 2
 
 
 ROOT = "146 122 0:41 / / rw,relatime shared:3 - overlay ctl3 rw,lowerdir=/a,upperdir=/b"
@@ -173,7 +173,7 @@ def test_mounts_are_those_of_a_process_of_the_unit() -> None:
     assert errands.mounts_of("nobody-starts-this.service") == ""
 
 
-def test_who_leaves_gets_nothing_new_until_it_is_back_and_answers(
+def test_a_draining_service_has_weight_zero_until_it_responds_after_the_restart(
         cloud: Cloud, settings: Settings, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     mark, account = tmp_path / "leaving", Account(settings)
     account.log_in()
@@ -193,7 +193,7 @@ def test_who_leaves_gets_nothing_new_until_it_is_back_and_answers(
     assert errand.weight() == "100%"
 
 
-def test_who_does_not_listen_does_not_serve(settings: Settings, errand: Errand) -> None:
+def test_a_refused_connection_is_a_failure(settings: Settings, errand: Errand) -> None:
     with socket.create_server(("127.0.0.1", 0)) as closed:
         port = closed.getsockname()[1]
     account = Account(settings)
@@ -204,7 +204,7 @@ def test_who_does_not_listen_does_not_serve(settings: Settings, errand: Errand) 
     assert not gone.served
 
 
-def test_without_a_token_nothing_is_held_against_a_service(cloud: Cloud, settings: Settings) -> None:
+def test_without_a_token_no_service_is_taken_out(cloud: Cloud, settings: Settings) -> None:
     cloud.logins = 500
     account = Account(settings)
     assert not account.log_in()
@@ -212,7 +212,7 @@ def test_without_a_token_nothing_is_held_against_a_service(cloud: Cloud, setting
     assert not cloud.asked
 
 
-def test_keystone_away_leaves_the_token_of_before(cloud: Cloud, settings: Settings) -> None:
+def test_a_failed_login_keeps_the_old_token(cloud: Cloud, settings: Settings) -> None:
     account = Account(settings)
     account.log_in()
     before = account.token
@@ -221,8 +221,8 @@ def test_keystone_away_leaves_the_token_of_before(cloud: Cloud, settings: Settin
     assert account.token is before
 
 
-def test_the_load_balancer_is_told_a_weight(cloud: Cloud, errand: Errand) -> None:
-    """For each service by its name, as HAProxy reads an agent's answer."""
+def test_the_agent_check_returns_a_weight(cloud: Cloud, errand: Errand) -> None:
+    """For the named service, in the format that HAProxy expects."""
     server = Server(("127.0.0.1", 0), errands.handler({"cinder": errand}))
     thread = threading.Thread(target=server.serve_forever, args=(0.01,))
     thread.start()
@@ -243,7 +243,8 @@ def test_the_load_balancer_is_told_a_weight(cloud: Cloud, errand: Errand) -> Non
         thread.join()
 
 
-def test_it_reads_what_is_written_for_it(site: Site, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_the_daemon_loads_the_rendered_settings(
+        site: Site, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     files = {item.path: item for item in rendered.files(site, site.cluster.controllers[1])}
     (tmp_path / "settings").write_bytes(files[rendered.SETTINGS].content)
     monkeypatch.setenv("CREDENTIALS_DIRECTORY", str(tmp_path))

@@ -1,4 +1,4 @@
-"""The files of the API layer: what the services read, and who may read it."""
+"""The API layer's files: their content and permissions."""
 
 from __future__ import annotations
 
@@ -36,7 +36,8 @@ def setting(item: NodeFile, section: str, key: str) -> str | None:
 @pytest.mark.parametrize("path", [
     keystone.CONFIG, keystone.UWSGI, "/etc/systemd/system/keystone.service",
     glance.CONFIG, "/etc/systemd/system/glance-api.service"])
-def test_written_as_recorded(site: Site, path: str, as_recorded: Callable[[Path, str], None]) -> None:
+def test_files_match_the_golden_files(
+        site: Site, path: str, as_recorded: Callable[[Path, str], None]) -> None:
     as_recorded(GOLDEN / Path(path).name, files_of(site)[path].content.decode())
 
 
@@ -86,7 +87,7 @@ def brokers_of(site: Site) -> list[str]:
     return [part.rsplit("@", 1)[1].rstrip("/") for part in url.removeprefix("rabbit://").split(",")]
 
 
-def test_clients_of_the_broker_are_led_to_one_that_lives_or_know_every_member(site: Site) -> None:
+def test_services_reach_the_broker_through_the_vip_or_a_list(site: Site) -> None:
     assert brokers_of(site) == ["192.168.42.101:5672"]
     assert setting(files_of(site)[glance.CONFIG], "oslo_messaging_rabbit", "rabbit_quorum_queue") == "true"
     layers = {name: spec for name, spec in site.cluster.layers.items() if name != "loadbalancer"}
@@ -94,7 +95,7 @@ def test_clients_of_the_broker_are_led_to_one_that_lives_or_know_every_member(si
     assert brokers_of(alone) == ["192.168.42.11:5672", "192.168.42.12:5672", "192.168.42.13:5672"]
 
 
-def test_everybody_uses_one_memcached_which_the_balancer_finds(site: Site) -> None:
+def test_all_services_use_one_memcached_through_the_vip(site: Site) -> None:
     files = files_of(site)
     assert setting(files[keystone.CONFIG], "cache", "backend") == "oslo_cache.memcache_pool"
     assert setting(files[keystone.CONFIG], "cache", "memcache_socket_timeout") == "3"
@@ -103,7 +104,7 @@ def test_everybody_uses_one_memcached_which_the_balancer_finds(site: Site) -> No
 
 
 def test_a_migration_goes_to_the_members_own_database_and_shows_no_password(site: Site) -> None:
-    """A VIP that moves meanwhile must not cut it in two."""
+    """A VIP move must not interrupt a migration."""
     step = next(step for step in procedures.steps(site) if step.name == "api: migrate the schema of keystone")
     for node, (request,) in step.do.items():
         assert isinstance(request, RunInUnit)
@@ -112,8 +113,8 @@ def test_a_migration_goes_to_the_members_own_database_and_shows_no_password(site
         assert "@" not in request.describe() + repr(request)
 
 
-def test_only_a_service_gives_up_an_answer_of_the_database(site: Site) -> None:
-    """A large table is altered for longer than any request may take."""
+def test_services_have_a_statement_timeout_and_migrations_have_none(site: Site) -> None:
+    """Altering a large table takes longer than any request may."""
     url = setting(files_of(site)[glance.CONFIG], "database", "connection") or ""
     assert {"read_timeout", "write_timeout"} <= set(dict(parse_qsl(urlsplit(url).query)))
     migrations = [request for step in procedures.steps(site) if "migrate" in step.name
@@ -124,20 +125,20 @@ def test_only_a_service_gives_up_an_answer_of_the_database(site: Site) -> None:
         assert set(dict(parse_qsl(query))) == {"charset", "connect_timeout"}
 
 
-def test_what_the_cluster_lacks_is_left_out(keystone_only: Site) -> None:
+def test_settings_for_missing_layers_are_omitted(keystone_only: Site) -> None:
     config = files_of(keystone_only)[keystone.CONFIG]
     assert setting(config, "cache", "enabled") == "false"
     assert b"transport_url" not in config.content
     assert glance.CONFIG not in files_of(keystone_only)
 
 
-def test_images_are_waited_for_where_they_are_shared(site: Site) -> None:
+def test_glance_waits_for_the_shared_image_volume(site: Site) -> None:
     unit = systemd.parse(files_of(site)["/etc/systemd/system/glance-api.service"].content.decode())
     check = systemd.Entry("ExecStartPre", f"/usr/bin/mountpoint -q {glance.IMAGES}")
     assert check in unit.sections[1].entries
 
 
-def test_every_service_owns_what_it_names(site: Site) -> None:
+def test_files_belong_to_root_or_the_services_group(site: Site) -> None:
     for service in chosen(site.cluster):
         for item in (*service.files(site, site.cluster.controllers[0]), *service.directories):
             assert item.group in ("root", service.name)

@@ -1,4 +1,4 @@
-"""The program that systemd runs before it stops an API: nobody new comes, and who is there gets an answer."""
+"""The drain script waits for in-flight requests before an API stops."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fournines.layers.api.node import leave
 
 @pytest.fixture(autouse=True)
 def at_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The load balancers have asked."""
+    """Skip the wait for HAProxy's next agent-check."""
     (tmp_path / "within").write_text("0\n")
     monkeypatch.setattr(leave, "ASKED_WITHIN_S", tmp_path / "within")
 
@@ -23,7 +23,7 @@ def test_it_returns_once_the_last_request_has_its_answer(tmp_path: Path) -> None
     mark = tmp_path / "leaving"
     with socket.create_server(("127.0.0.1", 0)) as service:
         port = service.getsockname()[1]
-        client = socket.create_connection(("127.0.0.1", port))   # and waits to be accepted
+        client = socket.create_connection(("127.0.0.1", port))   # stays in the accept queue
         assert leave.connected(port) == 1
         ended = threading.Thread(target=leave.main, args=(str(mark), port))
         ended.start()
@@ -38,11 +38,11 @@ def test_it_returns_once_the_last_request_has_its_answer(tmp_path: Path) -> None
         assert not ended.is_alive()
 
 
-def test_a_load_balancer_with_the_same_port_has_connections_of_its_own(
+def test_haproxys_connections_on_the_same_port_are_not_counted(
         tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """As on the node that has the VIP."""
-    own, vip, nobody, client = "0C2AA8C0:1388", "652AA8C0:1388", "00000000:0000", "FE2AA8C0:900"
-    rows = [(own, nobody, "0A", os.getuid()), (vip, nobody, "0A", os.getuid() + 1),
+    """As on the VIP holder."""
+    own, vip, unset, client = "0C2AA8C0:1388", "652AA8C0:1388", "00000000:0000", "FE2AA8C0:900"
+    rows = [(own, unset, "0A", os.getuid()), (vip, unset, "0A", os.getuid() + 1),
             (own, f"{client}9", "01", 0), *((vip, f"{client}{number}", "01", 0) for number in range(5))]
     monkeypatch.setattr(leave, "SOCKETS", tmp_path / "tcp")
     leave.SOCKETS.write_text("sl local_address rem_address st ...\n" + "".join(
@@ -51,8 +51,8 @@ def test_a_load_balancer_with_the_same_port_has_connections_of_its_own(
     assert leave.connected(5000) == 1
 
 
-def test_what_does_not_end_is_not_waited_for_for_ever(tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
-                                                      capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_drain_times_out(
+        tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     monkeypatch.setattr(leave, "PATIENCE_S", 0.3)
     with socket.create_server(("127.0.0.1", 0)) as service, socket.create_connection(service.getsockname()):
         leave.main(str(tmp_path / "leaving"), service.getsockname()[1])

@@ -1,7 +1,6 @@
-"""What Glance is started with: an image is on the disk when its file is closed.
+"""Glance's wrapper syncs an image when its file is closed.
 
-That Glance is content with it, and goes on while a file takes its time, is shown by
-``tests/lab/three_controllers``.
+``tests/lab/three_controllers`` tests it with the real Glance, including a slow store.
 """
 
 from __future__ import annotations
@@ -18,13 +17,13 @@ from fournines.layers.api.node.glance_api import open_image
 
 @pytest.fixture
 def synced(monkeypatch: pytest.MonkeyPatch) -> list[int]:
-    """How many bytes the kernel had of a file, each time it was told to put it on the disk."""
+    """The file's size at each fsync."""
     sizes: list[int] = []
     monkeypatch.setattr(os, "fsync", lambda descriptor: sizes.append(os.fstat(descriptor).st_size))
     return sizes
 
 
-def test_all_of_an_image_is_on_the_disk_when_it_is_closed(tmp_path: Path, synced: list[int]) -> None:
+def test_an_image_is_synced_when_it_is_closed(tmp_path: Path, synced: list[int]) -> None:
     with open_image(str(tmp_path / "image"), "wb") as image:
         image.write(b"small")
         assert synced == []
@@ -32,8 +31,8 @@ def test_all_of_an_image_is_on_the_disk_when_it_is_closed(tmp_path: Path, synced
     assert synced == [5]
 
 
-def test_a_large_image_goes_there_as_it_comes(tmp_path: Path, synced: list[int],
-                                              monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_large_image_is_synced_periodically(
+        tmp_path: Path, synced: list[int], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(glance_api, "SYNC_EVERY_BYTES", 8)
     with open_image(str(tmp_path / "image"), "wb") as image:
         for _ in range(5):
@@ -41,8 +40,7 @@ def test_a_large_image_goes_there_as_it_comes(tmp_path: Path, synced: list[int],
     assert synced == [8, 16, 20]
 
 
-def test_a_disk_that_does_not_take_it_fails_the_upload(tmp_path: Path,
-                                                       monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_failed_sync_fails_the_upload(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def full(descriptor: int) -> None:
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
@@ -53,7 +51,7 @@ def test_a_disk_that_does_not_take_it_fails_the_upload(tmp_path: Path,
     assert image.closed
 
 
-def test_who_reads_waits_for_no_disk(tmp_path: Path, synced: list[int]) -> None:
+def test_reading_does_not_sync(tmp_path: Path, synced: list[int]) -> None:
     (tmp_path / "image").write_bytes(b"first, second")
     with open_image(str(tmp_path / "image"), "rb") as image:
         image.seek(7)

@@ -1,4 +1,4 @@
-"""The script that speaks to Keystone, against a real HTTP server that keeps records as Keystone does."""
+"""identity_records.py against an HTTP server that keeps records as Keystone does."""
 
 from __future__ import annotations
 
@@ -139,7 +139,7 @@ def wanted(keystone: Keystone, password: str = "") -> dict[str, Any]:
         "services": [{"type": "image", "name": "glance", "description": "images", "url": "http://vip:9292"}]}
 
 
-def test_everything_is_made_once(keystone: Keystone) -> None:
+def test_every_record_is_created_once(keystone: Keystone) -> None:
     apply(wanted(keystone))
     assert [record["url"] for record in keystone.records["endpoints"]] == ["http://vip:9292"] * 3
     assert keystone.records["projects"][0]["description"] == "made (1)"
@@ -148,7 +148,7 @@ def test_everything_is_made_once(keystone: Keystone) -> None:
     assert keystone.changes == ["PATCH projects description"]
 
 
-def test_a_password_that_works_is_left_alone_and_another_is_set(keystone: Keystone) -> None:
+def test_only_a_wrong_password_is_reset(keystone: Keystone) -> None:
     apply(wanted(keystone))
     keystone.changes.clear()
     apply(wanted(keystone, password="rotated"))
@@ -156,7 +156,7 @@ def test_a_password_that_works_is_left_alone_and_another_is_set(keystone: Keysto
     assert [user["password"] for user in keystone.records["users"]] == ["root", "rotated"]
 
 
-def test_what_was_changed_by_hand_is_mended(keystone: Keystone) -> None:
+def test_manual_changes_are_reverted(keystone: Keystone) -> None:
     apply(wanted(keystone))
     keystone.records["endpoints"][1]["url"] = "http://elsewhere"
     keystone.records["users"][1]["enabled"] = False
@@ -165,7 +165,7 @@ def test_what_was_changed_by_hand_is_mended(keystone: Keystone) -> None:
     assert keystone.records["users"][1]["enabled"] is True
 
 
-def test_a_user_who_has_one_role_is_given_the_other(keystone: Keystone) -> None:
+def test_a_missing_second_role_is_granted(keystone: Keystone) -> None:
     apply(wanted(keystone))
     other = wanted(keystone)
     other["roles"].append("admin")
@@ -174,15 +174,14 @@ def test_a_user_who_has_one_role_is_given_the_other(keystone: Keystone) -> None:
     assert keystone.granted == {("users-1", "roles-0"), ("users-1", "roles-1")}
 
 
-def test_a_refusal_says_where_and_never_what_was_sent(keystone: Keystone) -> None:
+def test_an_error_has_the_url_but_not_the_request_body(keystone: Keystone) -> None:
     asked = {**wanted(keystone), "admin": {"user": "admin", "password": "a wrong one", "project": "admin"}}
     with pytest.raises(Refusal, match=r"POST http://127\.0\.0\.1:\d+/v3/auth/tokens: 401") as caught:
         apply(asked)
     assert "a wrong one" not in str(caught.value)
 
 
-def test_a_writer_that_moves_meanwhile_is_waited_for(
-        keystone: Keystone, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_errors_during_a_failover_are_retried(keystone: Keystone, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(identity_records, "PAUSES_S", (0.0, 0.0, 0.0))
     keystone.failures = 3
     apply_patiently(wanted(keystone))
@@ -193,15 +192,14 @@ def test_a_writer_that_moves_meanwhile_is_waited_for(
         apply_patiently(wanted(keystone))
 
 
-def test_what_patience_cannot_mend_is_said_at_once(
-        keystone: Keystone, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_permanent_errors_are_not_retried(keystone: Keystone, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(identity_records, "PAUSES_S", (3600.0,))
     asked = {**wanted(keystone), "admin": {"user": "admin", "password": "a wrong one", "project": "admin"}}
     with pytest.raises(Refusal, match="401"):
         apply_patiently(asked)
 
 
-def test_each_service_is_asked_as_a_client_would(keystone: Keystone) -> None:
+def test_each_service_gets_an_authenticated_request(keystone: Keystone) -> None:
     errands = {"keystone": f"{keystone.url}/users/{{user}}/application_credentials",
                "cinder": f"{keystone.url}/{{project}}/types?limit=1"}
     asked = {"url": keystone.url, "user": "admin", "password": "root", "project": "admin", "errands": errands}
@@ -209,7 +207,7 @@ def test_each_service_is_asked_as_a_client_would(keystone: Keystone) -> None:
     assert keystone.asked == ["/v3/users/u1/application_credentials", "/v3/p1/types?limit=1"]
 
 
-def test_a_password_is_hashed_once_for_many_looks(keystone: Keystone, kept_token: Path) -> None:
+def test_the_token_is_reused_between_probes(keystone: Keystone, kept_token: Path) -> None:
     asked = {"url": keystone.url, "user": "admin", "password": "root", "project": "admin", "errands": {}}
     for _ in range(3):
         serve(asked)
@@ -219,18 +217,18 @@ def test_a_password_is_hashed_once_for_many_looks(keystone: Keystone, kept_token
     serve(asked)
     serve(asked)
     assert keystone.logins[3:] == ["token", "password", "token"]
-    kept_token.write_text("")   # as another look leaves it for a moment
+    kept_token.write_text("")   # as while another probe rewrites it
     assert set(serve(asked)) == {"token"}
 
 
-def test_a_service_that_refuses_its_errand_is_named_by_its_address(keystone: Keystone) -> None:
+def test_a_failed_check_reports_its_url(keystone: Keystone) -> None:
     asked = {"url": keystone.url, "user": "admin", "password": "root", "project": "admin",
              "errands": {"glance": f"{keystone.url}/broken"}}
     with pytest.raises(Refusal, match=r"GET http://127\.0\.0\.1:\d+/v3/broken: 500"):
         serve(asked)
 
 
-def test_nobody_there_is_a_refusal() -> None:
+def test_a_refused_connection_is_an_error() -> None:
     with pytest.raises(Refusal, match="refused"):
         serve({"url": "http://127.0.0.1:9", "user": "u", "password": "p", "project": "p", "errands": {}})
 

@@ -1,4 +1,4 @@
-"""A rotation while it rolls out: what a node can read after each file that is written there."""
+"""Which keys a node has after each file of a rotation is written."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ NEW_KEY = "M" * 43 + "="
 
 
 def key_writes(site: Site, keys: FernetKeys) -> list[tuple[int, str]]:
-    """(number, key) in the order in which a node is asked to write them."""
+    """(number, key) in the order in which a node writes them."""
     files = LAYER.contribute(with_secret(site, FERNET_SECRET, keys.as_json())).files["ctl2"]
     return [(int(request.path.rpartition("/")[2]), request.content.decode()) for request in writes(files)
             if isinstance(request, WriteFile) and request.path.startswith(f"{FERNET_KEYS}/")]
@@ -31,7 +31,7 @@ def test_no_node_ever_lacks_a_key_that_another_signs_with(site: Site, count: int
     for number, key in key_writes(site, after):
         on_the_node[number] = key
         assert {before.primary, after.primary} <= set(on_the_node.values())
-        # And what this node signs with is known to those before the rotation and to those behind it.
+        # This node's primary key is known to nodes before and after the rotation.
         assert on_the_node[max(on_the_node)] in {*before.keys} & {*after.keys}
     assert on_the_node == dict(enumerate(after.keys))
 

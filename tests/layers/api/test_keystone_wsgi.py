@@ -1,6 +1,6 @@
-"""What uWSGI loads Keystone with: SAML's schemas are built when they are asked, and not before.
+"""Keystone's WSGI wrapper builds SAML schemas on first use.
 
-That Keystone and pysaml2 are content with it is shown by ``tests/lab/three_controllers``.
+``tests/lab/three_controllers`` tests it with the real Keystone and pysaml2.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ PACKAGES = {
 
 @pytest.fixture
 def installed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Packages that record what is asked of them; they are forgotten at the end."""
+    """Stub packages that record their calls."""
     for name, text in PACKAGES.items():
         path = tmp_path / name
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -67,7 +67,7 @@ def collected_again() -> object:
     gc.unfreeze()
 
 
-def test_a_schema_is_built_when_it_is_first_asked(installed: Path) -> None:
+def test_a_schema_is_built_on_first_use(installed: Path) -> None:
     assert runpy.run_path(str(SCRIPT))["application"] == "the application"
     schema, built = sys.modules["saml2.xml.schema"], sys.modules["xmlschema"].built
     assert built == []
@@ -78,7 +78,7 @@ def test_a_schema_is_built_when_it_is_first_asked(installed: Path) -> None:
     assert built == ["assertion.xsd"]
 
 
-def test_who_asks_for_a_schema_later_gets_a_real_one(installed: Path) -> None:
+def test_schemas_created_later_are_not_lazy(installed: Path) -> None:
     runpy.run_path(str(SCRIPT))
     sys.modules["xmlschema"].XMLSchema("own.xsd")
     assert sys.modules["xmlschema"].built == ["own.xsd"]

@@ -1,4 +1,4 @@
-"""How the API layer comes up and is judged, without a machine."""
+"""The API layer's steps and invariants, evaluated on snapshots."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def complete(site: Site) -> Records:
 
 
 def seen(**values: object) -> Snapshot:
-    """What the probes of each node say; ``ctl1=Gone(..)`` for a node that is away."""
+    """A snapshot with each node's records. ``ctl1=Gone(..)`` is an unreachable node."""
     gone = {node: value for node, value in values.items() if isinstance(value, Gone)}
     there = {node: {records.FACTS: value} for node, value in values.items() if node not in gone}
     return Snapshot(there, gone)
@@ -81,8 +81,8 @@ def test_an_old_schema_is_migrated(site: Site) -> None:
     assert unless(site, "api: migrate the schema of keystone").judge(snapshot, "ctl1").truth is True
 
 
-def test_a_migration_comes_to_its_end_though_whoever_asked_is_gone(site: Site) -> None:
-    """One at a time of each schema, so that the next apply waits for what this one has begun."""
+def test_a_migration_survives_a_lost_connection(site: Site) -> None:
+    """Each schema has its own unit, so the next apply waits for a migration that is still running."""
     asked = {step.name: step.do["ctl2"][0] for step in procedures.steps(site) if "migrate" in step.name}
     held = {request.unit: request for request in asked.values() if isinstance(request, RunInUnit)}
     assert len(held) == len(asked) == 2
@@ -126,7 +126,7 @@ def test_another_region_is_made_before_services_are_put_into_it(site: Site) -> N
         assert unless(moved, step).judge(snapshot, "ctl1").truth is False
 
 
-def test_never_two_of_three(site: Site) -> None:
+def test_an_api_restarts_only_while_all_others_are_healthy(site: Site) -> None:
     *apis, beside = procedures.services(site)
     assert beside.unit == agent_check.UNIT, "which no client talks to"
     for service in apis:
@@ -140,7 +140,7 @@ def test_never_two_of_three(site: Site) -> None:
         assert service.others_ok.judge(unknown, "ctl1").truth is None
 
 
-def test_neutrons_rpc_server_is_judged_by_its_own_unit() -> None:
+def test_neutrons_rpc_server_is_checked_by_its_own_unit() -> None:
     """The API answers whether or not it runs."""
     site = make_site(make_cluster(ApiSpec(services=("keystone", "neutron"))))
     (rpc,) = [each for each in procedures.services(site) if each.unit == RPC_UNIT]
@@ -177,7 +177,7 @@ def test_listeners_accounts_and_secrets_of_each_service(site: Site) -> None:
 
 
 @pytest.mark.parametrize("lacking", ["database", "loadbalancer"])
-def test_refused_without_what_it_stands_on(lacking: str) -> None:
+def test_a_missing_required_layer_is_refused(lacking: str) -> None:
     with pytest.raises(ClusterFileError) as caught:
         make_site(make_cluster(others=tuple(name for name in OTHERS if name != lacking)))
     assert [finding.remedy for finding in caught.value.findings] == [f"add {lacking}: {{}} under layers"]
@@ -197,7 +197,7 @@ def test_unusable_settings_are_refused(wrong: dict[str, object]) -> None:
         ApiSpec(**wrong)  # type: ignore[arg-type]
 
 
-def test_answers_are_typed() -> None:
+def test_probe_output_is_parsed() -> None:
     facts = {"schemas": {"keystone": {"at": ["x"], "heads": ["x"]}}, "mark": "m",
              "endpoints": [["identity", "public", "RegionOne", "http://v"]], "users": ["admin"]}
     parsed = health.parse_records({"rc": 0, "stdout": json.dumps(facts), "stderr": ""})
@@ -209,7 +209,7 @@ def test_answers_are_typed() -> None:
 
 @pytest.mark.parametrize("reply", [
     None, {}, {"stdout": ""}, {"stdout": "[]"}, {"stdout": '{"token": "x"}'}])
-def test_other_answers_are_unreadable(reply: dict[str, str] | None) -> None:
+def test_other_output_is_unreadable(reply: dict[str, str] | None) -> None:
     for parse in (health.parse_records, health.parse_errands, health.parse_status):
         with pytest.raises(Unreadable):
             parse(reply)  # type: ignore[arg-type]

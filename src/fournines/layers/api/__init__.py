@@ -1,6 +1,6 @@
-"""The APIs: on every controller behind the load balancer, or on one of them, run by Pacemaker.
+"""The OpenStack APIs: on every controller behind the load balancer, or on one controller under Pacemaker.
 
-Each OpenStack service is one file in ``services``; everything else here is the same for all of them.
+Each service is one file in ``services``. The other modules are common to all services.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
-"""Pattern active-passive: the services beside their address, on one node at a time, run by Pacemaker.
+"""The active-passive pattern: Pacemaker runs all services on the node that has their VIP.
 
-Keystone starts first, for all others ask it, and they start side by side; a service that fails is recovered
-alone. systemd holds each service's processes but starts none of them at boot; what runs where is Pacemaker's
-to say.
+Keystone starts first, because the others authenticate against it, and they then start in parallel. A failed
+service is recovered alone. The services run in systemd units, but systemd starts none of them at boot.
 """
 
 from __future__ import annotations
@@ -31,21 +30,21 @@ from fournines.layers.layer import Site
 
 BOOT = "api.boot"
 DISABLE = "api: leave the services to Pacemaker"
-_START_S, _STOP_S = 180.0, 60.0   # a machine that takes over is busy; a stop is forced after 36 s
+_START_S, _STOP_S = 180.0, 60.0   # a node is busy during a takeover; a stop is forced after 36 s
 
 
 def resource(service: ApiService) -> str:
-    """The id of a service's resource, as in the guide."""
+    """The ID of a service's resource, as in the HA Guide."""
     return f"p_{service.agent}"
 
 
 def resources(cluster: Cluster, timers: Timers) -> Resources:
-    """The address, and the services beside it."""
+    """The VIP and the services colocated with it."""
     vip = address(cluster, timers, settings.api_vip(cluster).name)
     services = tuple(_primitive(service, cluster, timers) for service in chosen(cluster))
     names = tuple(item.id for item in services)
     first = resource(KEYSTONE)
-    # When all start at once on a machine that takes over, the one that they wait for has to share it.
+    # During a takeover, a parallel start would slow down Keystone, which all others wait for.
     keystone_first = tuple(Order(f"o_{first}_before_{name}", first, name, kind="Optional")
                            for name in names if name != first)
     return Resources(primitives=(vip, *services), orders=keystone_first) + beside(vip.id, names)
@@ -72,26 +71,28 @@ def _in_force(site: Site) -> tuple[InForce, ...]:
 
 
 def steps(site: Site, record: str) -> tuple[Step, ...]:
-    """Systemd lets go of the services; whichever was started with older files is started anew. ``record`` is
-    the step that asks Keystone to make what the others' new files name: accounts, and a place in the
-    catalogue."""
+    """Disable the services at boot, and restart those that run with outdated files.
+
+    ``record`` is the step that creates the Keystone accounts and catalog entries which the new files refer
+    to.
+    """
     disable = _left(site).let_go(
         DISABLE, why="systemd would start them on every node at boot, and Pacemaker would find them running "
                      "twice")
-    return (disable, *(each.restart("its requests are refused meanwhile",
+    return (disable, *(each.restart("requests are refused until it has restarted",
                                     (LOAD_SERVICES if each.service == KEYSTONE.name else record,))
                        for each in _in_force(site)))
 
 
 def probes(site: Site) -> tuple[Probe, ...]:
-    """What systemd would do by itself, and what the services were started with."""
+    """Whether the units are enabled at boot, and which files the services started with."""
     return (_left(site).asked(), *(
         each.asked({node.name: service.files(site, node) for node in site.cluster.controllers})
         for service, each in zip(chosen(site.cluster), _in_force(site), strict=True)))
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
-    """Each service once, started by nobody but Pacemaker, and with the configuration that was written."""
+    """Each service runs on one node, is started only by Pacemaker, and has its current configuration."""
     each = (item for service, started in zip(chosen(site.cluster), _in_force(site), strict=True) for item in (
         on_one_node(service.name, resource(service), site.controllers), started.invariant()))
     return (*each, _left(site).invariant("systemd starts no service that Pacemaker runs"))

@@ -1,5 +1,4 @@
-"""What tells the load balancers whether the APIs of a node serve, beside their health pages:
-``node/errands.py`` on every controller."""
+"""Install ``node/errands.py``, which runs synthetic API checks for HAProxy, on every controller."""
 
 from __future__ import annotations
 
@@ -26,7 +25,7 @@ _READY_S = 20.0
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
-    """The program, what it is told, and its unit."""
+    """The script, its settings and its unit."""
     return (script("api", SCRIPT), *drain.files(site),
             NodeFile(SETTINGS, (json.dumps(_settings(site, node), indent=1) + "\n").encode(), 0o600,
                      secret=True),
@@ -34,7 +33,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 
 
 def _settings(site: Site, node: Node) -> dict[str, object]:
-    """As ``Settings`` there has them."""
+    """The fields of the script's ``Settings``."""
     return {
         "address": str(node.management),
         "port": PORT,
@@ -55,16 +54,16 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
 
 
 def _unit(site: Site) -> systemd.Document:
-    """A user that exists while it runs, and to whom systemd hands the only file that it may read."""
-    keepers = [service.user for service in chosen(site.cluster) if service.store(site)]
+    """The daemon runs as a dynamic user, and systemd passes it the settings file as a credential."""
+    groups = [service.user for service in chosen(site.cluster) if service.store(site)]
     return systemd.document({
         "Unit": {"Description": "Synthetic API checks for HAProxy's agent-check",
                  "After": "network-online.target", "Wants": "network-online.target",
                  "StartLimitIntervalSec": 0},
         "Service": {
             "DynamicUser": True,
-            # Who keeps a store lets nobody else near it.
-            **({"SupplementaryGroups": " ".join(keepers)} if keepers else {}),
+            # Only the service's group can access its store.
+            **({"SupplementaryGroups": " ".join(groups)} if groups else {}),
             "LoadCredential": f"settings:{SETTINGS}",
             "ExecStart": systemd.command((SCRIPT,)),
             "Restart": "always",
@@ -77,17 +76,17 @@ def _unit(site: Site) -> systemd.Document:
 
 
 def service(site: Site, accounts: str) -> Service:
-    """Started once the step ``accounts`` has made the user."""
+    """The daemon. It starts after the step ``accounts`` has created its Keystone user."""
     return Service(UNIT, site.controllers, (SCRIPT, SETTINGS, UNIT_FILE), Gate(Fact(RUNS), _READY_S),
                    needs=(accounts,))
 
 
 def probe(site: Site) -> Probe:
-    """Whether it runs."""
+    """Whether the daemon is active."""
     return active(RUNS, UNIT, site.controllers)
 
 
 def invariant(site: Site) -> Invariant:
-    """Without it, an API that fails everything keeps its share of the requests."""
-    return Invariant("every controller tells the load balancers whether its APIs serve",
-                     OnEvery(site.controllers, Fact(RUNS)), f"journalctl -u {UNIT} there says why")
+    """Without the daemon, an API that fails every request keeps its share of them."""
+    return Invariant("synthetic API checks run on every controller",
+                     OnEvery(site.controllers, Fact(RUNS)), f"see journalctl -u {UNIT} on that node")

@@ -1,5 +1,4 @@
-"""How a service that is stopped or restarted costs no request: systemd runs ``node/leave.py`` before it ends
-the service, by whoever's hand."""
+"""Drain an API whenever it is stopped or restarted: systemd runs ``node/leave.py`` as ``ExecStop``."""
 
 from __future__ import annotations
 
@@ -12,27 +11,27 @@ from fournines.layers.api.node import leave
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
 
-TELLS = "fournines-errands.service"   # the load balancers; so it ends after those that it speaks for
+TELLS = "fournines-errands.service"   # reports the drain to HAProxy, so it stops after the APIs
 SCRIPT = "/usr/lib/fournines/leave.py"
 _STOP_S = 60
 
 
 def files(site: Site) -> tuple[NodeFile, ...]:
-    """The program, and what it reads each time, so that another timer restarts nothing."""
-    asked_s = 1.5 * site.timers.seconds("haproxy.api.inter")
-    return script("api", SCRIPT), NodeFile(str(leave.ASKED_WITHIN_S), f"{asked_s:g}\n".encode())
+    """The script and its delay. The delay is read at each stop, so a changed timer restarts nothing."""
+    polled_s = 1.5 * site.timers.seconds("haproxy.api.inter")
+    return script("api", SCRIPT), NodeFile(str(leave.ASKED_WITHIN_S), f"{polled_s:g}\n".encode())
 
 
 def mark(user: str) -> str:
-    """The file that is there while the service of that user leaves."""
+    """The file that exists while this user's service drains."""
     return f"/run/{directory(user)}/leaving"
 
 
 def directory(user: str) -> str:
-    """Below /run, and gone with the service."""
+    """The runtime directory below /run. systemd removes it when the service stops."""
     return f"fournines-{user}"
 
 
 def settings(user: str, port: int) -> Mapping[str, Scalar]:
-    """What its unit has for this. systemd gives up what takes longer than ``TimeoutStopSec``."""
+    """The unit's settings for draining. systemd ends a drain that exceeds ``TimeoutStopSec``."""
     return {"ExecStop": systemd.command((SCRIPT, mark(user), port)), "TimeoutStopSec": _STOP_S}

@@ -1,4 +1,4 @@
-"""What the services say of themselves: health pages, schemas and records, and clients' errands."""
+"""Probes and invariants for the APIs: health pages, schemas, Keystone's records and synthetic checks."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ from fournines.layers.layer import Site
 
 ERRANDS = "api.served"
 _OK = 200
-_PAGE_S = 5.0   # all of a busy member's processes may have a request
+_PAGE_S = 5.0   # all workers of a busy server may be occupied
 
 
 @dataclass(frozen=True, slots=True)
 class Schema:
-    """The revisions a database is at, and the newest ones of the installed version."""
+    """A database's current Alembic revisions, and the heads of the installed version."""
 
     at: tuple[str, ...]
     heads: tuple[str, ...]
@@ -36,14 +36,18 @@ class Schema:
 
 @dataclass(frozen=True, slots=True)
 class Records:
-    """``schemas`` by service; ``endpoints`` as ``type interface region url``; ``mark`` as in
-    ``records.mark``."""
+    """The state of the databases and of Keystone's records."""
 
     schemas: dict[str, Schema]
+    """By database name."""
     mark: str
+    """The service project's description; see ``records.mark``."""
     endpoints: tuple[str, ...]
+    """Each as ``type interface region url``."""
     users: tuple[str, ...]
+    """The enabled users of the default domain."""
     metadefs: bool = False
+    """Whether Glance has metadata definitions."""
 
 
 def health_probe(service: ApiService) -> str:
@@ -69,12 +73,12 @@ def parse_status(reply: JsonValue) -> int:
     """The HTTP status of a health page."""
     status = reply.get("status") if isinstance(reply, dict) else None
     if not isinstance(status, int):
-        raise Unreadable("not an answer over HTTP")
+        raise Unreadable("not an HTTP response")
     return status
 
 
 def parse_records(reply: JsonValue) -> Records:
-    """The answer of ``identity_records.py facts``."""
+    """Parse the output of ``identity_records.py facts``."""
     try:
         said = json.loads(_stdout(reply))
         schemas = {name: Schema(tuple(map(str, schema["at"])), tuple(map(str, schema["heads"])))
@@ -82,15 +86,16 @@ def parse_records(reply: JsonValue) -> Records:
         return Records(schemas, str(said["mark"]), tuple(" ".join(row) for row in said["endpoints"]),
                        tuple(map(str, said["users"])), said.get("metadefs") is True)
     except (ValueError, KeyError, TypeError, AttributeError) as problem:
-        raise Unreadable(f"not what Keystone has recorded: {problem}") from None
+        raise Unreadable(f"cannot parse Keystone's records: {problem}") from None
 
 
 def parse_errands(reply: JsonValue) -> dict[str, float]:
-    """The answer of ``identity_records.py serve``: seconds that a token took, and each service's errand."""
+    """Parse the output of ``identity_records.py serve``: the seconds for a token and for each service's
+    check."""
     try:
         return {name: float(took_s) for name, took_s in json.loads(_stdout(reply)).items()}
     except (ValueError, TypeError, AttributeError) as problem:
-        raise Unreadable(f"not the outcome of errands: {problem}") from None
+        raise Unreadable(f"cannot parse the synthetic checks' results: {problem}") from None
 
 
 def _stdout(reply: JsonValue) -> str:
@@ -99,7 +104,8 @@ def _stdout(reply: JsonValue) -> str:
 
 
 def probes(site: Site) -> tuple[Probe, ...]:
-    """Health pages are cheap; errands need databases and a token, so only ``verify`` looks at them."""
+    """Health pages are cheap. Synthetic checks need the databases and a token, so only ``verify`` runs them.
+    """
     nodes = site.cluster.controllers
     pages = (Probe(health_probe(service),
                    {node.name: HttpGet(f"{service.member_url(site, node)}{service.check_path}", _PAGE_S)
@@ -108,7 +114,8 @@ def probes(site: Site) -> tuple[Probe, ...]:
     facts = records.facts_request(site)
     others = (active_passive.probes(site) if settings.is_active_passive(site.cluster) else
               (agent_check.probe(site), *(active(companion_probe(unit), unit, site.controllers)
-                                      for service in chosen(site.cluster) for unit in service.companions)))
+                                          for service in chosen(site.cluster)
+                                          for unit in service.companions)))
     frontends = (Probe(frontend_probe(each), {node.name: TcpConnect(str(node.management), each.port, 5.0)
                                               for node in nodes}, _is_open)
                  for service in chosen(site.cluster) for each in service.frontends)
@@ -119,17 +126,17 @@ def probes(site: Site) -> tuple[Probe, ...]:
 
 
 def well(service: ApiService) -> Predicate:
-    """This member answers its health page."""
+    """The service's health page returns 200 on this node."""
     return Fact(health_probe(service), wanted=_OK)
 
 
 def runs(unit: str) -> Predicate:
-    """This member of a unit that answers nobody, beside the one that does, is active."""
+    """One of a service's other units is active on this node."""
     return Fact(companion_probe(unit))
 
 
 def ready(service: ApiService, unit: str) -> Predicate:
-    """What shows that one of a service's units is up, where systemd runs it."""
+    """The readiness condition of one of a service's units, if systemd runs it."""
     if unit == service.unit:
         return well(service)
     ports = tuple(Fact(frontend_probe(each)) for each in service.frontends if each.unit == unit)
@@ -143,7 +150,7 @@ def schema_current(site: Site, service: ApiService, database: Database | None = 
 
 
 def members(site: Site) -> tuple[Members, ...]:
-    """One member of each service is enough; active-passive has but one."""
+    """One server of each service is enough. Active-passive has no redundant servers."""
     if settings.is_active_passive(site.cluster):
         return ()
     return tuple(Members(service.name, well(service), site.controllers, needs=1)
@@ -151,30 +158,30 @@ def members(site: Site) -> tuple[Members, ...]:
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
-    """What ``verify`` judges."""
+    """What ``verify`` checks."""
     return (
         *(active_passive.invariants(site) if settings.is_active_passive(site.cluster) else
           (agent_check.invariant(site),)),
         *(item for service in chosen(site.cluster) for item in _of_service(site, service)),
         Invariant("Keystone's endpoints lead to the VIP", OnAny(site.controllers, records.bootstrapped(site)),
                   "fournines apply"),
-        Invariant("service accounts and catalogue are complete",
+        Invariant("service accounts and catalog are complete",
                   OnAny(site.controllers, records.complete(site)), "fournines apply"),
-        Invariant("every API on every controller does what a client asks of it",
+        Invariant("every API on every controller passes its synthetic check",
                   OnEvery(site.controllers, Answers(ERRANDS)),
-                  "the journal of the service that is named, on that node, says why"),
+                  "see the journal of the named service on that node"),
     )
 
 
 def _of_service(site: Site, service: ApiService) -> Iterator[Invariant]:
-    """What is judged of one service: each that there is to ask."""
+    """One service's invariants: its health page, its other units and its schemas."""
     if service.port:
         where = "to every controller" if settings.is_active_passive(site.cluster) else "on every controller"
         yield Invariant(f"{service.name} answers {where}", OnEvery(site.controllers, well(service)),
-                        f"journalctl -u {service.unit} there says why; then: fournines apply")
+                        f"see journalctl -u {service.unit} on that node; then: fournines apply")
     for unit in () if settings.is_active_passive(site.cluster) else service.companions:
         yield Invariant(f"{unit} runs on every controller", OnEvery(site.controllers, ready(service, unit)),
-                        f"journalctl -u {unit} there says why; then: fournines apply")
+                        f"see journalctl -u {unit} on that node; then: fournines apply")
     for database in service.databases:
-        yield Invariant(f"the schema of {database.name} is that of the installed version",
+        yield Invariant(f"the schema of {database.name} matches the installed version",
                         schema_current(site, service, database), "fournines apply migrates it")

@@ -1,5 +1,5 @@
-"""How the services come up: schemas by one node, then Keystone everywhere, then the records, then the
-others."""
+"""The start order: one node migrates the schemas, Keystone starts, one node creates the records, and then the
+other services start."""
 
 from __future__ import annotations
 
@@ -79,8 +79,7 @@ def _started(site: Site, names: tuple[str, ...]) -> tuple[str, ...]:
 
 
 def services(site: Site) -> tuple[Service, ...]:
-    """The units, unless Pacemaker runs them; a running member is restarted only while every other one
-    is ready."""
+    """The units, unless Pacemaker runs them. One is restarted only while it is ready on all other nodes."""
     if settings.is_active_passive(site.cluster):
         return ()
     return (*(
@@ -94,7 +93,7 @@ def services(site: Site) -> tuple[Service, ...]:
 
 
 def steps(site: Site) -> tuple[Step, ...]:
-    """Each is done once for the whole cluster, on whichever controller is first."""
+    """Each step runs once per cluster, on the first available controller."""
     migrations = (step for service in chosen(site.cluster) for step in _migrations(site, service))
     is_active_passive = settings.is_active_passive(site.cluster)
     keystone_runs = (restart_of("api", active_passive.resource(KEYSTONE)) if is_active_passive else
@@ -108,12 +107,12 @@ def steps(site: Site) -> tuple[Step, ...]:
         *_load_metadefs(site),
         Step(BOOTSTRAP, On.FIRST,
              {node.name: (records.bootstrap_request(site, node),) for node in site.cluster.controllers},
-             why="somebody has to be there who may make the other accounts, and clients must find Keystone",
+             why="creating accounts needs an administrator, and clients need Keystone's endpoints",
              unless=bootstrapped, until=Gate(bootstrapped, _SEEN_S), needs=_migration_names(KEYSTONE)),
         Step(RECORD, On.FIRST, applying,
-             why="services sign in with accounts of their own, and clients find them in the catalogue",
+             why="each service logs in with its own account, and clients find it in the catalog",
              unless=complete, only_if=health.well(KEYSTONE),
-             refusal="Keystone has to answer on the node that makes the records",
+             refusal="Keystone must respond on the node that creates the records",
              until=Gate(complete, _SEEN_S), needs=(keystone_runs,)),
         *(active_passive.steps(site, RECORD) if is_active_passive else ()),
     )

@@ -1,7 +1,7 @@
-"""The records in Keystone that the services need: the administrator, service users, the catalogue.
+"""The Keystone records that the services need: the administrator, service users and the catalog.
 
-They are made on one node by ``node/identity_records.py``. A mark in the description of the service project
-says which records were made last, so that a plan sees a changed password without knowing one.
+``node/identity_records.py`` creates them from one node. The description of the service project holds a digest
+of the last applied records, so a plan detects a changed password without reading it.
 """
 
 from __future__ import annotations
@@ -24,23 +24,24 @@ SCRIPT = "/usr/lib/fournines/identity_records.py"
 FACTS = "api.records"
 ADMIN, ADMIN_PROJECT, ADMIN_SECRET = "admin", "admin", "api.admin"
 DRILL_USER, DRILL_PROJECT, DRILL_SECRET = "drills", "drills", "api.drills"
-"""Issues tokens and lists images for drills, ``verify`` and errands, and can do nothing else."""
+"""The unprivileged user of drills, ``verify`` and synthetic checks."""
 INTERFACES = ("admin", "internal", "public")
 
 SECRETS = (SecretNeed(ADMIN_SECRET, SecretKind.PASSWORD), SecretNeed(DRILL_SECRET, SecretKind.PASSWORD))
 
 
 def facts_request(site: Site) -> Run:
-    """Ask for the records and schemas; it reads the services' own configuration, so it carries no secret."""
+    """Query the records and schemas. The script reads the services' configuration, so no secret is sent."""
     databases = (f"{service.user}:{database.revisions}:{service.config}:{database.section}:{database.name}"
                  for service in chosen(site.cluster) for database in service.databases)
     return Run((*NODE_PYTHON, SCRIPT, "facts", *databases), timeout_s=15.0)
 
 
 def bootstrap_request(site: Site, node: Node) -> Run:
-    """``keystone-manage bootstrap``: the administrator and Keystone's own endpoints; may be repeated. It
-    needs no running Keystone, only the node's own member of the database; the password travels in the
-    environment."""
+    """``keystone-manage bootstrap``, which idempotently creates the administrator and Keystone's endpoints.
+
+    It needs only the node's own database member, not a running Keystone. The password is in the environment.
+    """
     spec = settings.spec_of(site.cluster)
     argv = ("keystone-manage", "bootstrap", "--bootstrap-username", ADMIN,
             "--bootstrap-project-name", ADMIN_PROJECT, "--bootstrap-region-id", spec.region,
@@ -52,20 +53,20 @@ def bootstrap_request(site: Site, node: Node) -> Run:
 
 
 def apply_request(site: Site, node: Node) -> Run:
-    """Make everything else, through the Keystone of that node."""
+    """Create all other records through this node's Keystone."""
     wanted = {**_wanted(site), "mark": mark(site), "url": f"{KEYSTONE.member_url(site, node)}/v3"}
     return Run((*NODE_PYTHON, SCRIPT, "apply"), stdin=json.dumps(wanted), timeout_s=300.0)
 
 
 def serve_request(site: Site, node: Node) -> Run:
-    """What a client does, at the members of that node."""
+    """Run the synthetic checks once against this node's APIs."""
     asked = {"url": f"{KEYSTONE.member_url(site, node)}/v3", "user": DRILL_USER, "project": DRILL_PROJECT,
              "password": site.secret(DRILL_SECRET), "errands": errands(site, node), "headers": headers(site)}
     return Run((*NODE_PYTHON, SCRIPT, "serve"), stdin=json.dumps(asked), timeout_s=30.0)
 
 
 def errands(site: Site, node: Node) -> dict[str, str]:
-    """Service to what the members of that node are asked for, to see whether they serve."""
+    """The URL of each service's synthetic check on this node."""
     return {service.name: f"{service.member_url(site, node)}{service.errand}"
             for service in chosen(site.cluster) if service.errand}
 
@@ -76,19 +77,19 @@ def headers(site: Site) -> dict[str, dict[str, str]]:
 
 
 def mark(site: Site) -> str:
-    """The description of the service project once all is made; the digest gives no password away."""
+    """The service project's description when all records exist. The digest reveals no password."""
     digest = hashlib.sha256(json.dumps(_wanted(site), sort_keys=True).encode()).hexdigest()[:16]
     return f"Accounts of the services, made by Fournines ({digest})"
 
 
 def bootstrapped(site: Site) -> Predicate:
-    """The administrator exists, and Keystone's endpoints lead to the VIP. What makes them makes their region,
-    too, which has to be there before another service is put into it."""
+    """The administrator exists, and Keystone's endpoints point to the VIP. The bootstrap also creates the
+    region, which must exist before other services' endpoints."""
     return All((Fact(FACTS, "users", Test.HAS, ADMIN), *_endpoints(site, KEYSTONE)))
 
 
 def complete(site: Site) -> Predicate:
-    """Everything else has been made as it should be now, and is still there."""
+    """All other records were applied with the current settings, and still exist."""
     users = dict.fromkeys(user["name"] for user in _users(site))
     others = [service for service in chosen(site.cluster) if service is not KEYSTONE]
     return All((Fact(FACTS, "mark", wanted=mark(site)),
@@ -125,8 +126,8 @@ def _public_url(site: Site, service: ApiService) -> dict[str, str]:
 
 
 def _users(site: Site) -> list[Mapping[str, str]]:
-    """Service users may ask about tokens (role service) and nothing more, unless their service needs another
-    role; the drills' user is a plain member."""
+    """Service users get the role service, which lets them validate tokens, unless their service needs more.
+    The drill user is a plain member."""
     services = [{"name": service.user, "password": site.secret(service.identity_secret),
                  "project": settings.SERVICE_PROJECT, "role": role}
                 for service in chosen(site.cluster) if service.identity_secret

@@ -1,5 +1,4 @@
-"""The sections of a service's configuration that all OpenStack services share: oslo.db, oslo.cache and
-keystonemiddleware, with the timers of the cluster."""
+"""The configuration sections that all services share: oslo.db, oslo.cache and keystonemiddleware."""
 
 from __future__ import annotations
 
@@ -60,8 +59,8 @@ def public_endpoint(site: Site, port: int) -> Section:
 
 
 def listening(site: Site, node: Node) -> IPv4Address:
-    """What a service binds to: the VIP that came to the node before it, or the node's own address, for on
-    the VIP the load balancer listens."""
+    """The address that a service binds: the VIP for active-passive, otherwise the node's own address, because
+    HAProxy listens on the VIP."""
     return vip(site) if is_active_passive(site.cluster) else node.management
 
 
@@ -71,7 +70,7 @@ def identity_url(site: Site) -> str:
 
 
 def database_address(site: Site) -> IPv4Address:
-    """The one database that takes writes."""
+    """The VIP that leads to the database writer."""
     return oslo.one_address(site.cluster, "database") or site.cluster.service_vip.address
 
 
@@ -93,8 +92,8 @@ def database(site: Site, account: SqlAccount, *, limited: bool = True) -> Sectio
 
 
 def database_url(site: Site, account: SqlAccount, address: IPv4Address, **limits: int) -> str:
-    """For SQLAlchemy, with the password; ``limits`` are PyMySQL's, in seconds. utf8 is what OpenStack's
-    migrations are written for."""
+    """The SQLAlchemy URL, with the password. ``limits`` are PyMySQL timeouts in seconds. OpenStack's
+    migrations assume utf8."""
     options = urlencode({
         "charset": "utf8", "connect_timeout": round(site.timers.seconds("oslo.db.connect_timeout")),
         **limits})
@@ -103,32 +102,33 @@ def database_url(site: Site, account: SqlAccount, address: IPv4Address, **limits
 
 
 def own_database(site: Site, account: SqlAccount, node: Node, section: str = "database") -> Mapping[str, str]:
-    """The environment of a command that has to reach the node's own member of the database: a VIP that moves,
-    or a balancer that changes the writer, would cut it. Where there is only one database, that one.
-    No limit for an answer: a large table is altered for minutes, and the database would go on with what its
-    client has given up and never records. oslo.config lets it take the file's place."""
+    """The environment that makes oslo.config connect a command to the node's own database member.
+
+    A VIP move or a change of the writer would otherwise cut the connection. An active-passive database has
+    only its VIP. There is no statement timeout: altering a large table takes minutes, and the server would
+    finish a statement that the client has abandoned and never records.
+    """
     address = oslo.one_address(site.cluster, "database") or node.management
     return {f"OS_{section.upper()}__CONNECTION": database_url(site, account, address)}
 
 
 def quiet(requests: str) -> str:
-    """``default_log_levels``: oslo.log's own list as far as it concerns the services, and no line for each
-    request from the logger ``requests``: who looks whether it is well would fill the journal, and every
-    balancer logs what clients ask."""
+    """``default_log_levels``: the relevant part of oslo.log's default, with the logger ``requests`` silenced.
+    Health checks would fill the journal, and HAProxy already logs client requests."""
     return ("amqp=WARN,amqplib=WARN,oslo.messaging=INFO,sqlalchemy=WARN,stevedore=WARN,urllib3=WARN,"
             f"keystonemiddleware=WARN,keystoneauth=WARN,{requests}=WARN")
 
 
 def messaging(site: Site, account: BrokerAccount) -> Mapping[str, Section]:
-    """The broker, and whether it is told of what happens."""
+    """The sections for the broker and for notifications."""
     if "messaging" not in site.cluster.layers:
         return {}
     return {**oslo.messaging(site, account), "oslo_messaging_notifications": oslo.notifications(site.cluster)}
 
 
 def cache(site: Site) -> Section:
-    """``[cache]``: the one memcached that is in use, through the VIP. memcache_pool, because it forgets at
-    once that its only server was dead."""
+    """``[cache]``: the active memcached, through the VIP. memcache_pool is used because it retries a dead
+    server at once if that is its only one."""
     if "cache" not in site.cluster.layers:
         return {"enabled": False}
     timers = site.timers
@@ -144,7 +144,7 @@ def cache(site: Site) -> Section:
 
 
 def authtoken(site: Site, user: str, secret: str) -> Section:
-    """``[keystone_authtoken]``: how a service asks Keystone about the tokens it is shown."""
+    """``[keystone_authtoken]``: how a service validates tokens."""
     timers = site.timers
     cached: Section = {} if "cache" not in site.cluster.layers else {
         "memcached_servers": _cache_server(site),

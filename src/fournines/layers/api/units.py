@@ -1,9 +1,8 @@
-"""The systemd unit of a service, in place of Debian's.
+"""A service's systemd unit, which replaces Debian's.
 
-Debian's units start after a RabbitMQ or MariaDB of the same node. Here those are reached over the network,
-and a broker that waits for its peers after a power loss must not hold the APIs back; ordering cannot be
-taken away by a drop-in, so the whole unit is written. What Debian sets up for the service otherwise is
-kept.
+Debian's units start after a local RabbitMQ or MariaDB. Here those are reached over the network, and a broker
+that waits for its peers after a power loss must not delay the APIs. A drop-in cannot remove ordering, so the
+entire unit is replaced. Debian's other settings are kept.
 """
 
 from __future__ import annotations
@@ -24,17 +23,19 @@ def path(unit: str) -> str:
 
 def unit_file(site: Site, unit: str, user: str, description: str, command: Sequence[Scalar], *,
               port: int = 0, mount: str = "") -> NodeFile:
-    """A unit that runs ``command`` as ``user`` and never gives up, or that Pacemaker starts, restarts and
-    counts: then systemd does neither that nor a start at boot. What load balancers send requests to, at
-    ``port``, leaves them before it ends. Where ``mount`` is given, it starts only once something is mounted
-    there."""
+    """A unit that runs ``command`` as ``user``.
+
+    For active-active, systemd restarts it indefinitely, and a unit with a ``port`` drains before it stops.
+    For active-passive, only Pacemaker starts and restarts it. With ``mount``, it starts only if that path is
+    mounted.
+    """
     is_active_passive = settings.is_active_passive(site.cluster)
     balanced = port > 0 and not is_active_passive
     wants: Mapping[str, Scalar] = {
         "Description": f"{description} (written by Fournines)",
         "After": f"network-online.target {drain.TELLS}" if balanced else "network-online.target",
         "Wants": "network-online.target",
-        # Its database may be away for hours; it has to be back when that is.
+        # Keep retrying: the database may be down for hours.
         "StartLimitIntervalSec": 0,
     }
     document = systemd.document({

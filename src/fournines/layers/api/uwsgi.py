@@ -1,6 +1,6 @@
-"""How a service that is a WSGI application is served: uWSGI, as Debian does it, bound to one address.
+"""Serve a WSGI application with uWSGI, as Debian does, but bound to one address.
 
-Debian's own start scripts bind every address, and would collide with a load balancer on the VIP.
+Debian's start scripts bind all addresses, which would collide with HAProxy on the VIP.
 """
 
 from __future__ import annotations
@@ -16,26 +16,27 @@ from fournines.layers.layer import Site
 
 @dataclass(frozen=True, slots=True)
 class Application:
-    """``user`` also names the home directory; ``arguments`` are the application's own, for those that take
-    their configuration files from there. One that ``forks`` is loaded once, by the master, and not by each
-    process anew, so it may have more of them. Neutron and Cinder may not: they connect or start threads as
-    they load, and processes would share those."""
+    """A WSGI application."""
 
     user: str
+    """Its system user, whose home directory is the working directory."""
     name: str
     script: str
+    """The WSGI file."""
     port: int
     arguments: str = ""
+    """Its command line, for applications that take their configuration files from there."""
     forks: bool = False
+    """Whether the master loads it once and forks, which makes more workers affordable. Neutron and Cinder
+    cannot: they open connections or start threads while loading, and workers would share those."""
 
     def processes(self, cluster: Cluster) -> int:
-        """On each controller, each with one request at a time."""
+        """The number of workers per controller. Each serves one request at a time."""
         return (4 if self.forks else 2) * settings.spec_of(cluster).workers
 
     def at_once(self, cluster: Cluster) -> int:
-        """How many requests clients may have under way at a member. A quarter of the processes is for those
-        who ask how it is: behind clients' requests they would take one that has much to do for a dead one.
-        """
+        """HAProxy's per-server ``maxconn``. A quarter of the workers is reserved for health checks, which
+        would otherwise queue behind requests and mark a busy server down."""
         processes = self.processes(cluster)
         return processes - max(1, processes // 4)
 
@@ -62,8 +63,8 @@ def emit(site: Site, node: Node, application: Application) -> bytes:
         "name": application.name,
         "chdir": f"/var/lib/{application.user}",
         "master": True,
-        # One thread in each: eventlet's locks take the place of Python's, that of logging too, and of two
-        # threads that want one at the same time each may wait for ever (eventlet issue 662).
+        # One thread per worker. eventlet replaces Python's locks, including logging's, and two threads that
+        # contend for one can deadlock (eventlet issue 662).
         "processes": application.processes(site.cluster),
         "threads": 1,
         "enable-threads": True,
@@ -71,9 +72,9 @@ def emit(site: Site, node: Node, application: Application) -> bytes:
         "lazy-apps": not application.forks,
         "no-orphans": True,
         "die-on-term": True,        # uWSGI would restart on SIGTERM otherwise
-        "need-app": True,           # without the application it would stay and answer 500
-        "buffer-size": 65535,       # tokens and catalogues in headers exceed the default 4096
+        "need-app": True,           # exit if loading fails, instead of answering 500
+        "buffer-size": 65535,       # tokens and catalogs in headers exceed the default 4096
         "listen": 100,
-        "disable-logging": True,    # health checks of every balancer, every second
+        "disable-logging": True,    # every HAProxy sends a health check each second
         "log-5xx": True,
     }})).encode()

@@ -1,9 +1,9 @@
-"""Ceilometer's central agent: measures what no compute node can see, from the other services' APIs. One may
-run, or everything would be measured twice.
+"""Ceilometer's central agent, which polls the other services' APIs. Two would record every sample twice.
 
-It keeps nothing itself and has no database since long; what it measures goes to the broker, where something
-(Ceilometer's notification agent, with Gnocchi) has to take it. Without ``notifications: true`` it sends
-nothing. Its user is an administrator: to any other one Cinder shows the volumes of its own project only.
+It has no database. Samples go to the broker, where a consumer such as Ceilometer's notification agent with
+Gnocchi must take them. Without ``notifications: true`` it sends nothing. Its user is an administrator,
+because Cinder shows other users only their own project's volumes.
+
 Sources: Ceilometer administrator guide (Zed); Debian's ceilometer 19.0 packaging.
 """
 
@@ -22,7 +22,7 @@ IDENTITY_SECRET = "api.ceilometer.identity"  # noqa: S105 - its name in the secr
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
-    """What the service is started with."""
+    """Its configuration and unit."""
     command = ("/usr/bin/ceilometer-polling", f"--config-file={CONFIG}", "--polling-namespaces", "central")
     return (
         NodeFile(CONFIG, ini.emit(_config(site)).encode(), 0o640, "root", "ceilometer", secret=True),

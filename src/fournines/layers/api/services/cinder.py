@@ -19,7 +19,7 @@ CINDER_WSGI = uwsgi.Application("cinder", "cinder-api", "/usr/bin/cinder-wsgi", 
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
-    """What the service is started with."""
+    """Its configuration, uWSGI settings and unit."""
     return (
         NodeFile(CONFIG, ini.emit(ini.oslo(sections(site, node))).encode(), 0o640, "root",
                  "cinder", secret=True),
@@ -38,7 +38,7 @@ def sections(site: Site, node: Node) -> dict[str, Section]:
             **({} if settings.is_active_passive(site.cluster) else
                {"default_log_levels": settings.quiet("cinder.api.openstack.wsgi")}),
             "auth_strategy": "keystone",
-            # uWSGI binds; these tell the resource agent and the version document where.
+            # uWSGI does the binding. The resource agent and the version document read these.
             "osapi_volume_listen": settings.listening(site, node),
             "osapi_volume_listen_port": PORT,
             **settings.public_endpoint(site, PORT),

@@ -1,7 +1,7 @@
-"""Glance: images. Under eventlet (Debian finds it broken under uWSGI).
+"""Glance, the image service. It runs under eventlet, because Debian reports it as broken under uWSGI.
 
-Images lie in one directory that the ``images`` layer keeps the same on every node; without that layer each
-node would have only those that were uploaded to it.
+Images are files in a directory that the ``images`` layer replicates. Without that layer, each node has only
+the images that were uploaded to it.
 """
 
 from __future__ import annotations
@@ -24,12 +24,13 @@ PORT = 9292
 IMAGES, STAGING, TASKS = "/var/lib/glance/images", "/var/lib/glance/staging", "/var/lib/glance/tasks"
 IDENTITY_SECRET = "api.glance.identity"  # noqa: S105 - its name in the secret store
 _STORES = {"local": IMAGES, "os_glance_staging_store": STAGING, "os_glance_tasks_store": TASKS}
-_CHUNK_BYTES = 1024 * 1024   # each is handed to a thread and back; the store's own are 64 KiB
+_CHUNK_BYTES = 1024 * 1024   # each chunk is a round trip to a thread; the default is 64 KiB
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
-    """What the service is started with."""
-    # A store that hangs is found by errands. Pacemaker has none, and finds it by the workers that it holds.
+    """Its configuration, wrapper script and unit."""
+    # Synthetic checks detect a hung store. Active-passive has none, and relies on the blocked workers failing
+    # Pacemaker's monitor.
     threads = () if settings.is_active_passive(site.cluster) else ("--files-in-threads",)
     patched = Patch.GLANCE in site.distro.patches
     command = (*((SCRIPT, *threads) if patched else ("/usr/bin/glance-api",)), f"--config-file={CONFIG}")
@@ -55,10 +56,10 @@ def sections(site: Site, node: Node) -> dict[str, Section]:
             "default_log_levels": settings.quiet("eventlet.wsgi.server"),
             "bind_host": settings.listening(site, node),
             "bind_port": PORT,
-            "http_keepalive": False,   # a connection is a request, and ends with it (see leaving.py)
+            "http_keepalive": False,   # one request per connection, which draining relies on
             "workers": settings.spec_of(site.cluster).workers,
             **settings.public_endpoint(site, PORT),
-            # An import must go on where its data were staged, whichever member was asked.
+            # An import must continue on the server that staged its data.
             "worker_self_reference_url": SERVICE.member_url(site, node),
             "enabled_backends": "local:file",
             **messaging.get("DEFAULT", {}),

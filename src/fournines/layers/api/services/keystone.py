@@ -1,7 +1,6 @@
-"""Keystone: who is who. Under uWSGI; its Fernet keys are the same everywhere.
+"""Keystone, the identity service. It runs under uWSGI, with the same Fernet keys on every node.
 
-Sources: Keystone administrator guide (Zed); Debian's keystone 22.0 packaging, whose own start script binds
-every address and would collide with the load balancer on the VIP.
+Sources: Keystone administrator guide (Zed); Debian's keystone 22.0 packaging.
 """
 
 from __future__ import annotations
@@ -30,7 +29,7 @@ KEYSTONE_WSGI = uwsgi.Application("keystone", "keystone-api", "/usr/bin/keystone
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
-    """What the service is started with."""
+    """Its configuration, uWSGI settings, wrapper script and unit."""
     patched = Patch.KEYSTONE in site.distro.patches
     application = replace(KEYSTONE_WSGI, script=SCRIPT) if patched else KEYSTONE_WSGI
     return (
@@ -43,12 +42,12 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 
 
 def keys(site: Site) -> tuple[NodeFile, ...]:
-    """The key repositories: file 0 is the staged key, the highest number the primary one. Keystone reads them
-    at every token, so a rotation needs no restart.
+    """The key repositories. File 0 is the staged key, and the highest number is the primary key.
 
-    Files are written in this order. A rotation moves every key one file down, and the staged one to the top:
-    each file is overwritten once its old key is in the file below, and the staged one once it is on top. So
-    at no moment does a node lack the old or the new primary, one of which every other node signs with.
+    Keystone reads them for every token, so a rotation needs no restart. A rotation moves each key down one
+    file and the staged key to the top. Files are written in the returned order, which overwrites a key only
+    after it has been copied to its new file. A node therefore always has both the old and the new primary
+    key, one of which every other node signs with.
     """
     return tuple(
         NodeFile(f"{directory}/{number}", key.encode(), 0o600, "keystone", "keystone", secret=True)
@@ -80,7 +79,7 @@ def _config(site: Site) -> ini.Document:
             "key_repository": FERNET_KEYS,
             "max_active_keys": max(3, len(_keys(site, FERNET_SECRET))),
         },
-        # bcrypt reads no more; said here, Keystone does not warn of it at every password.
+        # bcrypt's limit. Setting it stops Keystone from warning about every password.
         "identity": {"max_password_length": 72},
         "healthcheck": {
             "backends": "disable_by_file",
@@ -93,8 +92,8 @@ def _config(site: Site) -> ini.Document:
     })
 
 
-# A Fernet token is a signed text, kept nowhere: one that its client never saw is nobody's. Most of what
-# Keystone is asked it answers from its cache; lists it reads from the database.
+# Fernet tokens are not stored, so repeating a token request is harmless. The synthetic check is a list,
+# because Keystone answers most other requests from its cache.
 SERVICE = ApiService(
     name="keystone", unit=UNIT, agent="keystone", port=settings.IDENTITY_PORT,
     repeatable_post="/v3/auth/tokens", errand="/v3/users/{user}/application_credentials",

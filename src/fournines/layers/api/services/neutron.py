@@ -1,7 +1,7 @@
-"""Neutron: networks. Its API under uWSGI, and beside it the RPC server that its agents talk to.
+"""Neutron with Linux bridges: the API under uWSGI, and the RPC server for its agents.
 
-Networks are flat or VXLAN through Linux bridges, which every kernel has; Zed wants it said that this driver
-is chosen on purpose. Sources: Neutron administrator guide (Zed); Debian's neutron 21.0 packaging.
+Networks are flat or VXLAN. Every kernel has Linux bridges, but Zed requires opting in to this experimental
+driver. Sources: Neutron administrator guide (Zed); Debian's neutron 21.0 packaging.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ NEUTRON_WSGI = uwsgi.Application("neutron", "neutron-api", "/usr/bin/neutron-api
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
-    """What the service is started with."""
+    """Its configuration, uWSGI settings and units."""
     return (
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "neutron", secret=True),
         NodeFile(ML2, ini.emit(_ml2()).encode(), 0o640, "root", "neutron"),
@@ -41,13 +41,13 @@ def _config(site: Site, node: Node) -> ini.Document:
     messaging = settings.messaging(site, SERVICE.broker_account)
     return ini.oslo({
         "DEFAULT": {
-            # One server wherever it runs: no queue is left behind where it was.
+            # The same name on every node, so that a move leaves no queue behind.
             **({"host": HOST} if settings.is_active_passive(site.cluster) else {}),
             "use_stderr": True,     # into the journal
             "core_plugin": "ml2",
             "service_plugins": "router",
             "auth_strategy": "keystone",
-            # uWSGI binds; these tell the resource agent where.
+            # uWSGI does the binding. The resource agent reads these.
             "bind_host": settings.listening(site, node),
             "bind_port": PORT,
             "rpc_workers": settings.spec_of(site.cluster).workers,
