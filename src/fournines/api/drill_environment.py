@@ -65,6 +65,7 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None, tenant: Te
     blueprint = opened.blueprint(store)
     lab = Lab(opened.cluster) if is_lab(opened, via) else None
     secrets, prefix = opened.secrets(store), lab.inside() if lab else ()
+    cloud_lab = lab is not None and is_cloud(opened.cluster)
     options = tenant or TenantOptions()
     paths = chosen_paths(options, opened.cluster, in_lab=lab is not None, progress=on_notice)
     prepare = preparing(paths, options, prefix, _accounts(opened, secrets), opened.state,
@@ -74,9 +75,8 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None, tenant: Te
     resources = resources_of(opened.cluster, opened.timers)
     try:
         yield Place(
-            opened.cluster, doors, nodes, health_of(blueprint, nodes),
-            clients_of(opened.cluster, opened.timers, secrets, arp=lab is not None,
-                       low_rates=lab is not None and is_cloud(opened.cluster)),
+            opened.cluster, doors, nodes, health_of(blueprint, nodes, paced=cloud_lab),
+            clients_of(opened.cluster, opened.timers, secrets, arp=lab is not None, low_rates=cloud_lab),
             machines={machine.name: machine for machine in lab.machines} if lab else {},
             can=may_here(opened, via),
             client_prefix=prefix, tenant=prepare,

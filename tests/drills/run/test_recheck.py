@@ -87,3 +87,10 @@ async def test_no_costly_probe_runs_during_the_measurement(place: Place, world: 
     assert [each.name for each in (await look(gently=True)).wanting] == [READY]
     assert all(ACCOUNT not in node.asked for node in world.nodes.values())
     assert [each.name for each in (await look(gently=False)).wanting] == [READY, HAS_ACCOUNT]
+
+
+async def test_a_paced_check_finds_the_same(place: Place, world: World) -> None:
+    paced = await health_of(BLUEPRINT, world.nodes, paced=True)(gently=False)
+    at_once = await place.health(gently=False)
+    assert paced.broken
+    assert (paced.findings, paced.snapshot.values) == (at_once.findings, at_once.snapshot.values)

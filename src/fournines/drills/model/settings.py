@@ -37,7 +37,7 @@ Five uploads must fit in a baseline of 10 s; see ``checkers.gaps.LEAST_BASELINE`
 """
 CLOUD_LAB_PERIOD_S: Mapping[str, float] = {
     SQL_STANDING: 0.5, SQL_NEW: 1.0, AMQP: 0.5, KEYSTONE: 2.0, TCP: 0.25, SQL_REGISTER: 2.0, SQL_BANK: 2.0,
-    CACHE: 1.0, IMAGES: 5.0, ARP: 0.5}
+    CACHE: 1.0, IMAGES: 10.0, ARP: 0.5}
 CLOUD_LAB_LISTING_PERIOD_S = 3.0
 """Lower rates for a lab with a whole cloud, which needs most of a small host's CPU itself."""
 NETWORK_SLOW_S = 1.0   # ping and an open connection cost no CPU, so they get no more time in such a lab

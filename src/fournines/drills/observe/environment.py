@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import reduce
 from typing import Protocol, TypeAlias
 
 from fournines.blueprint.constraints import Precedence
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.resources import Resources
-from fournines.blueprint.snapshot import Snapshot
+from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.blueprint.volumes import FILE_SYSTEM
 from fournines.cluster.timers import Chain, Timers
 from fournines.cluster.topology import Cluster
@@ -27,6 +29,8 @@ from fournines.findings import Finding, Severity
 from fournines.layers import LAYERS
 from fournines.nodes.channel import Door
 from fournines.nodes.node import Node
+
+PACED_PROBES = 2
 
 
 class Machine(Protocol):
@@ -174,8 +178,11 @@ def mounts_of(asked: Resources) -> dict[str, str]:
             for each in asked.primitives if each.agent == FILE_SYSTEM}
 
 
-def health_of(blueprint: Blueprint, nodes: Mapping[str, Node]) -> LookAtHealth:
-    """The checks of ``verify``, as a ``LookAtHealth``."""
+def health_of(blueprint: Blueprint, nodes: Mapping[str, Node], *, paced: bool = False) -> LookAtHealth:
+    """The checks of ``verify``, as a ``LookAtHealth``.
+
+    ``paced`` runs few probes at a time. A whole cloud's probes together overload a lab host and time out.
+    """
     cheap = tuple(probe for probe in blueprint.probes if not probe.costly)
     left_out = {probe.name for probe in blueprint.probes if probe.costly}
     lighter = replace(blueprint, probes=cheap, invariants=tuple(
@@ -184,10 +191,30 @@ def health_of(blueprint: Blueprint, nodes: Mapping[str, Node]) -> LookAtHealth:
 
     async def look(*, gently: bool = True) -> Health:
         asked = lighter if gently else blueprint
-        snapshot = await observe(nodes, asked.probes, gently=gently)
+        snapshot = await (_paced(nodes, asked.probes) if paced
+                          else observe(nodes, asked.probes, gently=gently))
         return _health(verify(asked, snapshot), snapshot)
 
     return look
+
+
+async def _paced(nodes: Mapping[str, Node], probes: Sequence[Probe]) -> Snapshot:
+    """Probes that share their requests run together, so that no request is sent twice."""
+    groups: list[list[Probe]] = []
+    for probe in probes:
+        if group := next((each for each in groups if each[0].requests == probe.requests), None):
+            group.append(probe)
+        else:
+            groups.append([probe])
+    room = asyncio.Semaphore(PACED_PROBES)
+
+    async def run(group: Sequence[Probe]) -> Snapshot:
+        async with room:
+            return await observe({name: nodes[name] for name in group[0].requests if name in nodes}, group)
+
+    parts = await asyncio.gather(*map(run, groups))
+    gone = {name: why for part in parts for name, why in part.gone.items()}
+    return reduce(Snapshot.merged, (*parts, Snapshot({}, gone)), Snapshot({}, {}))
 
 
 def recheck_of(blueprint: Blueprint, nodes: Mapping[str, Node]) -> Recheck:
