@@ -49,6 +49,8 @@ class Distro:
     """Other accepted names of that release."""
     oslo_messaging: tuple[int, int] = (0, 0)
     """The version of oslo.messaging."""
+    rabbitmq: tuple[int, int] = (0, 0)
+    """The version of RabbitMQ."""
     layout: Layout = Layout()
     patches: frozenset[Patch] = frozenset()
     unsupported_layers: Mapping[str, str] = field(default_factory=dict)

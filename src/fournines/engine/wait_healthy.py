@@ -9,7 +9,7 @@ from contextlib import suppress
 from fournines.blueprint.predicate import Judgement
 from fournines.blueprint.snapshot import Skipped, Snapshot
 from fournines.engine.compile import Blueprint
-from fournines.engine.observe import observe, observe_twice
+from fournines.engine.observe import observe_twice
 from fournines.engine.verify import Checked, first_missing, verify
 from fournines.engine.wait import Progress, wait_until
 from fournines.errors import GateTimeout
@@ -35,7 +35,8 @@ async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float
 
     async def poll() -> Judgement:
         nonlocal checked
-        checked = evaluate(await observe(probed, blueprint.probes))
+        # All probes at once can saturate a small node. Those that time out are then asked by themselves.
+        checked = evaluate(await observe_twice(probed, blueprint.probes))
         return first_missing(checked)
 
     if within_s:

@@ -53,6 +53,8 @@ PER_NODE = ("etc/hostname", "etc/machine-id", "etc/ssh/ssh_host_*", "var/lib/dbu
             "etc/corosync/qnetd/nssdb/*", "var/lib/rabbitmq/.erlang.cookie", "var/lib/glusterd/glusterd.info")
 # Build leftovers: caches, and the host's apt settings.
 LEFTOVERS = ("etc/apt/apt.conf.d/99mmdebstrap", "var/cache/debconf/*-old", "var/lib/dpkg/*-old")
+# Two of Neutron's workers have only init scripts, which systemd's presets do not disable.
+CLOUD_LEFTOVERS = ("etc/rc?.d/S*neutron-*",)
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,7 +92,8 @@ def recipe_for(distro: Distro, archives: tuple[Archive, ...], layers: Collection
     packages = tuple(sorted({*distro.packages, *more, *packages_of(distro.release, cloud=cloud)}))
     return Recipe(FORMAT, distro.name, distro.codename, tuple(map(str, archives)), packages,
                   distro.unwanted, APT_OPTIONS, DPKG_OPTIONS, HOOKS,
-                  tuple((FILES | CLOUD_FILES if cloud else FILES).items()), PER_NODE, LEFTOVERS)
+                  tuple((FILES | CLOUD_FILES if cloud else FILES).items()), PER_NODE,
+                  LEFTOVERS + CLOUD_LEFTOVERS if cloud else LEFTOVERS)
 
 
 def image_path(images: Path, recipe: Recipe) -> Path:

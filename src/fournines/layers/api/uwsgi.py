@@ -77,4 +77,8 @@ def emit(site: Site, node: Node, application: Application) -> bytes:
         "listen": 100,
         "disable-logging": True,    # every HAProxy sends a health check each second
         "log-5xx": True,
+        # Health checks that gave up while the application loaded would each log a traceback.
+        "ignore-sigpipe": True,
+        "ignore-write-errors": True,
+        "disable-write-exception": True,
     }})).encode()

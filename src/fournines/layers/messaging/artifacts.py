@@ -62,7 +62,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(COOKIE, site.secret(COOKIE_SECRET).encode(), 0o400, "rabbitmq", "rabbitmq", secret=True),
         NodeFile(CONFIG, rabbitmq.emit(_config(site, node, spec)).encode()),
         NodeFile(ADVANCED, erlang.emit(_advanced(site, node)).encode()),
-        NodeFile(ENVIRONMENT, environment.emit(_environment(node, spec)).encode()),
+        NodeFile(ENVIRONMENT, environment.emit(_environment(site, node, spec)).encode()),
         NodeFile(INETRC, _inetrc(site).encode()),
         NodeFile(DEFINITIONS, accounts.encode(), 0o640, "root", "rabbitmq", secret=True),
         NodeFile(BROKER_DROP_IN, systemd.emit(_broker_drop_in(site)).encode()),
@@ -129,7 +129,7 @@ def _user_timeout(site: Site) -> erlang.Term:
     return erlang.Tuple((erlang.Atom("raw"), _IPPROTO_TCP, _TCP_USER_TIMEOUT, value))
 
 
-def _environment(node: Node, spec: MessagingSpec) -> environment.Document:
+def _environment(site: Site, node: Node, spec: MessagingSpec) -> environment.Document:
     """Read by the server and by rabbitmqctl, which must resolve node names the same way."""
     resolver = f'-kernel inetrc "{INETRC}"'
     schedulers = f" +S {spec.schedulers}:{spec.schedulers}" if spec.schedulers else ""
@@ -137,7 +137,8 @@ def _environment(node: Node, spec: MessagingSpec) -> environment.Document:
         "NODENAME": member(node.name),
         "ERL_EPMD_ADDRESS": node.replication,
         "SERVER_ADDITIONAL_ERL_ARGS": resolver + schedulers,
-        "CTL_ERL_ARGS": resolver,
+        # RabbitMQ 4 passes these through ERL_FLAGS, where Erlang removes bare quotes.
+        "CTL_ERL_ARGS": resolver.replace('"', '\\"') if site.distro.rabbitmq >= (4, 0) else resolver,
     })
 
 

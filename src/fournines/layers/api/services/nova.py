@@ -110,7 +110,7 @@ SERVICE = ApiService(
         Database("nova", (_SYNC,), _CELL_REVISIONS)),
     endpoint=Endpoint("compute", "OpenStack Compute", "/v2.1"), identity_secret=IDENTITY_SECRET,
     administrator=True, secrets=(SecretNeed(backends.METADATA_SECRET, SecretKind.PASSWORD),),
-    check_path="/", errand="/v2.1/os-keypairs", listing="/v2.1/servers?limit=1",
+    check_path="/", errand="/v2.1/flavors?limit=1", listing="/v2.1/servers?limit=1",
     registries=(
         Registry("api.nova_services", "/v2.1/os-services", "services", ("binary", "host", "state"),
                  programs=("nova-conductor", "nova-scheduler"), headers=_MICROVERSION),
