@@ -1,0 +1,94 @@
+"""examples/cloud.yaml, used through the openstack client. One lab serves all tests, in this order."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import time
+from collections.abc import Iterator
+
+import pytest
+
+from lab.conftest import on
+from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
+
+COMPUTES = {"cmp1", "cmp2"}
+MARK = "written-before-the-outage"
+
+
+@pytest.fixture(scope="module")
+def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
+    with up_and_applied(tmp_path_factory.mktemp("cloud"), EXAMPLE.with_name("cloud.yaml"),
+                        {"cluster: cloud": "cluster: cloudtest"}) as made:
+        yield made
+
+
+def openstack(plane: ControlPlane, *words: str) -> str:
+    said = plane.say("lab", "run", "--cluster", plane.file, "--", "openstack", *words)
+    assert said.code == 0, said.out + said.err
+    return said.out
+
+
+def in_guest(plane: ControlPlane, address: str, command: str) -> str:
+    """Run a command over SSH, waiting for the guest to boot."""
+    ssh = ("ssh", "-F/dev/null", f"-i{plane.file.parent}/key", "-oBatchMode=yes", "-oConnectTimeout=30",
+           "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null", f"guest@{address}", command)
+    deadline = time.monotonic() + 600
+    while (said := plane.say("lab", "run", "--cluster", plane.file, "--", *ssh)).code:
+        assert time.monotonic() < deadline, said.err
+        time.sleep(5)
+    return said.out.strip()
+
+
+def host_of(plane: ControlPlane) -> str:
+    return openstack(plane, "server", "show", "test", "-fvalue", "-cOS-EXT-SRV-ATTR:host").strip()
+
+
+@pytest.fixture(scope="module")
+def address(plane: ControlPlane) -> str:
+    """The floating IP of an instance with a volume."""
+    key = plane.file.parent / "key"
+    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
+    image = plane.say("lab", "guest-image").out.strip()
+    for command in (
+        f"image create --disk-format raw --file {image} test",
+        "flavor create --ram 128 --vcpus 1 --disk 1 test",
+        f"keypair create --public-key {key}.pub test",
+        "network create test",
+        "subnet create --network test --subnet-range 10.20.0.0/24 test",
+        "router create --external-gateway public test",
+        "router add subnet test test",
+        "security group create test",
+        "security group rule create --protocol tcp --dst-port 22 test",
+        "volume create --size 1 test",
+        "port create --network test --security-group test test",
+        "server create --image test --flavor test --port test --key-name test --wait test",
+    ):
+        openstack(plane, *command.split())
+    floating = json.loads(openstack(plane, "floating", "ip", "create", "--port", "test", "public", "-fjson"))
+    in_guest(plane, floating["floating_ip_address"], "true")
+    openstack(plane, "server", "add", "volume", "test", "test")
+    return floating["floating_ip_address"]
+
+
+def test_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:
+    plane.become_whole()
+    plane.needs_nothing()
+
+
+def test_every_queue_is_replicated(plane: ControlPlane) -> None:
+    types = on(plane.lab, "ctl1", "rabbitmqctl", "--silent", "list_queues", "type").split()
+    assert set(types) == {"quorum"}
+
+
+def test_an_instance_keeps_running_through_a_live_migration(plane: ControlPlane, address: str) -> None:
+    boot, source = in_guest(plane, address, "cat /proc/sys/kernel/random/boot_id"), host_of(plane)
+    openstack(plane, "server", "migrate", "--live-migration", "--wait", "test")
+    assert {source, host_of(plane)} == COMPUTES
+    assert in_guest(plane, address, "cat /proc/sys/kernel/random/boot_id") == boot
+
+
+def test_a_volume_survives_the_loss_of_all_power(plane: ControlPlane, address: str) -> None:
+    in_guest(plane, address, f"test -b /dev/vdb && echo {MARK} | sudo dd of=/dev/vdb conv=fsync")
+    plane.lose_all_power()
+    assert in_guest(plane, address, "sudo head -n 1 /dev/vdb") == MARK
