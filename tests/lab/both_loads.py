@@ -63,5 +63,5 @@ def lose_all_power(plane: ControlPlane, both: BothLoads, nodes: Iterable[str]) -
             machine.power_off()
     for machine in machines:
         machine.power_on()
-    plane.become_whole()
+    plane.wait_healthy()
     both.lose_nothing()

@@ -57,7 +57,7 @@ def on(lab: Lab, node: str, *argv: str) -> str:
     return run(lab.machine(node).enter_argv(argv), timeout_s=TIMEOUT_S).output.strip()
 
 
-def hears(lab: Lab, node: str, address: str) -> bool:
+def pings(lab: Lab, node: str, address: str) -> bool:
     """Whether a ping from the node is answered."""
     ping = ("ping", "-n", "-q", "-c", "1", "-W", "1", address)
     return run(lab.machine(node).enter_argv(ping), accept=None, timeout_s=TIMEOUT_S).returncode == 0
@@ -75,7 +75,7 @@ def connect(lab: Lab, address: str, port: int = 22, timeout_s: float = TIMEOUT_S
     return link
 
 
-def loses_power_without_a_word(lab: Lab, name: str, address: str) -> None:
+def assert_silent_power_loss(lab: Lab, name: str, address: str) -> None:
     """Power a node off. A connected client must see neither FIN nor RST, and the node cannot be entered."""
     machine = lab.machine(name)
     with connect(lab, address) as peer:

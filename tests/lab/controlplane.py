@@ -20,12 +20,12 @@ from fournines.lab.lab import Lab
 from lab.conftest import on
 
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "three-controllers.yaml"
-WHOLE_TIMEOUT_S = 600.0
+HEALTHY_TIMEOUT_S = 600.0
 Event = dict[str, object]
 
 
 @dataclass(frozen=True, slots=True)
-class Said:
+class Done:
     """The exit code and output of a command."""
 
     code: int
@@ -67,11 +67,11 @@ class ControlPlane:
                                 stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
                                 env={**os.environ, "HOME": str(self.file.parent)})
 
-    def say(self, *argv: str | Path, within: Sequence[str] = (), timeout_s: float = 1200.0) -> Said:
+    def run(self, *argv: str | Path, within: Sequence[str] = (), timeout_s: float = 1200.0) -> Done:
         """Run a command to completion."""
         process = self.start(*argv, within=within)
         out, err = process.communicate(timeout=timeout_s)
-        return Said(process.returncode, out, err)
+        return Done(process.returncode, out, err)
 
     def owners(self, address: str, nodes: Iterable[str]) -> list[str]:
         """The running nodes that have the address on an interface, according to their kernels."""
@@ -97,17 +97,17 @@ class ControlPlane:
             machine.power_on()
         for machine in self.lab.machines:
             machine.wait_up()
-        self.become_whole()
+        self.wait_healthy()
 
-    def become_whole(self) -> Said:
+    def wait_healthy(self) -> Done:
         """Wait until every invariant holds; fails with those that do not."""
-        said = self.say("verify", "--wait", f"{WHOLE_TIMEOUT_S:g}s")
-        assert said.code == 0, f"not within {WHOLE_TIMEOUT_S:g} s:\n{said.out}{said.err}"
+        said = self.run("verify", "--wait", f"{HEALTHY_TIMEOUT_S:g}s")
+        assert said.code == 0, f"not within {HEALTHY_TIMEOUT_S:g} s:\n{said.out}{said.err}"
         return said
 
-    def needs_nothing(self) -> None:
+    def assert_no_plan(self) -> None:
         """Fail, showing the plan, unless it is empty."""
-        plan = self.say("plan")
+        plan = self.run("plan")
         assert plan.code == 0, plan.out + plan.err
 
 
@@ -125,14 +125,14 @@ def up_and_applied(folder: Path, example: Path, changes: Mapping[str, str],
     made = ControlPlane(file)
     try:
         if before is not None:
-            bare = made.say("lab", "up", "--machines-only", file)
+            bare = made.run("lab", "up", "--machines-only", file)
             assert bare.code == 0, bare.out + bare.err
             before(made.lab)
-        up = made.say("lab", "up", file)
+        up = made.run("lab", "up", file)
         assert up.code == 0, up.out + up.err
         yield made
     finally:
-        assert made.say("lab", "down", file).code == 0
+        assert made.run("lab", "down", file).code == 0
 
 
 def one_at_a_time(events: list[Event], step: str) -> bool:

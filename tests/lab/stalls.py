@@ -75,7 +75,7 @@ def assert_ssh_survives_a_link_cut(plane, node):
         for session in sessions:
             assert "alive" in session.communicate("alive\n", timeout=120)[0]
             assert session.returncode == 0
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def assert_row_locks_end_with_the_vip_holder(plane):
@@ -97,4 +97,4 @@ def assert_row_locks_end_with_the_vip_holder(plane):
                 other.commit()
         finally:
             machine.heal("management")
-    plane.become_whole()
+    plane.wait_healthy()

@@ -43,16 +43,16 @@ def holders(plane: ControlPlane) -> list[str]:
 
 
 def test_every_invariant_holds(plane: ControlPlane) -> None:
-    assert "invariants hold" in plane.become_whole().out
+    assert "invariants hold" in plane.wait_healthy().out
     assert len(holders(plane)) == 1
 
 
 def test_a_second_apply_changes_nothing(plane: ControlPlane) -> None:
-    plane.needs_nothing()
+    plane.assert_no_plan()
 
 
 def test_status_shows_when_fencing_was_last_tested(plane: ControlPlane) -> None:
-    status = plane.say("status", "--json").data
+    status = plane.run("status", "--json").data
     seats = {seat["name"]: seat["holders"] for seat in status["seats"]}  # type: ignore[attr-defined]
     assert seats["vip internal"] == holders(plane)
     assert len(seats["controller of Pacemaker"]) == 1
@@ -89,7 +89,7 @@ async def test_samplers_report_quorum_and_leave_nothing_running(plane: ControlPl
     await leave({}, doors)
     eventually(lambda: not any("corosync-quorum" in on(plane.lab, name, "ps", "-eo", "comm=")
                                for name in NODES), "no monitor of the quorum is left")
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_the_holder_of_the_vip_loses_power(plane: ControlPlane) -> None:
@@ -101,9 +101,9 @@ def test_the_holder_of_the_vip_loses_power(plane: ControlPlane) -> None:
     assert {action.node for action in lab.bmc.actions()[before:]} == {lost}
     (taker,) = [name for name in holders(plane) if name != lost]
     assert f'target="{lost}"' in on(lab, taker, "crm_mon", "--one-shot", "--output-as=xml")
-    plane.become_whole()
+    plane.wait_healthy()
     assert holders(plane) != [lost]   # it is back, and leaves the VIP where it is
-    plane.needs_nothing()
+    plane.assert_no_plan()
 
 
 def test_nothing_is_taken_over_while_the_bmc_is_unreachable(plane: ControlPlane) -> None:
@@ -118,7 +118,7 @@ def test_nothing_is_taken_over_while_the_bmc_is_unreachable(plane: ControlPlane)
                                on(lab, witness, "crm_mon", "--one-shot").splitlines()),
                    "an attempt to fence has failed")
         assert holders(plane) == []
-        verified = plane.say("verify")
+        verified = plane.run("verify")
         assert verified.code == 1
         assert f"{lost} is lost and not yet fenced" in verified.out.replace("\n", " ")
     finally:
@@ -128,7 +128,7 @@ def test_nothing_is_taken_over_while_the_bmc_is_unreachable(plane: ControlPlane)
     eventually(lambda: f"Online: [ {' '.join(NODES)} ]" in on(lab, witness, "crm_mon", "--one-shot"),
                f"{lost} is back")
     on(lab, witness, "crm_resource", "--cleanup")   # monitors of devices may have failed meanwhile
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_a_holder_that_clients_cannot_reach_gives_up_the_vip(plane: ControlPlane) -> None:
@@ -143,7 +143,7 @@ def test_a_holder_that_clients_cannot_reach_gives_up_the_vip(plane: ControlPlane
     (taker,) = holders(plane)
     assert not lab.bmc.actions()[before:]
     on(lab, taker, "crm_resource", "--cleanup")   # its monitors of fencing devices have failed
-    plane.become_whole()
+    plane.wait_healthy()
     assert holders(plane) == [taker]
 
 
@@ -157,17 +157,17 @@ def test_an_isolated_node_is_fenced_and_never_a_second_holder(plane: ControlPlan
     for network in ("management", "replication"):
         lab.machine(lost).heal(network)
     assert (lost, "ForceOff") in [(action.node, action.asked) for action in lab.bmc.actions()[before:]]
-    plane.become_whole()
+    plane.wait_healthy()
     assert len(holders(plane)) == 1
 
 
 def test_a_new_token_timeout_restarts_one_member_at_a_time(plane: ControlPlane) -> None:
     plane.change("cluster: actpass", "cluster: actpass\noverrides: {corosync.token: 2500ms}")
     assert open_cluster(plane.file).timers.ms("corosync.consensus") == 3000
-    applied = plane.say("apply", "--json")
+    applied = plane.run("apply", "--json")
     assert applied.code == 0, applied.out + applied.err
     assert one_at_a_time(applied.events, RESTART)
     for name in NODES:
         assert on(plane.lab, name, "corosync-cmapctl", "-g", "runtime.config.totem.token").endswith("2500")
-    plane.become_whole()
-    plane.needs_nothing()
+    plane.wait_healthy()
+    plane.assert_no_plan()

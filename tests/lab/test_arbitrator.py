@@ -49,17 +49,17 @@ def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory,
     made = ControlPlane(tmp_path_factory.mktemp("plane") / "cluster.yaml")
     made.file.write_text(text)
     try:
-        up = made.say("lab", "up", made.file, "--machines-only")
+        up = made.run("lab", "up", made.file, "--machines-only")
         assert up.code == 0, up.out + up.err
         forward(made, forwarder)
         os.environ["FOURNINES_SECRET_FENCING_BMC"] = made.lab.bmc.password
-        applied = made.say("apply")
+        applied = made.run("apply")
         assert applied.code == 0, applied.out + applied.err
         yield made
     finally:
         os.environ.pop("FOURNINES_SECRET_FENCING_BMC", None)
         cut_off(forwarder)
-        assert made.say("lab", "down", made.file).code == 0
+        assert made.run("lab", "down", made.file).code == 0
 
 
 def forward(plane: ControlPlane, forwarder: list[subprocess.Popen[bytes]]) -> None:
@@ -80,7 +80,7 @@ def holders(plane: ControlPlane) -> list[str]:
 
 def membership(plane: ControlPlane) -> dict[str, object]:
     """As ``status`` shows it."""
-    members = plane.say("status", "--json").data["members"]
+    members = plane.run("status", "--json").data["members"]
     (found,) = [each for each in members if each["layer"] == "membership"]  # type: ignore[attr-defined]
     assert isinstance(found, dict)
     return found
@@ -99,8 +99,8 @@ def loses_power(plane: ControlPlane) -> tuple[str, str, list[str]]:
 
 
 def test_every_invariant_holds_and_a_second_apply_changes_nothing(plane: ControlPlane) -> None:
-    assert "invariants hold" in plane.become_whole().out
-    plane.needs_nothing()
+    assert "invariants hold" in plane.wait_healthy().out
+    plane.assert_no_plan()
     assert membership(plane) == {"layer": "membership", "well": ["node1", "node2", "arbiter"], "unwell": {},
                                  "needs": 2, "margin": 1}
 
@@ -120,7 +120,7 @@ def test_the_holder_of_the_vip_loses_power(plane: ControlPlane) -> None:
     _, taker, by = loses_power(plane)
     assert set(by) == {BMC}   # by way of the forwarder: the first level
     assert "Quorate:          Yes" in on(plane.lab, taker, "corosync-quorumtool", "-s")
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_the_second_level_fences_where_the_first_cannot_be_reached(
@@ -132,7 +132,7 @@ def test_the_second_level_fences_where_the_first_cannot_be_reached(
     finally:
         forward(plane, forwarder)
     on(plane.lab, taker, "crm_resource", "--cleanup")   # monitors of the first level have failed
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_losing_the_arbitrator_stops_nothing(plane: ControlPlane) -> None:
@@ -150,15 +150,15 @@ def test_losing_the_arbitrator_stops_nothing(plane: ControlPlane) -> None:
         assert shown["margin"] == 0
         assert holders(plane) == [holder]
         plane.change("cluster: arb", "cluster: arb\noverrides: {corosync.token: 2500ms}")
-        refused = plane.say("apply")
+        refused = plane.run("apply")
         assert refused.code != 0
         assert holders(plane) == [holder]
         assert on(lab, holder, "corosync-cmapctl", "-g", "runtime.config.totem.token").endswith("3000")
         plane.change("\noverrides: {corosync.token: 2500ms}", "")
     finally:
         lab.machine(ARBITRATOR).power_on()
-    assert plane.say("apply").code == 0
-    plane.become_whole()
+    assert plane.run("apply").code == 0
+    plane.wait_healthy()
     assert holders(plane) == [holder]
 
 
@@ -172,23 +172,23 @@ def test_one_node_starts_alone_with_the_arbitrators_vote(plane: ControlPlane) ->
     eventually(lambda: holders(plane) == ["node2"], "node2 alone has the VIP", timeout_s=240.0)
     # The other node had to be fenced first.
     assert {action.node for action in lab.bmc.actions()[before:]} == {"node1"}
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_a_watchdog_is_refused_where_there_is_none(plane: ControlPlane) -> None:
     (holder,) = holders(plane)
     third = "      - {agent: fence_watchdog, level: 3}\n"
     plane.change("    # lab: ", f"{third}    # lab: ")
-    refused = plane.say("apply")
+    refused = plane.run("apply")
     told = " ".join((refused.out + refused.err).split())
     assert refused.code != 0
-    assert "there is no /dev/watchdog on it" in told
+    assert "/dev/watchdog is missing" in told
     assert holders(plane) == [holder]
     assert "stonith-watchdog-timeout" not in on(plane.lab, holder, "cibadmin", "--query")
     plane.change(third, "")
-    applied = plane.say("apply")
+    applied = plane.run("apply")
     assert applied.code == 0, applied.out + applied.err
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_an_arbitrator_is_removed_only_while_its_vote_is_not_needed(plane: ControlPlane) -> None:
@@ -201,14 +201,14 @@ def test_an_arbitrator_is_removed_only_while_its_vote_is_not_needed(plane: Contr
 
     lab.machine(ARBITRATOR).power_off()
     eventually(lambda: not any(map(voted, MEMBERS)), "its vote is missed")
-    refused = plane.say("apply")
+    refused = plane.run("apply")
     assert refused.code != 0   # with one vote of three left the other member would stop everything
     assert "membership.quorum.spare is 0" in " ".join((refused.out + refused.err).split())
     assert "two_node (u8) = 1" not in on(lab, "node1", "corosync-cmapctl")
 
     lab.machine(ARBITRATOR).power_on()
     eventually(lambda: all(map(voted, MEMBERS)), "its vote is back")
-    applied = plane.say("apply", "--json")
+    applied = plane.run("apply", "--json")
     assert applied.code == 0, applied.out + applied.err
     assert one_at_a_time(applied.events, "membership: restart corosync.service")
     for name in MEMBERS:
@@ -217,8 +217,8 @@ def test_an_arbitrator_is_removed_only_while_its_vote_is_not_needed(plane: Contr
         assert not voted(name)
         assert on(lab, name, "systemctl", "show", "--property=ActiveState", "corosync-qdevice") \
             == "ActiveState=inactive"
-    plane.needs_nothing()
-    plane.become_whole()
+    plane.assert_no_plan()
+    plane.wait_healthy()
     lab.machine(ARBITRATOR).power_off()   # no longer used
     loses_power(plane)
-    plane.become_whole()
+    plane.wait_healthy()

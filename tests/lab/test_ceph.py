@@ -52,8 +52,8 @@ def read_image(plane: ControlPlane, node: str, name: str) -> str:
 
 
 def test_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:
-    plane.become_whole()
-    plane.needs_nothing()
+    plane.wait_healthy()
+    plane.assert_no_plan()
 
 
 def test_a_user_has_only_the_access_that_was_requested(plane: ControlPlane) -> None:
@@ -63,7 +63,7 @@ def test_a_user_has_only_the_access_that_was_requested(plane: ControlPlane) -> N
 
 def test_a_changed_configuration_restarts_one_node_at_a_time(plane: ControlPlane) -> None:
     plane.change("recover_within: 30s", "recover_within: 28s")
-    said = plane.say("apply", "--json")
+    said = plane.run("apply", "--json")
     assert said.code == 0, said.out + said.err
     for daemon in ("mon", "osd", "mgr"):
         assert one_at_a_time(said.events, f"ceph: restart ceph-{daemon}.target")
@@ -74,7 +74,7 @@ def test_a_changed_configuration_restarts_one_node_at_a_time(plane: ControlPlane
 def test_a_monitor_that_lost_its_store_joins_the_existing_cluster(plane: ControlPlane) -> None:
     digest = write_image(plane, "ctl2", "before-wipe")
     on(plane.lab, "ctl1", "sh", "-ec", "systemctl stop ceph-mon@ctl1; rm -r /var/lib/ceph/mon/ceph-ctl1")
-    said = plane.say("apply", "--json")
+    said = plane.run("apply", "--json")
     assert said.code == 0, said.out + said.err
     assert "ceph: create the first monitor" not in {event.get("step") for event in said.events}
     assert read_image(plane, "ctl1", "before-wipe") == digest
@@ -83,9 +83,9 @@ def test_a_monitor_that_lost_its_store_joins_the_existing_cluster(plane: Control
 def test_io_continues_without_the_leading_monitor_and_data_survive_a_full_outage(plane: ControlPlane) -> None:
     plane.lab.machine("ctl1").power_off()
     digest = write_image(plane, "ctl2", "degraded")
-    assert plane.say("verify").code == 1
+    assert plane.run("verify").code == 1
     plane.lab.machine("ctl1").power_on()
     plane.lab.machine("ctl1").wait_up()
     plane.lose_all_power()
     assert read_image(plane, "ctl1", "degraded") == digest
-    plane.needs_nothing()
+    plane.assert_no_plan()

@@ -24,7 +24,7 @@ def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[
 
 
 def openstack(plane: ControlPlane, *words: str) -> str:
-    said = plane.say("lab", "run", "--cluster", plane.file, "--", "openstack", *words)
+    said = plane.run("lab", "run", "--cluster", plane.file, "--", "openstack", *words)
     assert said.code == 0, said.out + said.err
     return said.out
 
@@ -34,7 +34,7 @@ def in_guest(plane: ControlPlane, address: str, command: str) -> str:
     ssh = ("ssh", "-F/dev/null", f"-i{plane.file.parent}/key", "-oBatchMode=yes", "-oConnectTimeout=30",
            "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null", f"guest@{address}", command)
     deadline = time.monotonic() + 600
-    while (said := plane.say("lab", "run", "--cluster", plane.file, "--", *ssh)).code:
+    while (said := plane.run("lab", "run", "--cluster", plane.file, "--", *ssh)).code:
         assert time.monotonic() < deadline, said.err
         time.sleep(5)
     return said.out.strip()
@@ -49,7 +49,7 @@ def address(plane: ControlPlane) -> str:
     """The floating IP of an instance with a volume."""
     key = plane.file.parent / "key"
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
-    image = plane.say("lab", "guest-image").out.strip()
+    image = plane.run("lab", "guest-image").out.strip()
     for command in (
         f"image create --disk-format raw --file {image} test",
         "flavor create --ram 128 --vcpus 1 --disk 1 test",
@@ -72,8 +72,8 @@ def address(plane: ControlPlane) -> str:
 
 
 def test_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:
-    plane.become_whole()
-    plane.needs_nothing()
+    plane.wait_healthy()
+    plane.assert_no_plan()
 
 
 def test_every_queue_is_replicated(plane: ControlPlane) -> None:

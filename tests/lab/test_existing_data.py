@@ -42,11 +42,11 @@ def bare_machines(folder, name, layers):
     file.write_text(CLUSTER.format(name=name) + layers)
     plane = ControlPlane(file)
     try:
-        up = plane.say("lab", "up", "--machines-only", file)
+        up = plane.run("lab", "up", "--machines-only", file)
         assert up.code == 0, up.out + up.err
         yield plane
     finally:
-        assert plane.say("lab", "down", file).code == 0
+        assert plane.run("lab", "down", file).code == 0
 
 
 def sh(plane, node, script):
@@ -60,13 +60,13 @@ def make_file_system(plane, node, disk, text):
 
 def refusals(plane):
     """The messages of an apply that must fail."""
-    said = plane.say("apply", plane.file, "--json")
+    said = plane.run("apply", plane.file, "--json")
     assert said.code == 1, said.out + said.err
     return " ".join(json.dumps(event) for event in said.events if event["event"] == "ActionFailed")
 
 
 def applies(plane):
-    said = plane.say("apply", plane.file)
+    said = plane.run("apply", plane.file)
     assert said.code == 0, said.out + said.err
 
 
@@ -88,7 +88,7 @@ def test_drbd_keeps_an_existing_file_system_and_refills_a_replaced_disk(can_host
 
         sh(plane, "node1", f"blkdiscard --force --zeroout {DISK}")
         applies(plane)
-        plane.needs_nothing()
+        plane.assert_no_plan()
 
         (secondary,) = (node for node in NODES if sh(plane, node, "drbdadm role data") == "Secondary/Primary")
         (primary,) = set(NODES) - {secondary}
@@ -133,4 +133,4 @@ def test_a_san_volume_is_mounted_only_with_its_own_file_system(can_host, tmp_pat
         for node in NODES:   # as deployed before UUIDs were recorded
             sh(plane, node, "rm -r /var/lib/fournines/san")
         applies(plane)
-        plane.needs_nothing()
+        plane.assert_no_plan()

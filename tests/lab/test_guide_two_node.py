@@ -39,13 +39,13 @@ def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[
     folder = tmp_path_factory.mktemp("guide")
     changes = {"cluster: guide": "cluster: test-guide", "vip: mysql,": "vip: mysql, existing_data: node1,"}
     with up_and_applied(folder, EXAMPLE, changes, existing_databases) as made:
-        made.become_whole()
+        made.wait_healthy()
         yield made
 
 
 def holder(plane: ControlPlane, seat: str) -> str:
     """The one node that has it."""
-    seats = plane.say("status", "--json").data["seats"]
+    seats = plane.run("status", "--json").data["seats"]
     assert isinstance(seats, list)
     (found,) = (each["holders"] for each in seats if each["name"] == seat)
     assert len(found) == 1, seats
@@ -66,7 +66,7 @@ def loads(plane: ControlPlane) -> BothLoads:
 
 
 def test_a_second_apply_changes_nothing(plane: ControlPlane) -> None:
-    plane.needs_nothing()
+    plane.assert_no_plan()
 
 
 def test_pacemaker_finds_nothing_wrong(plane: ControlPlane) -> None:
@@ -99,7 +99,7 @@ def test_each_volume_is_primary_where_its_service_runs(plane: ControlPlane) -> N
 
 def test_an_audit_of_the_running_nodes_sees_a_replica_without_its_disk(plane: ControlPlane) -> None:
     def lost() -> set[str]:
-        told = json.loads(plane.say("audit", "--live", plane.file, "--json").out)
+        told = json.loads(plane.run("audit", "--live", plane.file, "--json").out)
         return {each["file"] for each in told if each["rule"] == "DRB010"}
 
     active = holder(plane, "database")
@@ -108,7 +108,7 @@ def test_an_audit_of_the_running_nodes_sees_a_replica_without_its_disk(plane: Co
     on(plane.lab, other, "drbdadm", "detach", "--force", "mysql")
     assert lost() == {f"{active}:proc/drbd", f"{other}:proc/drbd"}
     on(plane.lab, other, "drbdadm", "adjust", "mysql")
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_a_device_with_data_is_not_overwritten(plane: ControlPlane) -> None:
@@ -116,11 +116,11 @@ def test_a_device_with_data_is_not_overwritten(plane: ControlPlane) -> None:
         said = on(plane.lab, "node1", "sh", "-c",
                   f"python3 -I -S /usr/lib/fournines/drbd_device.py {verb} mysql 2>&1; echo exit $?")
         assert said.endswith("exit 1"), said
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_recover_refuses_a_volume_without_split_brain(plane: ControlPlane) -> None:
-    said = plane.say("recover", "split-brain", "mysql", "--discard", "node2", "--yes")
+    said = plane.run("recover", "split-brain", "mysql", "--discard", "node2", "--yes")
     assert said.code == 1
     assert "not split" in said.err
 
@@ -128,12 +128,12 @@ def test_recover_refuses_a_volume_without_split_brain(plane: ControlPlane) -> No
 def test_a_node_restarts_only_when_the_other_can_take_over(plane: ControlPlane) -> None:
     plane.change("cluster: test-guide", "cluster: test-guide\noverrides: {corosync.token: 3500ms}")
     with loads(plane) as both:
-        applied = plane.say("apply", "--json")
+        applied = plane.run("apply", "--json")
         assert applied.code == 0, applied.out + applied.err
         both.wait_for_more(FAILOVER_S)
     assert one_at_a_time(applied.events, "membership: restart corosync.service")
     both.lose_nothing()
-    plane.become_whole()
+    plane.wait_healthy()
     for node in NODES:   # a tenth of a second is DRBD's unit, and half of the token is 1.75 s
         shown = on(plane.lab, node, "drbdsetup", "show", "mysql")
         assert "ping-timeout    \t17;" in shown, shown
@@ -155,7 +155,7 @@ def test_the_only_node_that_cannot_reach_the_gateway_gives_up_its_services(plane
             assert [plane.owners(address, NODES) for address in ADDRESSES.values()] == [[other], [other]]
         finally:
             plane.lab.machine(active).heal("management")
-        plane.become_whole()
+        plane.wait_healthy()
     both.lose_nothing()
     assert {seat: holder(plane, seat) for seat in SEATS} == dict.fromkeys(SEATS, other)
     assert boots() == before
@@ -166,14 +166,14 @@ def test_a_power_loss_of_the_active_node_loses_nothing_acknowledged(plane: Contr
     with loads(plane) as both:
         plane.lab.machine(active).power_off()
         both.wait_for_more(FAILOVER_S)
-        plane.become_whole()   # fencing has turned it on again
+        plane.wait_healthy()   # fencing has turned it on again
     both.lose_nothing()
     for seat in SEATS:
         assert holder(plane, seat) != active   # it is healthy again, and nothing fails back
 
 
 def test_a_drill_in_maintenance_sees_nothing_recovered_and_no_volume_twice(plane: ControlPlane) -> None:
-    said = plane.say("drill", "run", "kill-database-in-maintenance", "--watch", "10s", "--json")
+    said = plane.run("drill", "run", "kill-database-in-maintenance", "--watch", "10s", "--json")
     assert said.out, said.err
     truths = {item["question"]: item["truth"] for item in said.data["verdicts"]}  # type: ignore[attr-defined]
     assert next(iter(truths.values())) == "true", said.out   # that the fault took effect
@@ -181,17 +181,17 @@ def test_a_drill_in_maintenance_sees_nothing_recovered_and_no_volume_twice(plane
     # They are unknown while a node is too busy to report what it holds.
     assert "false" not in (truths["never two owners of the mount of /var/lib/mysql"],
                            truths["never two owners of the Primary role of /dev/drbd0"])
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_nothing_is_taken_over_while_the_password_for_fencing_is_wrong(plane: ControlPlane) -> None:
-    said = plane.say("drill", "run", "power-off-with-wrong-fencing-password", "--json")
+    said = plane.run("drill", "run", "power-off-with-wrong-fencing-password", "--json")
     assert said.out, said.err
     truths = {item["question"]: item["truth"] for item in said.data["verdicts"]}  # type: ignore[attr-defined]
     assert next(iter(truths.values())) == "true", said.out   # that the fault took effect
     held_back = [truth for question, truth in truths.items() if "before the undo" in question]
     assert held_back == ["true"], said.out
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_both_replicas_are_in_sync_again(plane: ControlPlane) -> None:

@@ -30,7 +30,7 @@ def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[
         pytest.skip("; ".join(finding.summary for finding in problems))
     folder = tmp_path_factory.mktemp("san")
     with up_and_applied(folder, EXAMPLE, {"cluster: shared-disk": "cluster: test-san"}) as made:
-        made.become_whole()
+        made.wait_healthy()
         yield made
 
 
@@ -41,7 +41,7 @@ def pacemaker_says(plane: ControlPlane) -> str:
 
 def holders(plane: ControlPlane, seat: str) -> list[str]:
     """The nodes that have it."""
-    seats = plane.say("status", "--json").data["seats"]
+    seats = plane.run("status", "--json").data["seats"]
     assert isinstance(seats, list)
     (found,) = (each["holders"] for each in seats if each["name"] == seat)
     return list(found)
@@ -53,9 +53,9 @@ def loads(plane: ControlPlane) -> BothLoads:
 
 
 def test_every_invariant_holds_and_a_second_apply_changes_nothing(plane: ControlPlane) -> None:
-    told = plane.say("verify")
+    told = plane.run("verify")
     assert told.code == 0, told.out + told.err
-    plane.needs_nothing()
+    plane.assert_no_plan()
 
 
 def test_a_volume_is_mounted_where_its_service_runs(plane: ControlPlane) -> None:
@@ -70,26 +70,26 @@ def test_an_existing_file_system_is_not_formatted(plane: ControlPlane) -> None:
                   "python3 -I -S /usr/lib/fournines/shared_disk.py format mysql 2>&1; echo exit $?")
         assert said.endswith("exit 1"), said
         assert ("in use" if node == active else "holds data: xfs") in said
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_one_apply_restarts_services_with_their_new_settings(plane: ControlPlane) -> None:
     plane.change("buffer_pool_mib: 128", "buffer_pool_mib: 96")
     plane.change("disk_reserve_mb: 100", "disk_reserve_mb: 90")
-    assert plane.say("verify").code == 0, "what is written and what runs are still the same"
-    said = plane.say("plan").out
+    assert plane.run("verify").code == 0, "what is written and what runs are still the same"
+    said = plane.run("plan").out
     for restart in ("restart p_mysql", "restart p_rabbitmq"):
         assert restart in said
-    applied = plane.say("apply")
+    applied = plane.run("apply")
     assert applied.code == 0, applied.out + applied.err
 
     (node,) = holders(plane, "database")
     assert on(plane.lab, node, "mariadb", "--skip-column-names", "--execute",
               "SELECT @@innodb_buffer_pool_size") == str(96 << 20)
-    plane.become_whole()
+    plane.wait_healthy()
     (node,) = holders(plane, "broker")
     assert re.search(r'disk_free_limit,\s*"90MB"', on(plane.lab, node, "rabbitmqctl", "environment"))
-    plane.needs_nothing()
+    plane.assert_no_plan()
 
 
 def test_a_restart_completes_although_its_apply_was_killed(plane: ControlPlane) -> None:
@@ -105,10 +105,10 @@ def test_a_restart_completes_although_its_apply_was_killed(plane: ControlPlane) 
     finally:
         applying.kill()
         applying.communicate()
-    plane.become_whole()
+    plane.wait_healthy()
     (node,) = holders(plane, "broker")
     assert re.search(r'disk_free_limit,\s*"80MB"', on(plane.lab, node, "rabbitmqctl", "environment"))
-    plane.needs_nothing()
+    plane.assert_no_plan()
 
 
 def test_a_resource_stopped_by_hand_is_reported_and_started(plane: ControlPlane) -> None:
@@ -117,10 +117,10 @@ def test_a_resource_stopped_by_hand_is_reported_and_started(plane: ControlPlane)
     on(plane.lab, node, "crm_resource", "--resource", "p_rabbitmq", "--meta",
        "--set-parameter", "target-role", "--parameter-value", "Stopped")
     eventually(lambda: holders(plane, "broker") == [], "the broker has stopped")
-    plan = plane.say("plan")
+    plan = plane.run("plan")
     assert plan.code == 2, plan.out + plan.err
     assert f"start p_rabbitmq {node}" in plan.out
-    applied = plane.say("apply")
+    applied = plane.run("apply")
     assert applied.code == 0, applied.out + applied.err
     assert holders(plane, "broker") == [node]
 
@@ -132,7 +132,7 @@ def test_an_agent_runs_the_real_service(plane: ControlPlane, agent: str, seat: s
     (node,) = holders(plane, seat)
     with left_alone(plane, node):
         runs_the_real_service(plane.lab, node, agent, {"unit": unit, **given(plane, agent)})
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 # A node that is frozen, or whose disk hangs, is fenced and so loses power too.
@@ -149,7 +149,7 @@ def test_a_lost_node_loses_nothing_and_never_writes_again(plane: ControlPlane, l
             on(plane.lab, active, "fsfreeze", "--freeze", "/var/lib/mysql")
         both.wait_for_more(FAILOVER_S)
         assert {action.node for action in plane.lab.bmc.actions()[before:]} == {active}   # it was fenced
-        plane.become_whole()
+        plane.wait_healthy()
     both.lose_nothing()
     for seat in ("database", "volume mysql", "broker", "volume rabbitmq"):
         assert len(holders(plane, seat)) == 1, f"{seat}:\n{pacemaker_says(plane)}"

@@ -60,8 +60,8 @@ def taken_over(plane: ControlPlane, together: tuple[str, ...], lost: str) -> str
 
 
 def test_every_invariant_holds_and_a_second_apply_changes_nothing(plane: ControlPlane) -> None:
-    assert "invariants hold" in plane.become_whole().out
-    plane.needs_nothing()
+    assert "invariants hold" in plane.wait_healthy().out
+    plane.assert_no_plan()
     assert where(plane, API)
     assert where(plane, NETWORK)
 
@@ -75,7 +75,7 @@ def test_an_agent_runs_the_real_service(plane: ControlPlane, agent: str) -> None
     node = where(plane, AGENTS[agent])
     with left_alone(plane, node):
         runs_the_real_service(plane.lab, node, agent, given(plane, agent))
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 @pytest.mark.parametrize(("agent", "resource", "key", "file", "other"), [
@@ -89,14 +89,14 @@ def test_one_apply_rewrites_a_file_and_restarts_its_service(
     running = ("systemctl", "show", "--property=MainPID", "--value", unit)
     before = on(plane.lab, node, *running)
     on(plane.lab, node, "sed", "-i", f"s/^{key}/# by hand\\n{key}/", file)
-    plan = plane.say("plan")
+    plan = plane.run("plan")
     assert "write files" in plan.out
     assert f"restart {resource}" in plan.out
     assert f"restart {other}" not in plan.out
-    assert plane.say("apply").code == 0
+    assert plane.run("apply").code == 0
     assert on(plane.lab, node, *running) not in ("0", before)
-    plane.become_whole()
-    plane.needs_nothing()
+    plane.wait_healthy()
+    plane.assert_no_plan()
 
 
 @pytest.mark.parametrize(("agent", "signal", "together"), [
@@ -118,7 +118,7 @@ def test_only_the_service_that_hangs_or_dies_is_restarted(
     on(plane.lab, node, "systemctl", "kill", f"--signal={signal}", unit)
     eventually(lambda: processes()[unit] not in ("0", before[unit]), "another process has taken its place",
                TAKEOVER_S)
-    plane.become_whole()
+    plane.wait_healthy()
     after = processes()
     assert {name for name in units if after[name] != before[name]} == {unit}
 
@@ -132,8 +132,8 @@ def test_a_group_fails_over_when_its_node_loses_power(plane: ControlPlane,
     plane.lab.machine(lost).power_off()
     taken_over(plane, together, lost)
     assert {action.node for action in plane.lab.bmc.actions()[before:]} == {lost}   # and was fenced first
-    plane.become_whole()
-    plane.needs_nothing()
+    plane.wait_healthy()
+    plane.assert_no_plan()
 
 
 def test_new_settings_keep_routers_running(plane: ControlPlane) -> None:
@@ -149,11 +149,11 @@ def test_new_settings_keep_routers_running(plane: ControlPlane) -> None:
     eventually(lambda: router.answers(plane.lab, node), "the router answers", TAKEOVER_S)
     before, namespaces = seen(*processes).split(), seen(*made)
     seen("sed", "-i", "1i # by hand", CONFIG)
-    assert plane.say("apply").code == 0
+    assert plane.run("apply").code == 0
     assert not {"0", *before} & {*seen(*processes).split()}
     assert router.answers(plane.lab, node)
     assert (where(plane, NETWORK), seen(*made)) == (node, namespaces)
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_a_router_fails_over_with_the_network_controller(plane: ControlPlane) -> None:
@@ -170,8 +170,8 @@ def test_a_router_fails_over_with_the_network_controller(plane: ControlPlane) ->
     answers(second)
     assert not router.namespaces(plane.lab, first)
     on(plane.lab, first, "crm_standby", "--node", first, "--delete")
-    plane.become_whole()
+    plane.wait_healthy()
 
     plane.lab.machine(second).power_off()
     answers(taken_over(plane, NETWORK, second))
-    plane.become_whole()
+    plane.wait_healthy()

@@ -48,7 +48,7 @@ def released_lab(folder):
         assert "tcp-ut" in on(plane.lab, "ctl1", "cat", "/etc/haproxy/haproxy.cfg"), "not the release's code"
         yield plane
     finally:
-        assert plane.say("lab", "down", plane.file).code == 0
+        assert plane.run("lab", "down", plane.file).code == 0
 
 
 def assert_apply_keeps_the_data(plane):
@@ -62,11 +62,11 @@ def assert_apply_keeps_the_data(plane):
         connection.commit()
     on(lab, "ctl1", "python3", "-c", MESSAGE, "from before")
 
-    applied = plane.say("apply", plane.file)
+    applied = plane.run("apply", plane.file)
 
     assert applied.code == 0, applied.out + applied.err
-    plane.become_whole()
-    plane.needs_nothing()
+    plane.wait_healthy()
+    plane.assert_no_plan()
     client = HTTPConnection(VIP, 9292)
     with connect(lab, VIP, 9292) as client.sock:
         client.request("GET", f"{image}/file", headers=signed)   # with the token from before

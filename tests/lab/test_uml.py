@@ -21,13 +21,13 @@ from fournines.lab.process import run
 from fournines.lab.requirements import findings
 from lab.conftest import (
     TIMEOUT_S,
+    assert_silent_power_loss,
     command_lines,
     connect,
     eventually,
-    hears,
     lab_with,
-    loses_power_without_a_word,
     on,
+    pings,
     traces,
 )
 from lab.machines.test_teardown import start_up
@@ -66,9 +66,9 @@ def test_a_kernel_and_its_processes_stay_on_one_core(mixed: Lab) -> None:
 
 
 def test_both_kinds_are_on_the_same_networks(mixed: Lab) -> None:
-    assert hears(mixed, "ctl1", "192.168.42.12")
-    assert hears(mixed, "ctl1", "10.0.42.13")
-    assert hears(mixed, "ctl3", "10.0.42.12")
+    assert pings(mixed, "ctl1", "192.168.42.12")
+    assert pings(mixed, "ctl1", "10.0.42.13")
+    assert pings(mixed, "ctl3", "10.0.42.12")
     assert run(["ssh", "-F", str(mixed.ssh_config), "-o", "BatchMode=yes", "ctl2", "hostname"],
                timeout_s=TIMEOUT_S).output == "ctl2\n"
 
@@ -111,7 +111,7 @@ def test_a_power_loss_keeps_what_was_synced_and_loses_what_was_not(mixed: Lab) -
     machine = mixed.machine("ctl2")
     on(mixed, "ctl2", "sh", "-c", f"echo kept >/root/kept && sync && echo kept | "
                                   f"dd of={DISK.path} conv=fsync status=none && echo lost >/root/lost")
-    loses_power_without_a_word(mixed, "ctl2", "192.168.42.12")
+    assert_silent_power_loss(mixed, "ctl2", "192.168.42.12")
 
     machine.power_on()
     machine.wait_up(TIMEOUT_S)
@@ -120,7 +120,7 @@ def test_a_power_loss_keeps_what_was_synced_and_loses_what_was_not(mixed: Lab) -
     assert on(mixed, "ctl2", "head", "--lines=1", DISK.path) == "kept"
     assert "lost" not in on(mixed, "ctl2", "sh", "-c", "cat /root/lost || true")
     assert machine.console().count("Linux version") == 2
-    eventually(lambda: hears(mixed, "ctl1", "192.168.42.12"), "ctl2 is back on the network")
+    eventually(lambda: pings(mixed, "ctl1", "192.168.42.12"), "ctl2 is back on the network")
 
 
 def test_a_session_ends_when_the_power_is_cut(mixed: Lab) -> None:
@@ -162,7 +162,7 @@ def test_a_reboot_from_inside_comes_back_by_itself(mixed: Lab) -> None:
         return seen.returncode == 0 and seen.output.strip() != boot
     eventually(back, "ctl2 has rebooted")
     machine.wait_up(TIMEOUT_S)
-    eventually(lambda: hears(mixed, "ctl1", "10.0.42.12"), "its network is back")
+    eventually(lambda: pings(mixed, "ctl1", "10.0.42.12"), "its network is back")
 
 
 def test_a_login_interrupted_by_a_reboot_ends(mixed: Lab) -> None:
@@ -189,7 +189,7 @@ def test_a_frozen_machine_is_silent_and_resumes_when_thawed(mixed: Lab) -> None:
         machine.freeze()
         try:
             assert machine.power is Power.FROZEN
-            assert not hears(mixed, "ctl1", "192.168.42.12")   # its kernel has stopped too
+            assert not pings(mixed, "ctl1", "192.168.42.12")   # its kernel has stopped too
             with pytest.raises(CommandFailed, match="not finished"):   # a login hangs, and can be killed
                 run(machine.enter_argv(["true"]), timeout_s=1.0)
         finally:
@@ -206,7 +206,7 @@ def test_a_cut_link_survives_a_power_cycle_and_logins_still_work(mixed: Lab) -> 
     machine.cut("management")
     machine.cut("replication")
     try:
-        assert not hears(mixed, "ctl1", "10.0.42.12")
+        assert not pings(mixed, "ctl1", "10.0.42.12")
         assert on(mixed, "ctl2", "hostname") == "ctl2"
         machine.freeze()
         machine.power_off()   # what is frozen can lose power
@@ -216,7 +216,7 @@ def test_a_cut_link_survives_a_power_cycle_and_logins_still_work(mixed: Lab) -> 
     finally:
         machine.heal("management")
         machine.heal("replication")
-    eventually(lambda: hears(mixed, "ctl1", "10.0.42.12"), "the restored link works")
+    eventually(lambda: pings(mixed, "ctl1", "10.0.42.12"), "the restored link works")
     with pytest.raises(LabError, match="no link to storage"):
         machine.cut("storage")
 

@@ -52,7 +52,7 @@ def booted(plane: ControlPlane, node: str) -> str:
 
 def test_an_isolated_node_resets_itself_when_the_bmc_is_unreachable(plane: ControlPlane) -> None:
     """The other node takes the VIP only after that."""
-    plane.become_whole()
+    plane.wait_healthy()
     lab, (lost,) = plane.lab, holders(plane)
     (taker,) = (name for name in MEMBERS if name != lost)
     before = booted(plane, lost)
@@ -66,7 +66,7 @@ def test_an_isolated_node_resets_itself_when_the_bmc_is_unreachable(plane: Contr
             lab.machine(lost).heal(network)
         lab.bmc.start()
     on(lab, taker, "crm_resource", "--cleanup")   # monitors of the switch have failed
-    plane.become_whole()
+    plane.wait_healthy()
     assert holders(plane) == [taker]
     assert booted(plane, lost) != before
     said = on(lab, taker, "journalctl", "--output=short-unix", "--quiet")
@@ -80,11 +80,11 @@ def test_an_isolated_node_resets_itself_when_the_bmc_is_unreachable(plane: Contr
 def test_a_node_that_stops_feeding_its_watchdog_is_reset(plane: ControlPlane, drill: str) -> None:
     (hit,) = holders(plane)
     before = booted(plane, hit)
-    said = plane.say("drill", "run", drill, "--json")
+    said = plane.run("drill", "run", drill, "--json")
     assert said.out, said.err
     truths = {item["question"]: item["truth"] for item in said.data["verdicts"]}  # type: ignore[attr-defined]
     assert next(iter(truths.values())) == "true", said.out   # that the fault took effect
     assert truths[QUESTIONS[COROSYNC]] == "true", said.out
     assert truths[f"never two owners of {ADDRESS}"] != "false", said.out
-    plane.become_whole()
+    plane.wait_healthy()
     assert booted(plane, hit) != before

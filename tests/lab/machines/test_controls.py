@@ -11,7 +11,7 @@ from fournines.errors import CommandFailed, LabError
 from fournines.lab.drivers.driver import Power
 from fournines.lab.lab import Lab
 from fournines.lab.process import run
-from lab.conftest import connect, eventually, hears, loses_power_without_a_word, on
+from lab.conftest import assert_silent_power_loss, connect, eventually, on, pings
 
 pytestmark = pytest.mark.quick
 
@@ -28,8 +28,8 @@ def test_nodes_boot_debian_with_their_own_names_and_addresses(lab: Lab, release:
 
 
 def test_nodes_reach_each_other_on_every_network(lab: Lab) -> None:
-    assert hears(lab, "ctl1", "192.168.42.12")
-    assert hears(lab, "ctl3", "10.0.42.11")
+    assert pings(lab, "ctl1", "192.168.42.12")
+    assert pings(lab, "ctl3", "10.0.42.11")
 
 
 def test_ssh_logs_in_with_host_keys_checked(lab: Lab) -> None:
@@ -75,14 +75,14 @@ def test_a_throttled_machine_gets_its_share_and_no_more(lab: Lab) -> None:
 def test_a_power_loss_is_silent_and_keeps_the_disk(lab: Lab) -> None:
     machine = lab.machine("ctl2")
     on(lab, "ctl2", "sh", "-c", "echo kept | tee /srv/kept /root/kept && sync")
-    loses_power_without_a_word(lab, "ctl2", "192.168.42.12")
+    assert_silent_power_loss(lab, "ctl2", "192.168.42.12")
     assert not machine.has_link("management")
 
     machine.power_on()
     machine.wait_up()
 
     assert on(lab, "ctl2", "cat", "/srv/kept", "/root/kept").split() == ["kept", "kept"]
-    eventually(lambda: hears(lab, "ctl1", "192.168.42.12"), "ctl2 is back on the network")
+    eventually(lambda: pings(lab, "ctl1", "192.168.42.12"), "ctl2 is back on the network")
 
 
 def test_a_graceful_shutdown_completes(lab: Lab) -> None:
@@ -104,10 +104,10 @@ def test_a_frozen_machine_is_silent_and_resumes_when_thawed(lab: Lab) -> None:
         machine.freeze()
         try:
             assert machine.power == "frozen"
-            assert not hears(lab, "ctl1", "192.168.42.13")   # the shared kernel would otherwise answer
+            assert not pings(lab, "ctl1", "192.168.42.13")   # the shared kernel would otherwise answer
             machine.cut("management")
             machine.heal("management")
-            assert not hears(lab, "ctl1", "192.168.42.13")
+            assert not pings(lab, "ctl1", "192.168.42.13")
             with pytest.raises(CommandFailed, match="not finished"):   # exec hangs too, and can be killed
                 run(machine.enter_argv(["true"]), timeout_s=1.0)
         finally:
@@ -134,8 +134,8 @@ def test_a_cut_link_survives_a_power_cycle_until_it_is_restored(lab: Lab) -> Non
     machine.cut("replication")
     try:
         assert not machine.has_link("replication")
-        assert not hears(lab, "ctl1", "10.0.42.13")
-        assert hears(lab, "ctl1", "192.168.42.13")
+        assert not pings(lab, "ctl1", "10.0.42.13")
+        assert pings(lab, "ctl1", "192.168.42.13")
         assert "10.0.42.13/24" in on(lab, "ctl3", "ip", "-brief", "address", "show", "eth1")
 
         machine.power_off()
@@ -146,7 +146,7 @@ def test_a_cut_link_survives_a_power_cycle_until_it_is_restored(lab: Lab) -> Non
         assert machine.has_link("management")
     finally:
         machine.heal("replication")
-    eventually(lambda: hears(lab, "ctl1", "10.0.42.13"), "the restored link works")
+    eventually(lambda: pings(lab, "ctl1", "10.0.42.13"), "the restored link works")
     with pytest.raises(LabError, match="no link to storage"):
         machine.cut("storage")
 
@@ -154,21 +154,21 @@ def test_a_cut_link_survives_a_power_cycle_until_it_is_restored(lab: Lab) -> Non
 def test_a_partition_separates_nodes_but_not_clients(lab: Lab) -> None:
     lab.fabric.part([["ctl1"], ["ctl2", "ctl3"]])
     try:
-        assert not hears(lab, "ctl1", "192.168.42.12")
-        assert not hears(lab, "ctl3", "10.0.42.11")
-        assert hears(lab, "ctl2", "192.168.42.13")
+        assert not pings(lab, "ctl1", "192.168.42.12")
+        assert not pings(lab, "ctl3", "10.0.42.11")
+        assert pings(lab, "ctl2", "192.168.42.13")
         assert lab.machine("ctl1").has_link("management")
         connect(lab, "192.168.42.11").close()
     finally:
         lab.fabric.part([])
-    assert hears(lab, "ctl1", "192.168.42.12")
+    assert pings(lab, "ctl1", "192.168.42.12")
 
 
 def test_a_client_in_the_fabric_is_on_the_nodes_networks(lab: Lab) -> None:
     client = lab.status().clients["management"]
 
     assert run(lab.inside(["ping", "-n", "-c", "1", "-W", "5", "192.168.42.11"])).returncode == 0
-    assert hears(lab, "ctl1", client)
+    assert pings(lab, "ctl1", client)
 
 
 def test_exec_passes_binary_data_both_ways(lab: Lab) -> None:

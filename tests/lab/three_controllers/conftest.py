@@ -15,5 +15,5 @@ def plane(can_host: None, release: str, tmp_path_factory: pytest.TempPathFactory
     if release != "zed":
         changes["[keystone, glance]"] = "[keystone, glance, placement], workers: 1"
     with up_and_applied(tmp_path_factory.mktemp("plane"), example, changes) as made:
-        made.become_whole()
+        made.wait_healthy()
         yield made

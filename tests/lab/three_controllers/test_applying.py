@@ -24,8 +24,8 @@ def set_check_interval(plane: ControlPlane, value: str) -> None:
 
 @pytest.mark.quick
 def test_a_second_apply_changes_nothing(plane: ControlPlane) -> None:
-    plane.needs_nothing()
-    applied = plane.say("apply", "--json")
+    plane.assert_no_plan()
+    applied = plane.run("apply", "--json")
     assert applied.code == 0
     assert [event for event in applied.events if event["event"] == "ActionBegan"] == []
 
@@ -33,26 +33,26 @@ def test_a_second_apply_changes_nothing(plane: ControlPlane) -> None:
 @pytest.mark.quick
 def test_a_copy_of_the_file_without_the_secrets_changes_nothing(plane: ControlPlane, tmp_path: Path) -> None:
     copy = ControlPlane(Path(shutil.copy(plane.file, tmp_path)))
-    said = copy.say("apply", copy.file)
+    said = copy.run("apply", copy.file)
     assert said.code == 1, said.out + said.err
     assert "deployed with another secret store: ctl1, ctl2, ctl3" in said.err
-    plane.needs_nothing()
+    plane.assert_no_plan()
 
 
 @pytest.mark.quick
 def test_the_same_file_applies_over_ssh(plane: ControlPlane) -> None:
     """With the nodes' sshd and checked host keys. A changed timer restarts one member at a time."""
     ssh = ("--via", "ssh", "--ssh-config", plane.lab.ssh_config)
-    assert plane.say("plan", *ssh).code == 0
+    assert plane.run("plan", *ssh).code == 0
     set_check_interval(plane, "1500ms")
-    plan = plane.say("plan", *ssh)
+    plan = plane.run("plan", *ssh)
     assert plan.code == 2, plan.out + plan.err
     assert "+  default-server" in plan.out or "inter 1500" in plan.out, plan.out
-    applied = plane.say("apply", "--json", *ssh)
+    applied = plane.run("apply", "--json", *ssh)
     assert applied.code == 0, applied.out + applied.err
     assert one_at_a_time(applied.events, HAPROXY)
     assert "inter 1500" in on(plane.lab, "ctl2", "cat", "/etc/haproxy/haproxy.cfg")
-    assert plane.say("plan", *ssh).code == 0
+    assert plane.run("plan", *ssh).code == 0
 
 
 @pytest.mark.quick
@@ -66,7 +66,7 @@ def test_a_wrong_host_key_is_refused(plane: ControlPlane, tmp_path: Path) -> Non
     wrong.write_text("".join(f"{name} {key}\n" for name, key in zip(names, keys[1:] + keys[:1], strict=True)))
     config = tmp_path / "config"
     config.write_text(lab.ssh_config.read_text().replace(str(lab.known_hosts), str(wrong)))
-    said = plane.say("plan", "--via", "ssh", "--ssh-config", config)
+    said = plane.run("plan", "--via", "ssh", "--ssh-config", config)
     assert said.code == 1
     assert "host key" in said.out + said.err
 
@@ -75,14 +75,14 @@ def test_a_wrong_host_key_is_refused(plane: ControlPlane, tmp_path: Path) -> Non
 def test_a_saved_plan_is_refused_after_a_node_has_changed(plane: ControlPlane, tmp_path: Path) -> None:
     set_check_interval(plane, "1200ms")
     saved = tmp_path / "plan.json"
-    assert plane.say("plan", "--out", saved).code == 2
+    assert plane.run("plan", "--out", saved).code == 2
     on(plane.lab, "ctl2", "systemctl", "stop", "memcached")
-    refused = plane.say("apply", saved)
+    refused = plane.run("apply", saved)
     assert refused.code == 1
     assert "memcached" in refused.out + refused.err
     assert "inter 1500" in on(plane.lab, "ctl1", "cat", "/etc/haproxy/haproxy.cfg")
-    assert plane.say("apply").code == 0
-    plane.needs_nothing()
+    assert plane.run("apply").code == 0
+    plane.assert_no_plan()
 
 
 def test_new_files_reach_a_service_that_is_stuck_starting(plane: ControlPlane) -> None:
@@ -92,7 +92,7 @@ def test_new_files_reach_a_service_that_is_stuck_starting(plane: ControlPlane) -
        "> $0 && systemctl daemon-reload && systemctl --no-block restart memcached && rm $0",
        "/run/systemd/system/memcached.service.d/zz-waits.conf")
     plane.change("cache:        {}", "cache:        {memory_mb: 96}")
-    applied = plane.say("apply")
+    applied = plane.run("apply")
     assert applied.code == 0, applied.out + applied.err
     for node in NODES:
         assert " -m 96 " in on(plane.lab, node, "ps", "-o", "args=", "-C", "memcached")
@@ -103,14 +103,14 @@ def test_an_apply_without_changes_reports_an_unhealthy_cluster(plane: ControlPla
     on(plane.lab, "ctl2", "nft", "table inet test { chain in { type filter hook input priority 0; "
                                  "ip saddr 192.168.42.11 tcp dport 9292 drop; }; }")
     try:
-        eventually(lambda: plane.say("verify").code == 1, "it is noticed")
-        said = plane.say("apply")
+        eventually(lambda: plane.run("verify").code == 1, "it is noticed")
+        said = plane.run("apply")
         assert said.code == 1, said.out + said.err
         assert "unhealthy: does not hold: every HAProxy sees every member up" in said.out
     finally:
         on(plane.lab, "ctl2", "nft", "delete", "table", "inet", "test")
-    plane.become_whole()
-    again = plane.say("apply")
+    plane.wait_healthy()
+    again = plane.run("apply")
     assert again.code == 0, again.out + again.err
     assert again.out.startswith("nothing to do: everything is as the cluster file says\nto log in:")
 
@@ -120,11 +120,11 @@ def test_a_killed_apply_is_resumed(plane: ControlPlane) -> None:
     set_check_interval(plane, "1100ms")
     kill_once(plane.start("apply", "--json"),
               lambda event: event["event"] == "ActionDone" and event["step"] == HAPROXY)
-    again = plane.say("apply", "--json")
+    again = plane.run("apply", "--json")
     assert again.code == 0, again.out + again.err
     assert again.events[0]["resumes"]
     assert all("inter 1100" in on(plane.lab, node, "cat", "/etc/haproxy/haproxy.cfg") for node in NODES)
-    plane.needs_nothing()
+    plane.assert_no_plan()
 
 
 def test_a_full_disk_on_a_node_is_an_error_and_nothing_is_half_written(plane: ControlPlane) -> None:
@@ -135,21 +135,21 @@ def test_a_full_disk_on_a_node_is_an_error_and_nothing_is_half_written(plane: Co
        "cp -a /root/kept/. /etc/haproxy/ && { cat /dev/zero > /etc/haproxy/filler; true; } 2>/dev/null")
     there = on(lab, "ctl3", "ls", "-A", "/etc/haproxy")
     set_check_interval(plane, "1300ms")
-    failed = plane.say("apply")
+    failed = plane.run("apply")
     assert failed.code == 1
     assert "ctl3" in failed.out + failed.err
     assert "full" in failed.out + failed.err
     assert on(lab, "ctl3", "cat", "/etc/haproxy/haproxy.cfg") == before
     assert on(lab, "ctl3", "ls", "-A", "/etc/haproxy") == there
     on(lab, "ctl3", "umount", "/etc/haproxy")
-    assert plane.say("apply").code == 0
-    plane.needs_nothing()
+    assert plane.run("apply").code == 0
+    plane.assert_no_plan()
 
 
 def test_fernet_keys_rotate_without_a_refused_token(plane: ControlPlane) -> None:
-    assert plane.say("rotate", "fernet").code == 0
-    assert plane.say("rotate", "fernet").code == 1   # not before the first is on all nodes
-    assert plane.say("apply").code == 0
+    assert plane.run("rotate", "fernet").code == 0
+    assert plane.run("rotate", "fernet").code == 1   # not before the first is on all nodes
+    assert plane.run("apply").code == 0
     keys = {on(plane.lab, node, "sh", "-c", "cd /etc/keystone/fernet-keys && sha256sum *") for node in NODES}
     assert len(keys) == 1
-    plane.become_whole()
+    plane.wait_healthy()

@@ -41,7 +41,7 @@ def test_the_guard_kills_a_broker_that_never_finishes_starting(plane: ControlPla
     on(plane.lab, "ctl3", "rabbitmqctl", "eval",
        "rabbit:stop(), sys:suspend(global_name_server), spawn(fun() -> rabbit:start() end).")
     eventually(lambda: "has not agreed with the others" in guard_log(plane), "its guard acts")
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_the_guard_kills_a_broker_that_gets_no_tables_from_its_peers(
@@ -54,7 +54,7 @@ def test_the_guard_kills_a_broker_that_gets_no_tables_from_its_peers(
         spawn(fun() -> mnesia:transaction(Keep) end).""")
     on(plane.lab, "ctl3", "rabbitmqctl", "eval", "spawn(fun() -> rabbit:start() end).")
     eventually(lambda: "has waited for tables" in guard_log(plane), "its guard acts")
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_a_broker_whose_start_has_failed_is_restarted_and_one_that_was_stopped_is_not(
@@ -70,7 +70,7 @@ def test_a_broker_whose_start_has_failed_is_restarted_and_one_that_was_stopped_i
         spawn(fun() -> {{ok, _}} = gen_tcp:listen(5672, [{{ip, Address}}, {{reuseaddr, true}}]),
                        catch rabbit:start() end).""")
     eventually(lambda: "has failed to start again" in guard_log(plane), "its guard acts")
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_a_broker_low_on_disk_is_stopped_until_there_is_room(
@@ -83,7 +83,7 @@ def test_a_broker_low_on_disk_is_stopped_until_there_is_room(
     eventually(lambda: state() in ("inactive", "failed"), "its guard has stopped it")
     assert on(plane.lab, "ctl1", "rabbitmqctl", "eval", "rabbit_alarm:get_alarms().").strip() == "[]"
     on(plane.lab, "ctl3", "sh", "-c", f"echo 1 > {broker_guard.SHORT}")
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_a_broker_low_on_memory_restarts_unless_it_has_unreplicated_messages(
@@ -108,7 +108,7 @@ def test_a_broker_low_on_memory_restarts_unless_it_has_unreplicated_messages(
     ask(f'{{ok, Q}} = rabbit_amqqueue:lookup({name}), rabbit_amqqueue:delete(Q, false, false, <<"test">>).')
     ask(memory_limit.RAISE)
     eventually(acted, "its guard acts")
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 @pytest.mark.only_on("zed")
@@ -122,7 +122,7 @@ def test_a_channel_opened_before_an_election_works_after_it(plane: ControlPlane)
     finally:
         on(plane.lab, "ctl3", "systemctl", "start", "--no-block", BROKER_UNIT)
     assert heard.split() == ["nacked", "confirmed"]
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_a_past_partition_is_cleared_once_no_other_broker_is_leaving(plane: ControlPlane) -> None:
@@ -139,7 +139,7 @@ def test_a_past_partition_is_cleared_once_no_other_broker_is_leaving(plane: Cont
     assert not acted()
     on(plane.lab, "ctl3", "rabbitmqctl", "eval", "persistent_term:erase(fournines_leaving).")
     eventually(acted, "its guard acts")
-    plane.become_whole()
+    plane.wait_healthy()
     assert on(plane.lab, "ctl2", "rabbitmqctl", "eval", noted).strip() == "[]"
 
 
@@ -158,18 +158,18 @@ async def test_a_replica_that_is_away_briefly_is_not_reported(plane: ControlPlan
     await node.close()
     assert not isinstance(reply, Failed), reply
     assert ("/ looked at" in health.parse_broker(reply).silent) is silent
-    plane.become_whole()
+    plane.wait_healthy()
     on(plane.lab, "ctl1", "rabbitmqctl", "delete_queue", "looked at")
 
 
 def test_in_a_partial_partition_the_higher_priority_broker_continues(plane: ControlPlane) -> None:
     """RabbitMQ pauses both. Publishing resumes during the partition, which outlasts a broker's start."""
     apart_s = 90
-    said = plane.say("drill", "run", "partial-partition", "--watch", f"{apart_s}s", "--json")
+    said = plane.run("drill", "run", "partial-partition", "--watch", f"{apart_s}s", "--json")
     assert said.out, said.err
     rows = said.data["rows"]
     assert isinstance(rows, list)
     (published,) = [row for row in rows if row["path"] == "AMQP publish"]
     assert published["lost"] == 0
     assert published["gap_upper_s"] < apart_s
-    plane.become_whole()
+    plane.wait_healthy()

@@ -16,14 +16,14 @@ def test_a_deleted_key_does_not_return_with_a_cache_that_hung(plane: ControlPlan
         _, found, rest = ask("stats settings").partition("STAT inter 192.168.42.1")
         return f"ctl{rest[0]}" if found else ""
 
-    plane.become_whole()
+    plane.wait_healthy()
     hung = in_use()
     assert "STORED" in ask("set role 0 600 5\\r\\nadmin")
     on(plane.lab, hung, "systemctl", "kill", "--signal=STOP", "memcached")
     eventually(lambda: in_use() not in (hung, ""), "another is in use")
     assert "NOT_FOUND" in ask("delete role")
     on(plane.lab, hung, "systemctl", "kill", "--signal=CONT", "memcached")
-    plane.become_whole()
+    plane.wait_healthy()
     others = {"ctl1", "ctl2", "ctl3"} - {hung}
     try:
         for node in others:
@@ -33,4 +33,4 @@ def test_a_deleted_key_does_not_return_with_a_cache_that_hung(plane: ControlPlan
     finally:
         for node in others:
             on(plane.lab, node, "systemctl", "start", "memcached")
-    plane.become_whole()
+    plane.wait_healthy()

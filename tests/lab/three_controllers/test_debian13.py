@@ -11,8 +11,8 @@ pytestmark = [pytest.mark.only_on("2025.1"), pytest.mark.quick]
 
 
 def test_verify_passes_and_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:
-    plane.become_whole()
-    plane.needs_nothing()
+    plane.wait_healthy()
+    plane.assert_no_plan()
     shipped = set(on(plane.lab, "ctl1", "ls", "/usr/lib/fournines").split())
     assert not shipped & {"glance_api.py", "keystone_wsgi.py", "rabbitmq_code.erl", "rabbitmq_leaders.erl"}
 
@@ -22,7 +22,7 @@ def test_plan_refuses_a_file_for_another_release(plane: ControlPlane) -> None:
     plane.change("release: 2025.1", "release: zed")
     plane.change(", placement", "")
     try:
-        said = plane.say("plan")
+        said = plane.run("plan")
     finally:
         plane.file.write_text(before)
     assert said.code == 1
@@ -30,10 +30,10 @@ def test_plan_refuses_a_file_for_another_release(plane: ControlPlane) -> None:
 
 
 def test_no_write_is_lost_when_the_vip_holder_loses_power(plane: ControlPlane) -> None:
-    said = plane.say("drill", "run", "power-off-vip-holder", "--watch", "10s", "--json")
+    said = plane.run("drill", "run", "power-off-vip-holder", "--watch", "10s", "--json")
     assert said.out, said.err
     rows = {row["path"]: row for row in said.data["rows"]}
     assert {"Placement list", "AMQP publish", "image upload"} <= rows.keys()
     assert said.data["verdicts"][0]["truth"] == "true"   # the fault took effect
     assert {row["lost"] for row in rows.values() if row["acknowledged"]} == {0}
-    plane.become_whole()
+    plane.wait_healthy()

@@ -28,7 +28,7 @@ def test_a_fault_ends_although_its_drill_was_killed(plane: ControlPlane) -> None
         process.kill()
         process.communicate()
     eventually(lambda: not stopped(), "the timer on the node has come")
-    plane.become_whole()
+    plane.wait_healthy()
     timers = [on(plane.lab, node, "systemctl", "list-units", "--all", "--plain", "--no-legend",
                  "fournines-drill*") for node in NODES]
     assert timers == ["", "", ""]
@@ -40,7 +40,7 @@ def test_a_fault_ends_although_its_drill_was_killed(plane: ControlPlane) -> None
                                    "hang-database-writer"])
 def test_a_drill_injects_its_fault_undoes_it_and_loses_nothing(plane: ControlPlane, drill: str) -> None:
     """Checks only what a busy host cannot excuse. Timing belongs to benchmarks/failover."""
-    said = plane.say("drill", "run", drill, *SHORTER, "--json")
+    said = plane.run("drill", "run", drill, *SHORTER, "--json")
     assert said.out, said.err
     result = said.data
     rows = {row["path"]: row for row in result["rows"]}  # type: ignore[index,union-attr]
@@ -61,17 +61,17 @@ def test_a_drill_injects_its_fault_undoes_it_and_loses_nothing(plane: ControlPla
     assert json.loads((folder / "verdict.json").read_text())["verdict"] == result["verdict"]
     assert "report: " in said.err
     assert (folder / "report.html").is_file()
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_a_drill_over_ssh_injects_only_allowed_faults(plane: ControlPlane) -> None:
     """As on real hosts: through the nodes' sshd, with clients on their network."""
     plane.change("cluster: controllers", "cluster: controllers\ndrills: {allow: [processes]}")
     ssh = ("--via", "ssh", "--ssh-config", plane.lab.ssh_config, "--yes")
-    refused = plane.say("drill", "run", "power-off-vip-holder", *ssh)
+    refused = plane.run("drill", "run", "power-off-vip-holder", *ssh)
     assert refused.code == 1
-    assert "not there, or not allowed: power" in refused.err
-    said = plane.say("drill", "run", "kill-memcached-in-use", *SHORTER, *ssh, "--json",
+    assert "missing or not allowed: power" in refused.err
+    said = plane.run("drill", "run", "kill-memcached-in-use", *SHORTER, *ssh, "--json",
                      within=plane.lab.inside())
     assert said.out, said.err
     verdicts = said.data["verdicts"]
@@ -80,7 +80,7 @@ def test_a_drill_over_ssh_injects_only_allowed_faults(plane: ControlPlane) -> No
     rows = said.data["rows"]
     assert isinstance(rows, list)
     assert {row["lost"] for row in rows if row["acknowledged"]} == {0}
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_an_interrupted_drill_heals(plane: ControlPlane) -> None:
@@ -93,7 +93,7 @@ def test_an_interrupted_drill_heals(plane: ControlPlane) -> None:
         _, err = process.communicate(timeout=300)
     assert process.returncode == 130, err
     assert all(machine.power == "on" for machine in machines)
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_an_interrupted_suite_stops_gracefully_with_one_summary(plane: ControlPlane) -> None:
@@ -120,4 +120,4 @@ def test_an_interrupted_suite_stops_gracefully_with_one_summary(plane: ControlPl
     assert (folder / first["page"]).is_file()
     assert first["page"] in (folder / "report.html").read_text()
     assert "all 2 drills of suite two are run" in (folder / "junit.xml").read_text()
-    plane.become_whole()
+    plane.wait_healthy()

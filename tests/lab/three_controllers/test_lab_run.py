@@ -17,14 +17,14 @@ def test_the_openstack_client_logs_in_despite_a_proxy_and_another_cloud(plane, m
     monkeypatch.setenv("http_proxy", "http://127.0.0.1:9")
     monkeypatch.setenv("OS_CLOUD", "another")
 
-    said = plane.say("lab", "run", "--", "openstack", "service", "list", "-f", "value", "-c", "Type")
+    said = plane.run("lab", "run", "--", "openstack", "service", "list", "-f", "value", "-c", "Type")
 
     assert said.code == 0, said.err
     assert {"identity", "image"} <= set(said.out.split())
 
 
 def test_names_resolve_and_output_and_exit_code_pass_through(plane):
-    said = plane.say("lab", "run", "--", "sh", "-c", 'getent hosts ctl2; echo "$0" >&2; exit 7', "--help")
+    said = plane.run("lab", "run", "--", "sh", "-c", 'getent hosts ctl2; echo "$0" >&2; exit 7', "--help")
 
     assert (said.code, said.out.split(), said.err) == (7, ["192.168.42.12", "ctl2"], "--help\n")
 
@@ -38,7 +38,7 @@ def test_a_signal_reaches_the_program(plane, number):
 
 
 def test_a_missing_program_has_a_shells_exit_code(plane):
-    said = plane.say("lab", "run", "--", "no-such-program")
+    said = plane.run("lab", "run", "--", "no-such-program")
 
     assert said.code == 127
     assert "no-such-program: no such program on the lab host" in said.err

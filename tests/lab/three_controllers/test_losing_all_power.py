@@ -17,7 +17,7 @@ def test_recovery_after_a_total_power_loss(plane: ControlPlane) -> None:
     for node in NODES:
         assert on(lab, node, "mariadb", "-N", "-e", "SELECT word FROM fournines_drill.kept") == "blackout"
     on(lab, "ctl1", "mariadb", "-e", "DROP TABLE fournines_drill.kept")
-    plane.needs_nothing()
+    plane.assert_no_plan()
 
 
 def test_recovery_after_a_total_power_loss_during_ddl(plane: ControlPlane) -> None:
@@ -35,7 +35,7 @@ def test_recovery_after_a_total_power_loss_during_ddl(plane: ControlPlane) -> No
     (table,) = {on(lab, node, "mariadb", "fournines_drill", "-N", "-e", look) for node in NODES}
     assert table.startswith("1000\t1000\n")
     on(lab, "ctl1", "mariadb", "-e", "DROP TABLE fournines_drill.slow")
-    plane.needs_nothing()
+    plane.assert_no_plan()
 
 
 def test_a_member_absent_at_a_manual_bootstrap_takes_the_new_clusters_data(plane: ControlPlane) -> None:
@@ -52,12 +52,12 @@ def test_a_member_absent_at_a_manual_bootstrap_takes_the_new_clusters_data(plane
     on(lab, "ctl2", "mariadb", "-e", write * 20)   # so that the group is past what the absent one has
     lab.machine("ctl3").power_on()
     lab.machine("ctl3").wait_up()
-    plane.become_whole()
+    plane.wait_healthy()
     look = "SELECT word FROM fournines_drill.kept ORDER BY word"
     (kept,) = {on(lab, node, "mariadb", "-N", "-e", look) for node in NODES}
     assert len(kept.split()) == 20
     on(lab, "ctl1", "mariadb", "-e", "DROP TABLE fournines_drill.kept")
-    plane.needs_nothing()
+    plane.assert_no_plan()
 
 
 def test_recovery_after_a_graceful_shutdown_of_all_nodes(plane: ControlPlane) -> None:
@@ -70,5 +70,5 @@ def test_recovery_after_a_graceful_shutdown_of_all_nodes(plane: ControlPlane) ->
         machine.power_on()
     for machine in lab.machines:
         machine.wait_up()
-    plane.become_whole()
-    plane.needs_nothing()
+    plane.wait_healthy()
+    plane.assert_no_plan()

@@ -8,7 +8,7 @@ from lab.ordinary_clients import assert_unharmed, run_cases
 
 
 def test_clients_with_default_settings_are_not_disconnected(plane: ControlPlane, release: str) -> None:
-    plane.become_whole()
+    plane.wait_healthy()
     try:
         reports = run_cases(plane)
         assert_unharmed(reports)

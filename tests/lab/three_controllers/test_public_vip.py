@@ -19,9 +19,9 @@ def served(plane, port):
 def add_and_check_public_vip(plane):
     plane.change(f"internal: {VIP}",
                  f"internal: {VIP}\n  public: {{address: {PUBLIC}, fqdn: cloud.example.org}}")
-    applied = plane.say("apply", plane.file)
+    applied = plane.run("apply", plane.file)
     assert applied.code == 0, applied.out + applied.err
-    plane.become_whole()
+    plane.wait_healthy()
     assert plane.owners(PUBLIC, NODES) == plane.owners(VIP, NODES)
     assert [port for port in (3306, 5000, 5672, 9292, 11211) if served(plane, port)] == [5000, 9292]
     assert on(plane.lab, "ctl2", "getent", "hosts", "cloud.example.org").split()[0] == PUBLIC
@@ -33,5 +33,5 @@ def test_the_public_vip_serves_the_apis_and_nothing_else(plane):
         add_and_check_public_vip(plane)
     finally:
         plane.file.write_text(before)
-        assert plane.say("apply", plane.file).code == 0
+        assert plane.run("apply", plane.file).code == 0
     assert plane.owners(PUBLIC, NODES) == []

@@ -29,11 +29,11 @@ def test_latency_critical_daemons_get_real_time_priority_if_allowed(plane: Contr
     on(plane.lab, "ctl3", "sh", "-c",
        f"mkdir -p ${{0%/*}} && printf '[Service]\\nLimitRTPRIO=0\\nAmbientCapabilities=\\n' > $0 && {anew}",
        refused)
-    plane.become_whole()
+    plane.wait_healthy()
     assert not runs_ahead("ctl3", "mariadbd")
     assert on(plane.lab, "ctl3", "journalctl", "--unit=mariadb", "--grep=scheduling was refused")
     on(plane.lab, "ctl3", "sh", "-c", f"rm $0 && {anew}", refused)
-    plane.become_whole()
+    plane.wait_healthy()
     assert runs_ahead("ctl3", "mariadbd") is allowed
 
 
@@ -41,7 +41,7 @@ def test_latency_critical_daemons_get_real_time_priority_if_allowed(plane: Contr
 def test_keystones_master_process_has_no_connection_to_inherit(
         plane: ControlPlane) -> None:
     """Two workers that share a connection read each other's responses."""
-    plane.become_whole()
+    plane.wait_healthy()
     master = on(plane.lab, "ctl1", "systemctl", "show", "--property=MainPID", "--value", "keystone.service")
     connections = on(plane.lab, "ctl1", "ss", "--no-header", "--tcp", "--numeric", "--processes", "state",
                      "established")
@@ -89,21 +89,21 @@ ANEW = "systemctl daemon-reload && systemctl restart glance-api"
 def test_a_glance_that_cannot_store_images_gets_no_requests(plane: ControlPlane, fault: str, undo: str,
                                                             why: str) -> None:
     """It can still list images."""
-    plane.become_whole()
+    plane.wait_healthy()
     on(plane.lab, "ctl3", "sh", "-c", fault)
     said = ("sh", "-c", "journalctl --unit=fournines-errands --lines=1 --output=cat")
     eventually(lambda: on(plane.lab, "ctl3", *said).endswith(why), "found out")
     asked = "exec 3<>/dev/tcp/192.168.42.13/9201 && echo glance >&3 && timeout 5 cat <&3"
     assert on(plane.lab, "ctl3", "bash", "-c", asked) == "0%"
     on(plane.lab, "ctl3", "sh", "-c", undo)
-    plane.become_whole()
+    plane.wait_healthy()
     assert on(plane.lab, "ctl3", "bash", "-c", asked) == "100%"
 
 
 def test_a_glance_with_hung_storage_is_drained_and_finishes_its_uploads(
         plane: ControlPlane) -> None:
     """It has more uploads than workers and still answers health checks. Marking it down would cut them."""
-    plane.become_whole()
+    plane.wait_healthy()
     signal = ("systemctl", "kill", "--kill-whom=main", "fournines-images", "--signal")
     said = ("journalctl", "--unit=fournines-errands", "--lines=1", "--output=cat")
     begun: list[str] = []
@@ -120,13 +120,13 @@ def test_a_glance_with_hung_storage_is_drained_and_finishes_its_uploads(
         finally:
             on(plane.lab, "ctl3", *signal, "CONT")
     assert [each.result() for each in uploads] == ["active"] * 3
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 @pytest.mark.quick
 def test_an_upload_is_synced_on_every_brick(plane: ControlPlane) -> None:
     """Counts the calls, because a container's power loss does not drop the page cache."""
-    plane.become_whole()
+    plane.wait_healthy()
     profile = ("gluster", "volume", "profile", "images")
     on(plane.lab, "ctl1", *profile, "start")
     try:
@@ -153,7 +153,7 @@ def test_a_restarted_service_finishes_its_requests(plane: ControlPlane) -> None:
     assert uploaded_slowly(plane.lab, "192.168.42.101", plane.secrets(), restart) == "active"
     ((node, old),) = before.items()
     eventually(lambda: process(node) not in ("0", old), "its new process")
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 @pytest.mark.parametrize(("agent", "unit", "port"), [("keystone", "keystone.service", 5000),
@@ -164,4 +164,4 @@ def test_a_resource_agent_runs_the_real_service(plane: ControlPlane, agent: str,
     ship(plane.lab, "ctl1", (agent,))
     parameters = {"unit": unit, "url": f"http://192.168.42.11:{port}"}
     runs_the_real_service(plane.lab, "ctl1", agent, parameters)
-    plane.become_whole()
+    plane.wait_healthy()

@@ -6,7 +6,7 @@ from lab import stalls
 
 
 def test_a_download_and_a_dump_may_pause(plane):
-    plane.become_whole()
+    plane.wait_healthy()
     stalls.assert_paused_readers_get_everything(plane)
 
 

@@ -20,12 +20,12 @@ from lab.three_controllers import NODES
 
 @pytest.mark.quick
 def test_every_invariant_holds(plane: ControlPlane) -> None:
-    assert "invariants hold" in plane.become_whole().out
+    assert "invariants hold" in plane.wait_healthy().out
 
 
 @pytest.mark.quick
 def test_status_shows_one_holder_for_each_singleton_role(plane: ControlPlane) -> None:
-    status = plane.say("status", "--json").data
+    status = plane.run("status", "--json").data
     seats = {seat["name"]: seat["holders"] for seat in status["seats"]}  # type: ignore[attr-defined]
     assert all(len(holders) == 1 for holders in seats.values()), seats
     assert {"vip internal", "database writer"} <= set(seats)
@@ -33,7 +33,7 @@ def test_status_shows_one_holder_for_each_singleton_role(plane: ControlPlane) ->
 
 @pytest.mark.quick
 def test_an_audit_of_the_running_cluster_finds_nothing_above_info(plane: ControlPlane, release: str) -> None:
-    said = plane.say("audit", "--live", plane.file, "--json", "--fail-on", "warning")
+    said = plane.run("audit", "--live", plane.file, "--json", "--fail-on", "warning")
     assert said.code == 0, said.out
     sleeping = {each["file"] for each in json.loads(said.out) if each["rule"] == "AUD005"}
     if release == "zed":   # its image has Corosync, which this cluster does not use
@@ -44,11 +44,11 @@ def test_an_unreachable_node_blocks_the_plan_and_shows_in_an_audit(plane: Contro
     machine = plane.lab.machine("ctl3")
     machine.power_off()
     try:
-        said = plane.say("plan")
+        said = plane.run("plan")
         assert said.code == 1
         assert "ctl3" in said.out + said.err
-        assert plane.say("apply").code == 1
-        audit = plane.say("audit", "--live", plane.file, "--json")
+        assert plane.run("apply").code == 1
+        audit = plane.run("audit", "--live", plane.file, "--json")
         assert audit.code == 1
         found = {(each["rule"], each["file"], each["summary"]) for each in json.loads(audit.out)}
         assert {("GAL014", f"{node}:wsrep-status.txt", "it sees 2 of 3 members")
@@ -57,7 +57,7 @@ def test_an_unreachable_node_blocks_the_plan_and_shows_in_an_audit(plane: Contro
     finally:
         machine.power_on()
         machine.wait_up()
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 @pytest.mark.quick

@@ -34,7 +34,7 @@ def test_the_vip_has_one_holder_after_keepalived_is_killed(plane: ControlPlane) 
     eventually(lambda: len(holders()) == 1, "one holder again")
     seen = [len(holders()) for _ in range(20)]
     assert max(seen) == 1
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_a_local_client_of_the_old_holder_gets_a_reset(plane: ControlPlane) -> None:
@@ -44,7 +44,7 @@ def test_a_local_client_of_the_old_holder_gets_a_reset(plane: ControlPlane) -> N
         assert on(plane.lab, holder, "python3", "-c", LEFT_BEHIND) == "ConnectionResetError"
     finally:
         on(plane.lab, holder, "systemctl", "start", "keepalived")
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_keepalived_keeps_its_real_time_limit_after_a_reload(plane: ControlPlane) -> None:
@@ -65,7 +65,7 @@ def test_a_hung_keepalived_loses_the_vip(plane: ControlPlane) -> None:
     assert hung not in holders()
     eventually(lambda: "Watchdog timeout" in on(plane.lab, hung, "journalctl", "--unit=keepalived", "-n100"),
                "it was killed")
-    plane.become_whole()
+    plane.wait_healthy()
 
 
 def test_a_briefly_stalled_keepalived_is_not_killed(plane: ControlPlane) -> None:
@@ -74,7 +74,7 @@ def test_a_briefly_stalled_keepalived_is_not_killed(plane: ControlPlane) -> None
     main_pid = ("systemctl", "show", "--property=MainPID", "keepalived")
     before = on(plane.lab, stalled, *main_pid)
     on(plane.lab, stalled, "sh", "-c", "pkill -STOP -x keepalived && sleep 4; pkill -CONT -x keepalived")
-    plane.become_whole()
+    plane.wait_healthy()
     assert on(plane.lab, stalled, *main_pid) == before
     assert len(plane.owners("192.168.42.101", NODES)) == 1
 
@@ -90,4 +90,4 @@ def test_stopping_the_quorum_daemon_releases_keepalived(plane: ControlPlane) -> 
     on(plane.lab, backup, "systemctl", "stop", "fournines-vip-witness")
     eventually(lambda: state() == "BACKUP", "it takes part again")
     on(plane.lab, backup, "systemctl", "start", "fournines-vip-witness")
-    plane.become_whole()
+    plane.wait_healthy()
