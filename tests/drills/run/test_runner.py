@@ -235,3 +235,19 @@ async def test_the_fault_stays_until_the_command_ends(place: Place, machine: Mad
     result = await run(replace(BRIEF, during=command), place, tmp_path / "runs")
     (verdict,) = [item for item in result.verdicts if command in item.question]
     assert (verdict.truth, verdict.because) == (status == 0, f"its exit status was {status}")
+
+
+@pytest.mark.parametrize(("timed_out", "truth"), [(True, None), (False, False)])
+async def test_only_probe_timeouts_on_a_saturated_host_excuse_a_missing_recovery(
+        place: Place, machine: MadeUpMachine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
+        timed_out: bool, truth: bool | None) -> None:
+    async def unhealthy_after_the_fault(*, gently: bool = True) -> Health:
+        findings = (Finding(Severity.ERROR, "no answer"),) if machine.done else ()
+        return Health(findings, Snapshot({}, {}), certain=bool(findings), timed_out=timed_out)
+
+    monkeypatch.setattr(host_cpu, "READ_EVERY_S", 0.01)
+    monkeypatch.setattr(host_cpu, "_now",
+                        lambda: host_cpu.Reading(time.monotonic(), 0, 0, time.monotonic_ns()))
+    lab = replace(place, health=unhealthy_after_the_fault, made_of={"ctl1": "nspawn"})
+    result = await run(replace(BRIEF, converge_s=0.5), lab, tmp_path / "runs")
+    assert [item.truth for item in result.verdicts if "healthy again" in item.question] == [truth]

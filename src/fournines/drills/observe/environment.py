@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import reduce
@@ -31,6 +32,7 @@ from fournines.nodes.channel import Door
 from fournines.nodes.node import Node
 
 PACED_PROBES = 2
+_TIMEOUT = re.compile(r"no answer \([^;]*(not done within|timed out)")
 
 
 class Machine(Protocol):
@@ -78,6 +80,8 @@ class Health:
     """An invariant is known to be violated, not merely unknown."""
     wanting: tuple[Invariant, ...] = ()
     """The mandatory invariants that are violated or unknown."""
+    timed_out: bool = False
+    """Every violation is a probe that timed out, which a saturated lab host can cause."""
 
     @property
     def broken(self) -> tuple[Finding, ...]:
@@ -236,6 +240,7 @@ def recheck_of(blueprint: Blueprint, nodes: Mapping[str, Node]) -> Recheck:
 def _health(checked: Sequence[Checked], snapshot: Snapshot) -> Health:
     wanting = [item for item in checked
                if not item.judgement.truth and item.invariant.severity is Severity.ERROR]
+    violations = [item.judgement.because for item in wanting if item.judgement.truth is False]
     return Health(tuple(item.finding for item in checked if item.finding is not None), snapshot,
-                  any(item.judgement.truth is False for item in wanting),
-                  tuple(item.invariant for item in wanting))
+                  bool(violations), tuple(item.invariant for item in wanting),
+                  bool(violations) and all(map(_TIMEOUT.search, violations)))

@@ -40,6 +40,8 @@ class Convergence:
     """The check that failed last."""
     certain: bool = False
     """The last failure was a violation, not merely unknown."""
+    timed_out: bool = False
+    """That violation was only a probe's timeout."""
 
     @property
     def truth(self) -> bool | None:
@@ -78,7 +80,7 @@ async def converge(place: Place, settings: ClientSettings, before: Work, healed_
             return _recovered(healed_s, missing_s, seen_s, last)
         missing_s, last = asked_s if certain else missing_s, missing
         if is_last:
-            return _never(within_s, missing_s, missing, certain=certain)
+            return replace(_never(within_s, missing_s, missing, certain=certain), timed_out=health.timed_out)
         await asyncio.sleep(LOOK_AGAIN_S)
 
 
@@ -103,7 +105,8 @@ async def confirm(place: Place, found: Convergence, folder: RunFolder, healed_s:
     try:
         await wait_whole(place, max(0.0, healed_s + within_s - time.monotonic()), progress, keep)
     except GateTimeout:
-        return _never(within_s, missing_s, _first(polls[-1]), certain=polls[-1].certain)
+        never = _never(within_s, missing_s, _first(polls[-1]), certain=polls[-1].certain)
+        return replace(never, timed_out=polls[-1].timed_out)
     return _recovered(healed_s, missing_s, time.monotonic(), _first(polls[-2]))
 
 

@@ -136,7 +136,7 @@ class _Run:
 
     async def _await_health(self) -> None:
         def keep(health: Health) -> None:
-            self._violated = health.certain
+            self._violated = health.certain and not health.timed_out
             self._folder.write_health(BEFORE, health)
 
         try:
@@ -201,6 +201,8 @@ class _Run:
         finished = await clients.stop()
         converged = await confirm(self._place, converged, self._folder, healed_s, self._drill.converge_s,
                                   self._tell)
+        if converged.timed_out and is_saturated(processors, Window(healed_s, time.monotonic())):
+            converged = replace(converged, certain=False, because=f"{converged.because}, but {OVERLOADED}")
         rows, bank = await self._read_back()
         traces_after = await self._traces(time.monotonic() - began_s)
         told = Told()

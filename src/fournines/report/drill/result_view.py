@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping
 from typing import TypeAlias
 
 from rich.console import Console
+from rich.measure import Measurement
 from rich.table import Table
 from rich.text import Text
 
@@ -24,6 +25,7 @@ Cell: TypeAlias = str | Text
 _PROMISE = {True: ("kept", GOOD), False: ("broken", BAD), None: ("unknown", DOUBTFUL)}
 _COLUMNS = ("client path", "longest gap", "served again", "on return", "failed", "unknown", "slow",
             "acknowledged", "lost", "verdict")
+_UNLIMITED = 1000   # columns
 _BESIDE_THE_GAP = 2
 _WITHOUT_A_ROW = (*TASKS, f"{CONNECTION} stays", "`")   # these checks are shown even if they pass
 
@@ -64,6 +66,8 @@ def show_result(console: Console, result: Result) -> None:
         table.add_column(column, overflow="fold")
     for row in result.rows:
         table.add_row(*_with(_cells(row), _predicted(row), predicts))
+    if Measurement.get(console, console.options.update_width(_UNLIMITED), table).maximum > console.width:
+        table.padding = (0, 1, 0, 0)
     console.print(table)
     if late := late_gaps(result.rows):
         console.print(line((late, QUIET)))
