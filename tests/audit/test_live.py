@@ -168,5 +168,5 @@ def test_hosts_are_named_as_ssh_names_them() -> None:
     assert list(doors) == ["ctl1", "ctl2", "fd00::1"]
     assert list(doors_of_hosts([f"admin@bastion:{port}" for port in (2201, 2202, 2203)], None,
                                as_root=True)) == ["bastion", "bastion:2202", "bastion:2203"]
-    with pytest.raises(FourninesError, match="is no host"):
+    with pytest.raises(FourninesError, match="is not a host"):
         doors_of_hosts(["-oProxyCommand=x"], None, as_root=True)

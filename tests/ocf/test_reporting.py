@@ -116,7 +116,7 @@ def test_a_restart_in_place_is_waited_for(node: Node, services: Services, tmp_pa
                                           broker: Broker) -> None:
     """Pacemaker would answer a failure with a stop, which takes all routers away."""
     service = services.make(program=PROGRAMS["neutron-agent-l3"], port=False, broker=broker.port)
-    parameters = given(tmp_path, service, broker)
+    parameters = given(tmp_path, service, broker, silent_for=1000)
     assert node.run("neutron-agent-l3", "start", **parameters).code == OK
     before = service.pids
     with subprocess.Popen([node.root / "bin/systemctl", "try-restart", service.unit]) as restart:

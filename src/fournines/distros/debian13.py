@@ -16,7 +16,8 @@ DEBIAN13 = Distro(
                         "network": "its Neutron has no Linux bridge driver"},
     active_passive=False,
     cloud_layers={
-        "ceph": ("ceph-common", "ceph-mgr", "ceph-mon", "ceph-osd", "python3-rados", "python3-rbd"),
+        "ceph": ("ceph-base", "ceph-common", "ceph-mgr", "ceph-mon", "ceph-osd", "python3-rados",
+                 "python3-rbd"),
         "etcd": ("etcd-client", "etcd-server"),
         "ovn": ("ovn-central",),
         "ovn.chassis": ("openvswitch-switch", "ovn-host"),
