@@ -79,6 +79,7 @@ async def test_a_unit_that_does_not_start_says_why(node: PipeNode) -> None:
                                 Unit("daemon-reload"), Unit("start", name)])
     assert isinstance(reply, Failed)
     assert "the table space is gone" in reply.reason
+    assert await node.ask([Unit("reset-failed", name)]) == [{}]   # other tests share this node
     (reply,) = await node.ask([Unit("start", "no-such.service")])
     assert isinstance(reply, Failed)
     assert "not found" in reply.reason
