@@ -20,9 +20,9 @@ PAUSE_S, CUT_S = 8, 10
 SIZE = 32 << 20   # more than the socket buffers between the server and the client hold
 
 
-def sql(plane):
+def sql(plane, read_timeout_s=120):
     connection = pymysql.connect(user=DRILL.user, password=plane.secrets()[DRILL.secret],
-                                 database=DRILL.database, defer_connect=True, read_timeout=120)
+                                 database=DRILL.database, defer_connect=True, read_timeout=read_timeout_s)
     connection.connect(connect(plane.lab, VIP, 3306))
     return connection
 
@@ -79,10 +79,12 @@ def assert_ssh_survives_a_link_cut(plane, node):
 
 
 def assert_row_locks_end_with_the_vip_holder(plane):
-    """The lock's owner has a reply in flight, which the kernel alone would retransmit for 100 s."""
+    """The lock's owner has a reply in flight, which the kernel alone would retransmit for 100 s.
+
+    Its client must stop waiting well before that, or the kernel would have released the lock anyway."""
     (holder,) = plane.owners(VIP, NODES)
     machine = plane.lab.machine(holder)
-    with closing(sql(plane)) as owner, owner.cursor() as cursor, ThreadPoolExecutor() as pool:
+    with closing(sql(plane, CUT_S)) as owner, owner.cursor() as cursor, ThreadPoolExecutor() as pool:
         cursor.execute("CREATE TABLE IF NOT EXISTS locked (id INT PRIMARY KEY, value INT)")
         cursor.execute("REPLACE INTO locked VALUES (1, 0)")
         owner.commit()
