@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import signal
 from collections.abc import Callable, Generator
@@ -27,6 +28,10 @@ def pytest_configure(config: pytest.Config) -> None:
     # Tests started in a shell's background ignore SIGINT, and their children inherit that. The tests of
     # Ctrl-C need the default handler.
     signal.signal(signal.SIGINT, signal.default_int_handler)
+    # Pacemaker's tools are in sbin, which is not on an ordinary user's PATH.
+    os.environ["PATH"] += ":/usr/sbin:/sbin"
+    config.addinivalue_line("markers",
+                            "root: skipped without root, which namespaces and chown need")
     config.addinivalue_line(
         "markers", "tool(program, package): runs a program, a name on PATH or a path with wildcards; skipped "
                    "where it is missing, naming its Debian package")
@@ -37,6 +42,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     items[:] = selection.select(items, config.getoption("--area"))
     for item in items:
         selection.mark(item)
+        if item.get_closest_marker("root") and os.geteuid() != 0:
+            item.add_marker(pytest.mark.skip(reason="needs root"))
     yield
     items.sort(key=selection.order)
 

@@ -130,6 +130,7 @@ def test_keepalived_reads_the_words(tool: str, tmp_path: Path) -> None:
 
 
 @pytest.mark.tool("keepalived", "keepalived")
+@pytest.mark.root
 def test_keepalived_accepts_a_controllers_configuration(tool: str, tmp_path: Path) -> None:
     configuration = keepalived.document(
         block("global_defs", "", [("router_id", "ctl1"), ("dynamic_interfaces",), ("script_user", "root"),

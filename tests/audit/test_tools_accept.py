@@ -71,6 +71,7 @@ def test_drbds_examples(tool: str) -> None:
 
 
 @pytest.mark.tool("corosync", "corosync")
+@pytest.mark.root
 def test_corosyncs_examples(tool: str, tmp_path: Path) -> None:
     shipped = Path("/etc/corosync/corosync.conf").read_text(encoding="utf-8")
     taken = accepted_of([*corosync_examples(), shipped], tmp_path / "corosync.conf", tool, "-t", "-c")

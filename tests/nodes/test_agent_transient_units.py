@@ -7,6 +7,7 @@ import sys
 from collections.abc import AsyncIterator
 from pathlib import Path
 
+import pytest
 import pytest_asyncio
 
 from fournines.artifacts import environment
@@ -48,6 +49,7 @@ def migrate(timeout_s: float) -> RunInUnit:
     return RunInUnit(UNIT, ("sh", "-c", "echo $HOME"), {"SECRET": SECRET}, timeout_s=timeout_s)
 
 
+@pytest.mark.root
 async def test_secrets_are_not_in_unit_properties_or_arguments(node: PipeNode, tmp_path: Path) -> None:
     """Every user may ask systemd for the properties of a unit, and see what runs with which arguments."""
     assert await mapping(node, migrate(20.0)) == {}

@@ -118,6 +118,7 @@ async def why_unreachable(node: PipeNode) -> Unreachable:
     return caught.value
 
 
+@pytest.mark.root
 async def test_one_connection_and_one_agent_for_all_asks(sshd: Sshd, tmp_path: Path) -> None:
     node = sshd.node(sshd.files())
     content = os.urandom(1 << 20)

@@ -82,6 +82,7 @@ async def test_in_order_and_together(node: PipeNode, tmp_path: Path) -> None:
     assert second == {"rc": 0, "stdout": "there\n", "stderr": ""}
 
 
+@pytest.mark.root
 async def test_large_frames(node: PipeNode, tmp_path: Path) -> None:
     content = os.urandom(3 << 20)
     assert await node.ask([WriteFile(str(tmp_path / "x"), content)]) == [{"changed": True}]
@@ -232,6 +233,7 @@ def names(directory: Path) -> list[str]:
     return sorted(entry.name for entry in directory.iterdir())
 
 
+@pytest.mark.root
 async def test_an_agent_killed_while_writing_leaves_the_old_file(node: PipeNode, tmp_path: Path) -> None:
     """Wherever the kill falls: what is there is the old content or the new one, whole."""
     path, old, new = tmp_path / "x", b"old", b"n" * (20 << 20)

@@ -42,11 +42,13 @@ def look(node: Node, told: Path, *hosts: str) -> str:
 @pytest.mark.parametrize(("hosts", "value"), [
     ((ITSELF, OTHER), "2"), ((ITSELF, OTHER, "127.0.0.3"), "2"), ((ITSELF, SILENT, OTHER), "2"),
     ((ITSELF, SILENT), "1"), ((ITSELF, NO_WAY), "1"), ((SILENT, NO_WAY), "0")])
+@pytest.mark.root
 def test_one_more_or_less_changes_nothing_while_enough_answer(tool: str, node: Node, told: Path,
                                                               hosts: tuple[str, ...], value: str) -> None:
     assert look(node, told, *hosts) == value
 
 
+@pytest.mark.root
 def test_it_runs_from_its_start_to_its_stop(node: Node, told: Path) -> None:
     asked = {"host_list": ITSELF, "name": "reached", "timeout": 1, "dampen": 8}
     assert node.run("reach", "monitor", **asked).code == 7
@@ -58,6 +60,7 @@ def test_it_runs_from_its_start_to_its_stop(node: Node, told: Path) -> None:
     assert node.run("reach", "monitor", **asked).code == 7
 
 
+@pytest.mark.root
 def test_what_cannot_work_is_refused(node: Node, told: Path) -> None:
     assert node.run("reach", "validate-all").code == 6
     assert node.run("reach", "start", host_list=ITSELF, timeout="soon").code == 6

@@ -59,6 +59,7 @@ def test_volumes_are_the_mounts_asked_for_and_what_is_primary_here() -> None:
         "the mount of /var/lib/mysql", "the Primary role of /dev/drbd0"]
 
 
+@pytest.mark.root
 def test_a_change_is_reported_once(node: Namespace, sampling: subprocess.Popen[bytes]) -> None:
     assert said(sampling) == ([], False)   # of what was before it knows nothing
     assert said(sampling) == ([], True)
@@ -69,6 +70,7 @@ def test_a_change_is_reported_once(node: Namespace, sampling: subprocess.Popen[b
     assert ([str(VIP)], False) in heard
 
 
+@pytest.mark.root
 def test_a_change_while_it_was_stopped_is_noticed(node: Namespace, sampling: subprocess.Popen[bytes]) -> None:
     said(sampling)
     for happens, quiet in ((False, True), (True, False)):

@@ -43,6 +43,7 @@ def fenced(machine: MadeUpMachine) -> FencedWhileItBoots:
     return FencedWhileItBoots(machine.node, machine.heir, machine.service)
 
 
+@pytest.mark.root
 async def test_a_machine_that_is_fenced_while_it_boots_is_waited_for(place: Place,
                                                                      fenced: FencedWhileItBoots) -> None:
     layers = {**place.cluster.layers, "membership": object()}
@@ -51,6 +52,7 @@ async def test_a_machine_that_is_fenced_while_it_boots_is_waited_for(place: Plac
     assert (fenced.boots, fenced.looks) == (2, [])
 
 
+@pytest.mark.root
 async def test_a_fenced_node_is_awaited_before_the_undo(place: Place) -> None:
     node = FakeNode("ctl1", unreachable="it is powered off")
     node.script(Run, {"rc": 0, "stdout": "", "stderr": ""})
@@ -62,12 +64,14 @@ async def test_a_fenced_node_is_awaited_before_the_undo(place: Place) -> None:
     assert node.changing() == list(node_requests.requests(undo))
 
 
+@pytest.mark.root
 async def test_without_fencing_a_machine_that_goes_off_is_an_error(place: Place,
                                                                    fenced: FencedWhileItBoots) -> None:
     with pytest.raises(LabError, match="went off"):
         await actions.heal(replace(place, machines={"ctl1": fenced}), ON)
 
 
+@pytest.mark.root
 async def test_any_responding_controller_clears_fail_counts(place: Place) -> None:
     asked: list[str] = []
     for name, node in place.nodes.items():
@@ -82,6 +86,7 @@ async def test_any_responding_controller_clears_fail_counts(place: Place) -> Non
     assert asked == [second]
 
 
+@pytest.mark.root
 async def test_a_failed_cleanup_is_reported_and_keeps_the_result(place: Place) -> None:
     """As while something is still being started, for which Pacemaker waits."""
     for node in place.nodes.values():
@@ -95,6 +100,7 @@ async def test_a_failed_cleanup_is_reported_and_keeps_the_result(place: Place) -
 
 
 @pytest.mark.parametrize(("pid", "shown"), [("11", True), ("10", False)])
+@pytest.mark.root
 async def test_a_drop_in_counts_only_after_a_restart(place: Place, pid: str, shown: bool) -> None:
     """systemd has read the drop-in; what counts is whether the process that runs has been started with it."""
     deed = Intervention(Act.MISCONFIGURE, "ctl1", "x.service", setting="ReadOnlyPaths=/var/lib/x")

@@ -46,6 +46,7 @@ def nss(tool: str, database: Path, *what: str) -> str:
 
 @pytest.mark.parametrize(("role", "name", "use"), [
     ("arbitrator", "QNetd Cert", "V"), ("member", "Cluster Cert", "C")])   # a TLS server, a TLS client
+@pytest.mark.root
 def test_nss_finds_key_and_certificate_by_their_usual_names(
         tool: str, made: QuorumCertificates, brought: Import, role: str, name: str, use: str) -> None:
     code, database = brought(role, getattr(made, role))
@@ -56,6 +57,7 @@ def test_nss_finds_key_and_certificate_by_their_usual_names(
     assert [path.name for path in database.parent.iterdir()] == ["nssdb"]   # no key lies around
 
 
+@pytest.mark.root
 def test_a_bundle_from_certutil_is_accepted(
         made: QuorumCertificates, brought: Import) -> None:
     """It has CRLF line ends."""
@@ -65,6 +67,7 @@ def test_a_bundle_from_certutil_is_accepted(
     assert (database / "fournines").read_text() == f"{hashlib.sha256(printed.encode()).hexdigest()}\n"
 
 
+@pytest.mark.root
 def test_new_certificates_replace_the_old_ones(
         tool: str, made: QuorumCertificates, brought: Import) -> None:
     _, database = brought("member", made.member)
@@ -87,6 +90,7 @@ def test_a_qnetd_that_serves_other_clusters_is_not_changed(
 
 
 @pytest.mark.parametrize("lacks", ["PRIVATE KEY", "CERTIFICATE"])
+@pytest.mark.root
 def test_a_bundle_that_lacks_something_changes_nothing(
         made: QuorumCertificates, brought: Import, lacks: str, capsys: pytest.CaptureFixture[str]) -> None:
     _, database = brought("member", made.member)
