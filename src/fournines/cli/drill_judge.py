@@ -33,7 +33,7 @@ def judge(
     It needs no cluster, because the run folder has all the evidence. A check whose data an older version did
     not record is unknown. The exit codes are those of `drill run`, and the worst run counts.
 
-    Examples: `fournines drill judge runs/20261126T232230Z-power-off-vip-holder` · `fournines drill judge
+    Examples: `fournines drill judge runs/TIME-power-off-vip-holder` · `fournines drill judge
     runs/* --write`
     """
     from fournines.drills.model.verdict import merge

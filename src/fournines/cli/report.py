@@ -37,7 +37,7 @@ def report(
     folder too. Several runs: prints a comparison, and writes it as HTML with `--out`.
     With `--json`, only the files named by `--out` and `--junit` are written.
 
-    Examples: `fournines report runs/20261126T232230Z-power-off-vip-holder` ·
+    Examples: `fournines report runs/TIME-power-off-vip-holder` ·
     `fournines report runs/one runs/two --out comparison.html`
     """
     from fournines.drills.run.series import is_series
