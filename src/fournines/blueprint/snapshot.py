@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import reduce
 
 from fournines.blueprint.requests import JsonValue, Request
 
@@ -81,3 +82,9 @@ class Snapshot:
         values = {node: {**self.values.get(node, {}), **newer.values.get(node, {})}
                   for node in {**self.values, **newer.values} if node not in gone}
         return Snapshot(values, gone)
+
+
+def combined(parts: Sequence[Snapshot]) -> Snapshot:
+    """One snapshot of polls that ran together. A node is gone if any of them could not reach it."""
+    gone = {node: why for part in parts for node, why in part.gone.items()}
+    return reduce(Snapshot.merged, (*parts, Snapshot({}, gone)), Snapshot({}, {}))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from functools import partial, reduce
+from functools import partial
 from typing import Generic, TypeVar
 
 from fournines.blueprint.predicate import Judgement
@@ -17,7 +17,7 @@ from fournines.blueprint.requests import (
     Unit,
     WriteFile,
 )
-from fournines.blueprint.snapshot import Snapshot
+from fournines.blueprint.snapshot import Snapshot, combined
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.engine.compile import Blueprint
 from fournines.engine.events import ActionBegan, ActionWaiting, Event
@@ -119,9 +119,7 @@ class Acting:
         for node, probe in pairs:
             groups.setdefault((node, probe if probe in _ENGINE_PROBES else ""), set()).add((node, probe))
         polls = [self._shared_poll(frozenset(group), retry) for _, group in sorted(groups.items())]
-        # Unreachable nodes last, so that a node stays unknown if any of its polls failed.
-        snapshots = sorted(await asyncio.gather(*polls), key=lambda snapshot: bool(snapshot.gone))
-        return reduce(Snapshot.merged, snapshots, Snapshot({}, {}))
+        return combined(await asyncio.gather(*polls))
 
     def _shared_poll(self, pairs: frozenset[Asked], retry: tuple[str, ...]) -> Awaitable[Snapshot]:
         poll = partial(observe_twice, self._nodes, self._blueprint.probes, pairs, retry, timeout_s=PATIENCE_S)

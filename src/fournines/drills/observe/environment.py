@@ -6,13 +6,12 @@ import asyncio
 import re
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from functools import reduce
 from typing import Protocol, TypeAlias
 
 from fournines.blueprint.constraints import Precedence
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.resources import Resources
-from fournines.blueprint.snapshot import Probe, Snapshot
+from fournines.blueprint.snapshot import Probe, Snapshot, combined
 from fournines.blueprint.volumes import FILE_SYSTEM
 from fournines.cluster.timers import Chain, Timers
 from fournines.cluster.topology import Cluster
@@ -216,9 +215,7 @@ async def _paced(nodes: Mapping[str, Node], probes: Sequence[Probe]) -> Snapshot
         async with room:
             return await observe({name: nodes[name] for name in group[0].requests if name in nodes}, group)
 
-    parts = await asyncio.gather(*map(run, groups))
-    gone = {name: why for part in parts for name, why in part.gone.items()}
-    return reduce(Snapshot.merged, (*parts, Snapshot({}, gone)), Snapshot({}, {}))
+    return combined(await asyncio.gather(*map(run, groups)))
 
 
 def recheck_of(blueprint: Blueprint, nodes: Mapping[str, Node]) -> Recheck:
