@@ -13,7 +13,7 @@ import pytest
 from fournines import __version__, cli
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "three-controllers.yaml"
-COMMANDS = ["check", "schema", "render", "audit", "plan", "apply", "status", "verify", "rotate",
+COMMANDS = ["check", "schema", "render", "audit", "plan", "apply", "status", "verify", "exporter", "rotate",
             "rotate fernet", "credentials",
             "lab", "lab check", "lab image", "lab up", "lab status", "lab down", "lab shell", "lab exec",
             "lab power", "lab freeze", "lab thaw", "lab link", "lab console", "lab forward", "drill",

@@ -64,6 +64,24 @@ def verify(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_conf
     return asyncio.run(run())
 
 
+def health(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_config: Path | None = None,
+           on_wait: Callable[[str, float], None] | None = None) -> tuple[Status, tuple[Checked, ...]]:
+    """The results of ``status`` and ``verify`` from the same probes, after waiting as ``verify`` does."""
+    from fournines.engine.observe import observe_twice
+    from fournines.engine.status import status as status_of
+    from fournines.engine.verify import verify as evaluate
+    from fournines.engine.wait_healthy import check
+
+    async def run() -> tuple[Status, tuple[Checked, ...]]:
+        async with _prepared(opened, opened.store(), via, ssh_config) as (nodes, blueprint):
+            if wait_s:
+                await check(blueprint, nodes, wait_s, on_wait)
+            snapshot = await observe_twice(nodes, blueprint.probes)
+            return status_of(opened.cluster, blueprint, snapshot), evaluate(blueprint, snapshot)
+
+    return asyncio.run(run())
+
+
 @asynccontextmanager
 async def _prepared(opened: Opened, store: SecretStore, via: Via,
                     ssh_config: Path | None) -> AsyncIterator[tuple[Mapping[str, Node], Blueprint]]:

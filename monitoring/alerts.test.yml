@@ -1,0 +1,172 @@
+# Run with: promtool test rules alerts.test.yml
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: a controller is off from minute 1 to minute 10
+    interval: 1m
+    input_series:
+      - series: 'fournines_node_reachable{cluster="demo",node="ctl1"}'
+        values: 1 0x9 1x5
+      - series: 'fournines_node_reachable{cluster="demo",node="ctl2"}'
+        values: 1x15
+      - series: 'fournines_layer_failure_tolerance{cluster="demo",layer="database"}'
+        values: 1 0x9 1x5
+      - series: 'fournines_member_healthy{cluster="demo",layer="database",node="ctl1"}'
+        values: 1 0x9 1x5
+      - series: 'fournines_layer_failure_tolerance{cluster="demo",layer="computes"}'
+        values: 0x15
+      - series: 'fournines_member_healthy{cluster="demo",layer="computes",node="cmp1"}'
+        values: 1x15
+      - series: 'fournines_invariant_holds{cluster="demo",invariant="synced",severity="error"}'
+        values: 1 0x9 1x5
+      - series: 'fournines_invariant_unknown{cluster="demo",invariant="synced",severity="error"}'
+        values: 0 1x9 0x5
+    alert_rule_test:
+      - {alertname: FourninesNodeUnreachable, eval_time: 2m, exp_alerts: []}
+      - alertname: FourninesNodeUnreachable
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {cluster: demo, node: ctl1, severity: warning}
+            exp_annotations:
+              summary: "demo: ctl1 is unreachable"
+              description: Run fournines status to see the reason and what else may fail.
+      - alertname: FourninesRedundancyLost
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {cluster: demo, layer: database, severity: warning}
+            exp_annotations:
+              summary: "demo: one more failure would stop database"
+              description: Postpone maintenance. Run fournines status to find the unhealthy members.
+      - {alertname: FourninesLayerDown, eval_time: 10m, exp_alerts: []}
+      - {alertname: FourninesInvariantUnknown, eval_time: 10m, exp_alerts: []}
+      - {alertname: FourninesInvariantFails, eval_time: 10m, exp_alerts: []}
+      - {alertname: FourninesNodeUnreachable, eval_time: 11m, exp_alerts: []}
+      - {alertname: FourninesRedundancyLost, eval_time: 11m, exp_alerts: []}
+
+  - name: quorum is lost, one role has no holder, one has two, and one fails over
+    interval: 1m
+    input_series:
+      - series: 'fournines_layer_failure_tolerance{cluster="demo",layer="database"}'
+        values: -1 -1 -1 -1
+      - series: 'fournines_role_holders{cluster="demo",role="database writer"}'
+        values: 0x3
+      - series: 'fournines_role_holders{cluster="demo",role="vip public"}'
+        values: 2x3
+      - series: 'fournines_role_holders{cluster="demo",role="vip internal"}'
+        values: 1 0 0 1
+    alert_rule_test:
+      - alertname: FourninesLayerDown
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {cluster: demo, layer: database, severity: critical}
+            exp_annotations:
+              summary: "demo: database has too few healthy members"
+              description: Run fournines status. If all nodes are unreachable, check the exporter's SSH access first.
+      - alertname: FourninesRoleNotHeld
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {cluster: demo, role: database writer, severity: critical}
+            exp_annotations:
+              summary: "demo: no node is known to hold database writer"
+              description: The role has not failed over, or its holder does not answer. Run fournines status.
+      - alertname: FourninesRoleHeldTwice
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {cluster: demo, role: vip public, severity: critical}
+            exp_annotations:
+              summary: "demo: 2 nodes hold vip public"
+              description: This may be a split brain. Run fournines verify.
+
+  - name: invariants do not hold while every node answers
+    interval: 1m
+    input_series:
+      - series: 'fournines_node_reachable{cluster="demo",node="ctl1"}'
+        values: 1x15
+      - series: 'fournines_invariant_holds{cluster="demo",invariant="synced",severity="error"}'
+        values: 0x15
+      - series: 'fournines_invariant_unknown{cluster="demo",invariant="synced",severity="error"}'
+        values: 0x15
+      - series: 'fournines_invariant_holds{cluster="demo",invariant="probed",severity="error"}'
+        values: 0x15
+      - series: 'fournines_invariant_unknown{cluster="demo",invariant="probed",severity="error"}'
+        values: 1x15
+      - series: 'fournines_invariant_holds{cluster="demo",invariant="clock",severity="warning"}'
+        values: 0x15
+      - series: 'fournines_invariant_unknown{cluster="demo",invariant="clock",severity="warning"}'
+        values: 0x15
+    alert_rule_test:
+      - alertname: FourninesInvariantFails
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {cluster: demo, invariant: synced, severity: warning}
+            exp_annotations:
+              summary: "demo: does not hold: synced"
+              description: Run fournines verify for the reason and the remedy.
+      - alertname: FourninesInvariantUnknown
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {cluster: demo, invariant: probed, severity: warning}
+            exp_annotations:
+              summary: "demo: cannot be evaluated: probed"
+              description: Every node answers, but a probe does not. Run fournines verify.
+      - {alertname: FourninesInvariantWarns, eval_time: 14m, exp_alerts: []}
+      - alertname: FourninesInvariantWarns
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {cluster: demo, invariant: clock, severity: info}
+            exp_annotations:
+              summary: "demo: does not hold: clock"
+              description: Run fournines verify for the reason and the remedy.
+
+  - name: the exporter is down, fails or hangs
+    interval: 1m
+    input_series:
+      - series: 'up{job="fournines",instance="a"}'
+        values: 0x15
+      - series: 'up{job="other",instance="b"}'
+        values: 0x15
+      - series: 'fournines_poll_success{cluster="demo"}'
+        values: 0x15
+      - series: 'fournines_poll_timestamp_seconds{cluster="demo"}'
+        values: 0x15
+      - series: 'fournines_poll_timestamp_seconds{cluster="fresh"}'
+        values: 0+60x15
+    alert_rule_test:
+      - alertname: FourninesExporterDown
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {job: fournines, instance: a, severity: critical}
+            exp_annotations:
+              summary: "The exporter at a cannot be scraped"
+              description: The cluster is not monitored. Start fournines exporter.
+      - alertname: FourninesPollFailed
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {cluster: demo, severity: critical}
+            exp_annotations:
+              summary: "demo: polls fail"
+              description: The cluster is not monitored. The exporter's log has the reason.
+      - {alertname: FourninesPollStale, eval_time: 13m, exp_alerts: []}
+      - alertname: FourninesPollStale
+        eval_time: 14m
+        exp_alerts:
+          - exp_labels: {cluster: demo, severity: critical}
+            exp_annotations:
+              summary: "demo: no recent poll has ended"
+              description: The metrics are old or missing. Check whether fournines verify finishes.
+
+  - name: the first poll never ends
+    interval: 1m
+    input_series:
+      - series: 'fournines_polls_total{cluster="demo"}'
+        values: 0x3
+      - series: 'fournines_polls_total{cluster="fresh"}'
+        values: 0 1 2 3
+    alert_rule_test:
+      - alertname: FourninesPollStale
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {cluster: demo, severity: critical}
+            exp_annotations:
+              summary: "demo: no recent poll has ended"
+              description: The metrics are old or missing. Check whether fournines verify finishes.

@@ -1,0 +1,104 @@
+"""A poll as Prometheus metrics. ``docs/how-to/monitor.md`` lists them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+from prometheus_client import CollectorRegistry, generate_latest
+from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
+from prometheus_client.registry import Collector
+
+from fournines.engine.status import Status
+from fournines.engine.verify import Checked
+from fournines.report.cluster.poll import Poll
+
+Sample = tuple[Sequence[str], float]
+"""The values of the labels, and the value."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Recorded:
+    last: Poll | None = None
+    polls: int = 0
+    failures: int = 0
+
+
+class Metrics(Collector):
+    """The metrics of the last poll. After a failed poll the cluster's metrics are absent, not old."""
+
+    def __init__(self, cluster: str) -> None:
+        self._cluster = cluster
+        self._recorded = _Recorded()   # replaced as a whole, because scrapes read it in other threads
+        self.registry = CollectorRegistry()
+        self.registry.register(self)
+
+    def record(self, poll: Poll) -> None:
+        """Publish ``poll`` instead of the previous one."""
+        before = self._recorded
+        self._recorded = _Recorded(poll, before.polls + 1, before.failures + (poll.status is None))
+
+    def as_text(self) -> str:
+        """The text exposition format."""
+        return generate_latest(self.registry).decode()
+
+    def collect(self) -> Iterator[Metric]:
+        """See ``Collector``."""
+        recorded = self._recorded
+        for name, text, value in (("polls", "Polls that have ended.", recorded.polls),
+                                  ("poll_failures", "Polls that failed.", recorded.failures)):
+            counter = CounterMetricFamily(f"fournines_{name}", text, labels=["cluster"])
+            counter.add_metric([self._cluster], value)
+            yield counter
+        if (poll := recorded.last) is None:
+            return
+        yield self._gauge("poll_success", "1 if the last poll gave a result, even with unreachable nodes.",
+                          (), [((), poll.status is not None)])
+        yield self._gauge("poll_timestamp_seconds", "When the last poll ended.", (), [((), poll.ended_s)])
+        yield self._gauge("poll_duration_seconds", "Duration of the last poll.", (), [((), poll.duration_s)])
+        if poll.status is not None:
+            yield from self._invariants(poll.checked)
+            yield from self._roles(poll.status)
+            yield from self._redundancy(poll.status)
+
+    def _invariants(self, checked: Sequence[Checked]) -> Iterator[Metric]:
+        truths = [((item.invariant.name, item.invariant.severity.value), item.judgement.truth)
+                  for item in checked]
+        yield self._gauge("invariant_holds", "1 if the invariant holds, 0 if it fails or is unknown.",
+                          ("invariant", "severity"), ((labels, truth is True) for labels, truth in truths))
+        yield self._gauge("invariant_unknown", "1 if the invariant could not be evaluated.",
+                          ("invariant", "severity"), ((labels, truth is None) for labels, truth in truths))
+
+    def _roles(self, status: Status) -> Iterator[Metric]:
+        yield self._gauge("role_holder", "1 for each node that holds the singleton role.", ("role", "node"),
+                          (((role.name, node), 1) for role in status.seats for node in role.holders))
+        yield self._gauge("role_holders", "Nodes known to hold the singleton role. Normally 1.", ("role",),
+                          (((role.name,), len(role.holders)) for role in status.seats))
+        yield self._gauge("role_unknown_candidates", "Nodes that may hold the role but did not answer.",
+                          ("role",), (((role.name,), len(role.unknown)) for role in status.seats))
+
+    def _redundancy(self, status: Status) -> Iterator[Metric]:
+        yield self._gauge("available", "1 if every layer has enough members and every role has one holder.",
+                          (), [((), status.serves)])
+        yield self._gauge("node_reachable", "1 if the node answered.", ("node",),
+                          (((node,), node not in status.gone) for node in status.nodes))
+        yield self._gauge("member_healthy", "1 if the layer's member is healthy, 0 if unhealthy or unknown.",
+                          ("layer", "node"), (((item.layer, node), node not in item.unwell)
+                                              for item in status.members
+                                              for node in (*item.well, *item.unwell)))
+        yield self._gauge("layer_failure_tolerance", "Members that may still fail. Negative if too few work.",
+                          ("layer",), (((item.layer,), item.margin) for item in status.members))
+        yield self._gauge("loss_stopped_layers", "Layers that losing this node or failure domain would stop.",
+                          ("loss",), (((loss.what,), len(loss.stops)) for loss in status.losses))
+        yield self._gauge("standby_test_timestamp_seconds",
+                          "The last successful test of a standby mechanism, or 0 if there was none.",
+                          ("mechanism",),
+                          (((test.name,), datetime.fromisoformat(test.at).timestamp() if test.at else 0)
+                           for test in status.proofs))
+
+    def _gauge(self, name: str, text: str, labels: Sequence[str], samples: Iterable[Sample]) -> Metric:
+        gauge = GaugeMetricFamily(f"fournines_{name}", text, labels=["cluster", *labels])
+        for values, value in samples:
+            gauge.add_metric([self._cluster, *values], float(value))
+        return gauge
