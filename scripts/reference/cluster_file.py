@@ -11,7 +11,8 @@ import markdown
 from markdown import block, code, table
 from ruamel.yaml import YAML
 
-from fournines.cluster import notation
+from fournines.cluster import document, notation, rules
+from fournines.cluster.rules import addresses
 from fournines.cluster.schema import schema
 from fournines.layers import SPECS
 
@@ -37,11 +38,40 @@ def page() -> str:
     root = cast(Schema, schema(SPECS))
     return markdown.page(
         "Cluster file",
-        f"{root['description']} It is YAML 1.2 in UTF-8. Unknown settings are errors, and `fournines check "
+        f"{root['description']} It is YAML 1.2. Unknown settings are errors, and `fournines check "
         "FILE` reports each error with its line. `fournines schema` prints the JSON Schema for editors. A "
         "complete example: [three-controllers.yaml](../../examples/three-controllers.yaml).",
         "## The file", *_section(root, root, ()), *_shown((), _example(root, root, ())),
-        *_below(root, root, ()))
+        *_below(root, root, ()), *_spellings(), *_limits())
+
+
+def _spellings() -> Iterator[str]:
+    yield "## Spellings"
+    yield "These forms are accepted too. The JSON Schema has only the usual ones, so an editor may mark them."
+    yield table(("what", "usual", "also accepted"), [
+        ("durations", "`5s`, `2m`", "`5 s`, `5sec`, `5 seconds`, `2 min`. The unit is required."),
+        ("choices", "`zed`, `active-active`", "Any case, and a space, `/` or `_` for `-`: `Zed`, "
+                                              "`Active/Active`"),
+        ("booleans", "`true`, `false`", "`yes`, `no`, `on`, `off`. Where text is expected, they stay text."),
+        ("encoding", "UTF-8", "UTF-16 with a byte order mark")])
+    yield ("Racks and other failure domains may be named in any script. Anchors, aliases and merge keys "
+           "work. A group's own settings win over merged ones:")
+    yield block("nodes:\n  - &first {name: ctl1, management: 192.168.42.11, reach: {user: admin}}\n"
+                "  - {<<: *first, name: ctl2, management: 192.168.42.12}\n", "yaml")
+
+
+def _limits() -> Iterator[str]:
+    yield "## Limits"
+    yield table(("what", "limit"), [
+        ("file size", f"{document.MOST_BYTES >> 20} MiB"),
+        ("nesting, and merges of merges", f"{document.MOST_DEPTH} levels"),
+        ("values, with aliases expanded", f"{document.MOST_VALUES:,}"),
+        ("controllers", str(rules.MOST_CONTROLLERS)),
+        ("VIPs with layer `loadbalancer`", str(addresses.MOST_VIPS)),
+        ("names of nodes, networks and failure domains", "63 characters"),
+        ("name of the cluster", f"63 characters, or {rules.GALERA_NAME} with Galera"),
+        ("prefix length of a network", f"/{notation.SMALLEST_PREFIX} to /{notation.LARGEST_PREFIX}"),
+        ("text in a layer's settings", "one line, without tabs")])
 
 
 def _below(root: Schema, section: Schema, path: Path) -> Iterator[str]:

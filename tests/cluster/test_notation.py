@@ -21,15 +21,16 @@ from fournines.cluster.notation import (
 
 
 @pytest.mark.parametrize(("text", "seconds"), [("5s", 5), ("500ms", 0.5), ("1m", 60), ("1.5m", 90),
-                                               ("2h", 7200), ("0.25s", 0.25), ("0s", 0)])
+                                               ("2h", 7200), ("0.25s", 0.25), ("0s", 0),
+                                               ("5 s", 5), ("5sec", 5),
+                                               ("100 Milliseconds", 0.1), ("1 min", 60), ("5S", 5)])
 def test_durations_have_units(text: str, seconds: float) -> None:
     assert parse_duration(text) == pytest.approx(seconds)
 
 
 @pytest.mark.parametrize(("value", "instead"), [
     (5, "write 5s for seconds"), (0.5, "write 0.5s for seconds"), ("5", "write 5s for seconds"),
-    ("5 seconds", "write 5s"), ("100 Milliseconds", "write 100ms"), ("1 min", "write 1m"), ("5S", "write 5s"),
-    ("-5s", "such as 5s"), ("1e3s", "such as 5s"), ("5s ", "write 5s"), (True, "such as 5s"),
+    ("-5s", "such as 5s"), ("1e3s", "such as 5s"), ("5 months", "such as 5s"), (True, "such as 5s"),
     (None, "such as 5s"),
     ("nan", "such as 5s"), ("\u0665s", "such as 5s"), ([], "such as 5s"),
 ])

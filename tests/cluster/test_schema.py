@@ -22,7 +22,7 @@ BETWEEN_VALUES = {   # wrong only by what other values are, by their notation in
     "fencing-same-machine", "gateway-of-somebody", "gateway-outside", "key-twice", "key-twice-in-a-node",
     "layer-settings-refused", "layer-vip-unknown", "membership-arbitrator-is-a-node",
     "membership-arbitrator-twice", "membership-four", "membership-three-and-arbitrator",
-    "membership-two-arbitrators", "membership-watchdog", "membership-without-fencing", "merge-key",
+    "membership-two-arbitrators", "membership-watchdog", "membership-without-fencing",
     "network-host-bits", "network-named-like-a-setting", "network-too-small", "networks-overlap",
     "node-domain-twice", "node-name-twice", "node-reach-twice", "nodes-eleven", "nodes-four",
     "nodes-one-and-arbitrators", "nodes-two", "override-unknown", "recovery-out-of-reach",

@@ -1,7 +1,6 @@
 """Parse YAML into plain data, and record the line and column of every key and value.
 
-Only syntax errors are reported here. The dialect is YAML 1.2 without merge keys, because editors cannot
-validate merged settings.
+Only syntax errors are reported here. The dialect is YAML 1.2 with the merge keys of YAML 1.1.
 """
 
 from __future__ import annotations
@@ -25,8 +24,8 @@ Path: TypeAlias = tuple[str | int, ...]
 Position: TypeAlias = tuple[int, int]
 
 MOST_BYTES = 1024 * 1024   # several thousand nodes
-_MOST_VALUES = 100_000
-_MOST_DEPTH = 20
+MOST_VALUES = 100_000
+MOST_DEPTH = 20
 _TAG = "tag:yaml.org,2002:"
 _UNPRINTABLE = re.compile("[\x00-\x08\x0b-\x1f\x7f\ud800-\udfff]")
 # Valid YAML before a comment or a line's end, but ruamel's scanner refuses it. Quoted text stays as it is.
@@ -94,7 +93,10 @@ def _unreadable(what: str, instead: str) -> Document:
 
 def _text(content: bytes) -> str | Problem:
     if content.startswith((b"\xff\xfe", b"\xfe\xff")):
-        return Problem((), "the file is saved as UTF-16", "save it as UTF-8")
+        try:
+            content = content.decode("utf-16").encode()
+        except UnicodeDecodeError:
+            return Problem((), "this is not valid UTF-16 text", "save the file as UTF-8")
     if b"\0" in content:
         return Problem((), "this is a binary file", "give the path of a YAML text file")
     try:
@@ -118,7 +120,7 @@ class _ShallowComposer(Composer):
 
     def compose_node(self, parent: Node | None, index: object) -> Node | None:
         self._depth += 1
-        if self._depth > _MOST_DEPTH:
+        if self._depth > MOST_DEPTH:
             raise _TooDeep(_mark_position(self.parser.peek_event().start_mark))
         try:
             node: Node | None = super().compose_node(parent, index)
@@ -183,6 +185,7 @@ class _Reading:
         self.problems: list[Problem] = []
         self.values: dict[Path, Position] = {}
         self.keys: dict[Path, Position] = {}
+        self.merged = 0
         self.full = False
 
     def document(self, root: Node) -> Document:
@@ -194,14 +197,17 @@ class _Reading:
     def _wrong(self, node: Node, what: str, instead: str, path: Path = ()) -> None:
         self.problems.append(Problem(path, what, instead, position=_start(node)))
 
+    def _give_up(self, node: Node) -> None:
+        self._wrong(node, "the file has too many values, or aliases that nest without end",
+                    "write the values out instead of aliases of aliases")
+        self.full = True
+
     def _data(self, node: Node, path: Path) -> Data:
         self.values[path] = _start(node)
         if self.full:
             return None
-        if len(path) > _MOST_DEPTH or len(self.values) > _MOST_VALUES:
-            self._wrong(node, "the file has too many values, or aliases that nest without end",
-                        "write the values out instead of aliases of aliases")
-            self.full = True
+        if len(path) > MOST_DEPTH or len(self.values) > MOST_VALUES:
+            self._give_up(node)
             return None
         if isinstance(node, MappingNode):
             return self._mapping(node, path)
@@ -211,21 +217,39 @@ class _Reading:
 
     def _mapping(self, node: MappingNode, path: Path) -> Data:
         found: dict[str, Data] = {}
+        for key, (key_node, value_node) in self._entries(node, 0).items():
+            self.keys[(*path, key)] = _start(key_node)
+            found[key] = self._data(value_node, (*path, key))
+        return found
+
+    def _entries(self, node: MappingNode, depth: int) -> dict[str, tuple[Node, Node]]:
+        """Key and value by name. A mapping's own keys win over merged ones, and earlier merges over later."""
+        entries: dict[str, tuple[Node, Node]] = {}
+        sources: list[Node] = []
         for key_node, value_node in node.value:
             if not isinstance(key_node, ScalarNode):
                 self._wrong(key_node, "a list or a group of settings cannot be a name", "write NAME: VALUE")
-                continue
-            key = key_node.value
-            if key_node.tag == f"{_TAG}merge":
-                self._wrong(key_node, 'merging with "<<" is not supported', "write the settings out here")
-            elif key in found:
-                line = self.keys[(*path, key)][0]
-                self._wrong(key_node, f"{shown(key)} is written twice, first on line {line}", "remove one of "
-                            "them")
+            elif key_node.tag == f"{_TAG}merge":
+                sources += value_node.value if isinstance(value_node, SequenceNode) else [value_node]
+            elif key_node.value in entries:
+                line = _start(entries[key_node.value][0])[0]
+                self._wrong(key_node, f"{shown(key_node.value)} is written twice, first on line {line}",
+                            "remove one of them")
             else:
-                self.keys[(*path, key)] = _start(key_node)
-                found[key] = self._data(value_node, (*path, key))
-        return found
+                entries[key_node.value] = (key_node, value_node)
+        for source in sources:
+            if self.full:
+                break
+            self.merged += 1 + len(source.value)
+            if depth >= MOST_DEPTH or self.merged > MOST_VALUES:
+                self._give_up(source)
+            elif isinstance(source, MappingNode):
+                for key, entry in self._entries(source, depth + 1).items():
+                    entries.setdefault(key, entry)
+            else:
+                self._wrong(source, '"<<" can merge only a group of settings',
+                            "write <<: *NAME, where &NAME marks such a group")
+        return entries
 
     def _scalar(self, node: Node, path: Path) -> Data:
         text: str = node.value

@@ -29,6 +29,7 @@ from fournines.cluster.schema import (
     layers_model,
     schema,
 )
+from fournines.cluster.spelling import respelled, unwritable_settings
 from fournines.cluster.timers.derive import BY_NAME, derive
 from fournines.cluster.timers.overrides import ALIASES, read_overrides
 from fournines.cluster.topology import ROLES, Cluster, DrillRules, Network, Node, Reach, Recovery, Vip
@@ -48,6 +49,11 @@ def load(path: FilePath, specs: Mapping[str, type]) -> Cluster:
         raise _refusal(path, document, document.problems)
     data = _with_settings(document.data)
     model, wrong_values = _validated(data, specs)
+    if wrong_values:   # only then, because building the schema is slow
+        data = respelled(data, schema(specs))
+        model, wrong_values = _validated(data, specs)
+    reported = {problem.path for problem in wrong_values}
+    wrong_values += [problem for problem in unwritable_settings(data) if problem.path not in reported]
     draft = draft_of(data, _sound_layers(data, specs, wrong_values))
     problems = [*document.problems,
                 *_without_echoes(document, [*wrong_values, *draft.problems, *broken_rules(draft),

@@ -24,7 +24,7 @@ OVERRIDE_PATTERN = r"^(-?[0-9]{1,9}|[0-9]{1,9}(\.[0-9]{1,6})?(ms|s|m|h))$"
 _UNIT_S = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0}
 _LEADING_ZERO = re.compile(r"(?<![0-9])0+(?=[0-9])")
 _THIS_NETWORK = IPv4Network("0.0.0.0/8")
-_SMALLEST_PREFIX, _LARGEST_PREFIX = 8, 29     # /29 has room for three nodes and a VIP
+SMALLEST_PREFIX, LARGEST_PREFIX = 8, 29     # /29 has room for three nodes and a VIP
 
 
 class Wrong(ValueError):
@@ -60,24 +60,20 @@ def shown(value: object) -> str:
 
 
 def parse_duration(value: object) -> float:
-    """Parse ``5s``, ``500ms``, ``1.5m`` or ``1h`` into seconds. A number without a unit is refused."""
+    """Parse ``5s``, ``500ms``, ``1.5 min`` or ``1h`` into seconds. A number without a unit is refused."""
     if isinstance(value, int | float) and not isinstance(value, bool):
         raise Wrong(f"is {value} without a unit", f"write {value}s for seconds, or ms, m, h")
-    if isinstance(value, str) and re.fullmatch(DURATION_PATTERN, value):
-        digits = value.rstrip("msh")
-        return float(digits) * _UNIT_S[value.removeprefix(digits)]
-    instead = "write a number and its unit, such as 5s, 500ms or 1m"
-    if isinstance(value, str):
-        squeezed = _spelled_unit(value)
-        if re.fullmatch(DURATION_PATTERN, squeezed):
-            instead = f"write {squeezed}"
-        elif re.fullmatch(r"[0-9]+(\.[0-9]+)?", value):
-            instead = f"write {value}s for seconds, or ms, m, h"
-    raise Wrong(f"is {shown(value)}, which is not a duration", instead)
+    text = _spelled_unit(value) if isinstance(value, str) else ""
+    if re.fullmatch(DURATION_PATTERN, text):
+        digits = text.rstrip("msh")
+        return float(digits) * _UNIT_S[text.removeprefix(digits)]
+    raise Wrong(f"is {shown(value)}, which is not a duration",
+                f"write {text}s for seconds, or ms, m, h" if re.fullmatch(r"[0-9]+(\.[0-9]+)?", text)
+                else "write a number and its unit, such as 5s, 500ms or 1m")
 
 
 def _spelled_unit(text: str) -> str:
-    """Convert ``5 sec`` or ``1 Minute`` to the accepted notation."""
+    """Convert ``5 sec`` or ``1 Minute`` to ``5s`` or ``1m``."""
     spelled = {r"(s|secs?|seconds?)": "s", r"(ms|msecs?|milliseconds?)": "ms",
                r"(m|mins?|minutes?)": "m", r"(h|hours?|hrs?)": "h"}
     for words, unit in spelled.items():
@@ -156,9 +152,9 @@ def parse_network(value: object) -> IPv4Network:
                     "write address and prefix length, such as 192.168.42.0/24")
     if str(value) != str(network):
         raise Wrong(f"is {shown(value)}, which is not the network's canonical address", f"write {network}")
-    if not _SMALLEST_PREFIX <= network.prefixlen <= _LARGEST_PREFIX:
+    if not SMALLEST_PREFIX <= network.prefixlen <= LARGEST_PREFIX:
         raise Wrong(f"is {network}, which has {'too many' if network.prefixlen < 8 else 'too few'} addresses",
-                    f"write a prefix length from /{_SMALLEST_PREFIX} to /{_LARGEST_PREFIX}, such as /24")
+                    f"write a prefix length from /{SMALLEST_PREFIX} to /{LARGEST_PREFIX}, such as /24")
     if network.is_loopback or network.is_multicast or network.is_reserved or network.is_unspecified:
         raise Wrong(f"is {network}, which is reserved for other uses", "write a private network")
     return network
@@ -187,13 +183,13 @@ def parse_recovery_target(value: object) -> float:
 
 
 def parse_override(value: object) -> str:
-    """An override as written: a duration or a whole number."""
+    """An override as text: a duration or a whole number."""
     if isinstance(value, int) and not isinstance(value, bool):
         return str(value)
     if isinstance(value, str) and re.fullmatch(r"-?[0-9]{1,9}", value):
         return value
     parse_duration(value)
-    return str(value)
+    return _spelled_unit(str(value))
 
 
 def parse_login_host(value: object) -> str:

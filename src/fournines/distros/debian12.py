@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from fournines.distros import debian
+from fournines.distros.debian12_fencing import FENCE_AGENTS
 from fournines.distros.distro import Distro, Patch
 
 DEBIAN12 = Distro(
@@ -19,6 +20,7 @@ DEBIAN12 = Distro(
         "network": ("neutron-dhcp-agent", "neutron-l3-agent", "neutron-linuxbridge-agent",
                     "neutron-metadata-agent"),
     },
+    fence_agents=FENCE_AGENTS,
     patches=frozenset(Patch),
     unsupported_layers=dict.fromkeys(("ceph", "compute", "etcd", "ovn"),
                                      "new services are added to 2025.1 only"),

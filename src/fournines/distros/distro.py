@@ -60,6 +60,8 @@ class Distro:
     cloud_layers: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """Packages by layer, for the layers that only a cloud with instances has. They are large, so a lab
     without these layers has an image without them."""
+    fence_agents: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """The stock fence agents, each with the packages of its helper programs."""
 
     @property
     def packages(self) -> tuple[str, ...]:

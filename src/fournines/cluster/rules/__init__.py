@@ -19,8 +19,8 @@ from fournines.cluster.wording import proposal
 from fournines.findings import Finding
 
 QUORUM_LAYERS = ("database", "messaging")
-_MOST_CONTROLLERS = 9   # HAProxy's partition check lists every possible majority
-_GALERA_NAME = 32   # characters
+MOST_CONTROLLERS = 9   # HAProxy's partition check lists every possible majority
+GALERA_NAME = 32   # characters
 
 
 def _quorum(draft: Draft) -> Iterator[Problem]:
@@ -45,17 +45,17 @@ def _quorum(draft: Draft) -> Iterator[Problem]:
 def _too_many(draft: Draft) -> Iterator[Problem]:
     """Every controller monitors all others and every write waits for all, so more add no safety."""
     count = draft.controller_count
-    if count > _MOST_CONTROLLERS:
-        yield Problem(("nodes",), f"there are {count} controllers, and the limit is {_MOST_CONTROLLERS}, "
+    if count > MOST_CONTROLLERS:
+        yield Problem(("nodes",), f"there are {count} controllers, and the limit is {MOST_CONTROLLERS}, "
                                   "because every write waits for all of them",
                       "keep 3, 5 or 7 controllers, and write roles: [compute] on the hypervisors")
 
 
 def _group_name(draft: Draft) -> Iterator[Problem]:
     """Galera's members cannot communicate in a group with a longer name (gcomm: String<32>)."""
-    if _is_active_active(draft, "database") and len(draft.cluster) > _GALERA_NAME:
+    if _is_active_active(draft, "database") and len(draft.cluster) > GALERA_NAME:
         yield Problem(("cluster",), f"cluster is {len(draft.cluster)} characters long, and Galera allows at "
-                                    f"most {_GALERA_NAME}", "write a shorter name")
+                                    f"most {GALERA_NAME}", "write a shorter name")
 
 
 def _is_active_active(draft: Draft, layer: str) -> bool:

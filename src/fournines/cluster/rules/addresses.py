@@ -10,7 +10,7 @@ from fournines.cluster.document import Path, Problem
 from fournines.cluster.draft import NODE_KEYS, Draft, DraftNode, called
 from fournines.cluster.rules.roles import needs_address
 
-_MOST_VIPS = 255   # each needs a VRRP router id
+MOST_VIPS = 255   # each needs a VRRP router id
 
 
 def _networks(draft: Draft) -> Iterator[Problem]:
@@ -141,8 +141,8 @@ def _vips(draft: Draft) -> Iterator[Problem]:
 
 
 def _too_many_vips(draft: Draft) -> Iterator[Problem]:
-    if "loadbalancer" in draft.layers and len(draft.vips) > _MOST_VIPS:
-        yield Problem(("vips",), f"there are {len(draft.vips)} VIPs, and VRRP has {_MOST_VIPS} router ids",
+    if "loadbalancer" in draft.layers and len(draft.vips) > MOST_VIPS:
+        yield Problem(("vips",), f"there are {len(draft.vips)} VIPs, and VRRP has {MOST_VIPS} router ids",
                       "remove some: most clouds need only internal and public", at_key=True)
 
 

@@ -7,18 +7,26 @@ Earlier versions of Fournines accepted such files, and those files must stay val
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import fields, is_dataclass
 from pathlib import PurePosixPath
 from typing import Any
 
 from fournines.cluster.document import Problem
+from fournines.cluster.rules.hardware import hardware_risks
 from fournines.cluster.rules.membership import BMC_AGENT
+from fournines.cluster.rules.services import IMAGES_MOUNT, incomplete_services
 from fournines.cluster.topology import INTERNAL, PUBLIC, Cluster
 from fournines.findings import Finding, Severity
 
 _LENIENT_RELEASE = "zed"
 _BMC_ADDRESS = {"ip", "ipaddr", "plug", "port"}
-_IMAGES_MOUNT = "/var/lib/glance/images"
 _ON_SERVICE_VIP = ("database", "messaging", "cache")
+_ONLY_WITH_PATTERN = {
+    ("database", "volume"): "active-passive", ("messaging", "volume"): "active-passive",
+    ("database", "gcache_mib"): "active-active", ("database", "applier_threads"): "active-active",
+    ("database", "serve_as_donor"): "active-active",
+}
+_REPLACED_BY = {("host", "time_pool"): "time_servers", ("messaging", "memory_share"): "memory_limit_mb"}
 
 
 def usage_errors(cluster: Cluster) -> list[Problem]:
@@ -28,13 +36,16 @@ def usage_errors(cluster: Cluster) -> list[Problem]:
 
 def usage_warnings(cluster: Cluster) -> Iterator[Finding]:
     """The problems that are only reported."""
-    for problem in (*_mistakes(cluster), *_unused_networks(cluster)):
-        yield Finding(Severity.WARNING, problem.what, problem.instead, where=cluster.name)
+    for problem in (*_mistakes(cluster), *_unused_networks(cluster), *incomplete_services(cluster),
+                    *hardware_risks(cluster)):
+        setting = "".join(f"[{part}]" if isinstance(part, int) else f".{part}" for part in problem.path)
+        yield Finding(Severity.WARNING, problem.what, problem.instead, where=setting.removeprefix("."))
 
 
 def _mistakes(cluster: Cluster) -> Iterator[Problem]:
     yield from _hidden_brick(cluster)
     yield from _bmcs_without_address(cluster)
+    yield from _ignored_settings(cluster)
     if cluster.vips:
         yield from _exposed_backends(cluster)
         yield from _unused_public_vip(cluster)
@@ -43,8 +54,8 @@ def _mistakes(cluster: Cluster) -> Iterator[Problem]:
 
 def _hidden_brick(cluster: Cluster) -> Iterator[Problem]:
     brick = getattr(cluster.layers.get("images"), "brick", "")
-    if PurePosixPath(brick).is_relative_to(_IMAGES_MOUNT):
-        yield Problem(("layers", "images", "brick"), f"brick {brick} is inside {_IMAGES_MOUNT}, where its "
+    if PurePosixPath(brick).is_relative_to(IMAGES_MOUNT):
+        yield Problem(("layers", "images", "brick"), f"brick {brick} is inside {IMAGES_MOUNT}, where its "
                       "volume is mounted", "write a directory elsewhere, such as /srv/fournines/images")
 
 
@@ -57,6 +68,22 @@ def _bmcs_without_address(cluster: Cluster) -> Iterator[Problem]:
             yield Problem(("layers", "membership", "fencing", index),
                           f"{device.agent} has no BMC address for {', '.join(missing)}",
                           f"write nodes: {{{missing[0]}: {{ip: ADDRESS}}}} with an entry for each node")
+
+
+def _ignored_settings(cluster: Cluster) -> Iterator[Problem]:
+    """Settings that differ from their default, although the pattern or another setting leaves them unused."""
+    for layer, settings in cluster.layers.items():
+        for item in fields(settings) if is_dataclass(settings) else ():
+            pattern, other = _ONLY_WITH_PATTERN.get((layer, item.name)), _REPLACED_BY.get((layer, item.name))
+            if pattern and pattern != cluster.pattern(layer):
+                cause = f"pattern {cluster.pattern(layer)}"
+            elif other and getattr(settings, other, None):
+                cause = other
+            else:
+                continue
+            if getattr(settings, item.name) != item.default:
+                yield Problem(("layers", layer, item.name), f"{item.name} of layer {layer} has no effect "
+                              f"with {cause}", f"remove {item.name}", at_key=True)
 
 
 def _exposed_backends(cluster: Cluster) -> Iterator[Problem]:

@@ -25,16 +25,24 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 
 
 def _contribute(site: Site) -> Contribution:
-    from fournines.layers.membership import arbitrator, artifacts, health, procedures, reach, watchdog
+    from fournines.layers.membership import (
+        arbitrator,
+        artifacts,
+        fencing,
+        health,
+        procedures,
+        reach,
+        watchdog,
+    )
 
     members, alone = site.controllers, arbitrator.nodes(site)
     more = (*(arbitrator.MEMBER_PACKAGES if site.cluster.arbitrated else ()),
             *(watchdog.PACKAGES if watchdog.entry(site.cluster) else ()),
-            *(reach.PACKAGES if reach.measured(site) else ()))
+            *(reach.PACKAGES if reach.measured(site) else ()), *fencing.packages(site))
     return Contribution(
         packages={**dict.fromkeys(members, (*PACKAGES, *more)),
                   **dict.fromkeys(alone, arbitrator.PACKAGES)},
-        directories=dict.fromkeys(members, artifacts.DIRECTORIES),
+        directories=dict.fromkeys(members, (*artifacts.DIRECTORIES, *fencing.directories(site.cluster))),
         files={**{node.name: artifacts.files(site, node) for node in site.cluster.controllers},
                **{name: arbitrator.files(site, "arbitrator") for name in alone}},
         services=procedures.services(site),

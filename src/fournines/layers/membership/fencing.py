@@ -1,7 +1,8 @@
 """Pacemaker's fencing devices: one for each node and entry of the cluster file, in levels.
 
 The configuration contains no passwords. Agents read them from a root-only file through ``password_script``
-(fencing(8) of the fence-agents project).
+(fencing(8) of the fence-agents project). Other secrets, such as an SNMP community, have no such parameter.
+Pacemaker substitutes those from root-only files in the format of cibsecret(8).
 """
 
 from __future__ import annotations
@@ -10,19 +11,23 @@ import hashlib
 import hmac
 import json
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from fournines.artifacts.document import text_of
 from fournines.blueprint.contribution import SecretKind, SecretNeed
-from fournines.blueprint.files import NodeFile
+from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.resources import Location, Operation, Primitive, Resources
 from fournines.cluster.needs import LAB_SWITCHES
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
+from fournines.errors import FourninesError
 from fournines.layers.layer import Site
-from fournines.layers.membership.spec import LAB, WATCHDOG, FencingDevice, MembershipSpec
+from fournines.layers.membership.spec import LAB, SCRIPTED, WATCHDOG, FencingDevice, MembershipSpec
 
 SECRETS = "/etc/fournines/fencing"
+CIB_SECRETS = "/var/lib/pacemaker/lrm/secrets"
+_SUBSTITUTED = "lrm://"   # stands for such a secret in the CIB
+_LONGEST_SUBSTITUTED = 253   # bytes; Pacemaker reads the line into a buffer of 255
 KEY_SECRET = "membership.authkey"  # noqa: S105 - Corosync's key: its name in the secret store
 LAB_USER = "fournines"
 _TEST_VERSION = 2   # raised when the fencing test gets stricter, so that deployed clusters repeat it
@@ -41,6 +46,8 @@ class Device:
     """The agent's parameters."""
     secrets: tuple[str, ...] = ()
     """The names of its credentials in the secret store."""
+    substituted: Mapping[str, str] = field(default_factory=dict)
+    """The parameters that Pacemaker fills in, each with its name in the secret store."""
 
 
 def entries(cluster: Cluster) -> tuple[FencingDevice, ...]:
@@ -68,10 +75,33 @@ def devices(cluster: Cluster) -> tuple[Device, ...]:
 def _device(cluster: Cluster, entry: FencingDevice, number: int, node: str) -> Device:
     own = {**entry.parameters, **entry.nodes.get(node, {})}
     texts = {name: text_of(value, "1", "0") for name, value in own.items()}
-    scripts = {f"{name}_script": f"cat {_secret_file(secret_name(cluster, secret))}"
-               for name, secret in entry.secrets.items()}
-    return Device(f"fence_{node}_{number}", node, entry.agent, entry.level, {**texts, **scripts},
-                  tuple(secret_name(cluster, secret) for secret in entry.secrets.values()))
+    stored = {name: secret_name(cluster, secret) for name, secret in entry.secrets.items()}
+    scripts = {f"{name}_script": f"cat {_secret_file(secret)}" for name, secret in stored.items()
+               if name in SCRIPTED}
+    substituted = {name: secret for name, secret in stored.items() if name not in SCRIPTED}
+    return Device(f"fence_{node}_{number}", node, entry.agent, entry.level,
+                  {**texts, **scripts, **dict.fromkeys(substituted, _SUBSTITUTED)}, tuple(stored.values()),
+                  substituted)
+
+
+def packages(site: Site) -> tuple[str, ...]:
+    """The packages of the agents' helper programs, such as ipmitool."""
+    return tuple(dict.fromkeys(package for entry in entries(site.cluster)
+                               for package in site.distro.fence_agents.get(entry.agent, ())))
+
+
+def agent_parameters(site: Site, device: Device) -> dict[str, str]:
+    """The parameters as Pacemaker passes them to the agent. They may contain secrets."""
+    return {**device.parameters,
+            **{name: _substitute(site, secret) for name, secret in device.substituted.items()}}
+
+
+def _substitute(site: Site, secret: str) -> str:
+    value = site.secret(secret).rstrip()
+    if "\n" in value or len(value.encode()) > _LONGEST_SUBSTITUTED:
+        raise FourninesError(f"Pacemaker cannot read the secret {secret}",
+                             hint=f"set it to one line of at most {_LONGEST_SUBSTITUTED} bytes")
+    return value
 
 
 def digests(site: Site) -> dict[str, str]:
@@ -99,8 +129,28 @@ def secrets(cluster: Cluster) -> tuple[SecretNeed, ...]:
 
 def files(site: Site) -> tuple[NodeFile, ...]:
     """The credential files, readable only by root."""
-    return tuple(NodeFile(_secret_file(need.name), f"{site.secret(need.name)}\n".encode(), 0o600, secret=True)
-                 for need in secrets(site.cluster))
+    return (*(_private(_secret_file(need.name), site.secret(need.name)) for need in secrets(site.cluster)),
+            *cib_secrets(site))
+
+
+def cib_secrets(site: Site) -> tuple[NodeFile, ...]:
+    """Each substituted value, and the MD5 sum that Pacemaker requires beside it."""
+    found = []
+    for device in devices(site.cluster):
+        for name, secret in device.substituted.items():
+            path, value = f"{CIB_SECRETS}/{device.name}/{name}", _substitute(site, secret)
+            checksum = hashlib.md5(value.encode(), usedforsecurity=False).hexdigest()
+            found += [_private(path, value), _private(f"{path}.sign", checksum)]
+    return tuple(found)
+
+
+def directories(cluster: Cluster) -> tuple[NodeDirectory, ...]:
+    """The directory of the substituted values, if there are any."""
+    return (NodeDirectory(CIB_SECRETS, 0o700),) if any(each.substituted for each in devices(cluster)) else ()
+
+
+def _private(path: str, line: str) -> NodeFile:
+    return NodeFile(path, f"{line}\n".encode(), 0o600, secret=True)
 
 
 def _secret_file(name: str) -> str:

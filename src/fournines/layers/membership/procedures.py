@@ -38,13 +38,14 @@ def services(site: Site) -> tuple[Service, ...]:
     names = site.controllers
     well = health.well(site)
     others, guarded = OnOthers(names, well), [each.path for each in watchdog.files(site)]
+    cached = [each.path for each in fencing.cib_secrets(site)]   # the fencer keeps the values it has read
     joined = All((*_joined(site), *((watchdog.HELD,) if guarded else ())))
     return (
         *arbitrator.services(site, well),
         Service(artifacts.COROSYNC_UNIT, names, (*artifacts.COROSYNC_FILES, *guarded), Gate(joined, _READY_S),
                 others_ok=others, needs=(CHECK_COROSYNC, watchdog.ARM if guarded else watchdog.DISARM,
                                          *arbitrator.needed_by_corosync(site))),
-        Service(artifacts.PACEMAKER_UNIT, names, artifacts.PACEMAKER_FILES,
+        Service(artifacts.PACEMAKER_UNIT, names, (*artifacts.PACEMAKER_FILES, *cached),
                 Gate(All((health.QUORATE, health.Online())), _READY_S), others_ok=others,
                 needs=(TEST_FENCING, SEED, f"membership: restart {artifacts.COROSYNC_UNIT}",
                        *site.exchange.before_pacemaker)),
@@ -99,7 +100,7 @@ def _try_fencing(site: Site) -> Step:
     digests, limit_s = fencing.digests(site), site.timers.seconds("pacemaker.operation_timeout")
     content = json.dumps({"timeout_s": limit_s, "devices": [
         {"name": each.name, "node": each.node, "agent": each.agent, "digest": digests[each.name],
-         "parameters": dict(each.parameters)} for each in found]})
+         "parameters": fencing.agent_parameters(site, each)} for each in found]})
     ask = Run((artifacts.TEST_SCRIPT, "test"), stdin=content, timeout_s=limit_s * (len(found) // 8 + 1))
     return Step(TEST_FENCING, On.EACH, {name: (ask,) for name in names},
                 why="an untested device cannot be relied on, so every member first queries the power status "

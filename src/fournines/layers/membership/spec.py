@@ -18,6 +18,11 @@ _OURS = re.compile(r"pcmk_(host_|reboot_|off_|delay_).*|action|.*_script")
 _NAME = re.compile(r"[a-z][a-z0-9-]{0,39}")
 
 
+def _is_secret(parameter: str) -> bool:
+    return bool(re.fullmatch(r"[a-z][a-z0-9_-]*", parameter) and not _OURS.fullmatch(parameter)
+                and (_SECRET_WORDS.search(parameter) or parameter.replace("-", "_") == "hexadecimal_kg"))
+
+
 @dataclass(frozen=True, slots=True)
 class FencingDevice:
     """A power switch that Pacemaker uses to fence a lost node.
@@ -47,18 +52,19 @@ class FencingDevice:
             raise Wrong(f"has level {self.level}", "write 1 for the devices to try first, 2 for the next, up "
                                                    "to 9")
         for name in (*self.parameters, *(name for own in self.nodes.values() for name in own)):
-            if _SECRET_WORDS.search(name):
-                raise Wrong(f"has {name} in clear text",
-                            f"write secrets: {{{name}: bmc}} instead, a name in the secret store")
             if _OURS.fullmatch(name):
                 raise Wrong(f"has {name}, which Fournines sets itself", "remove it")
+            if _SECRET_WORDS.search(name):
+                raise Wrong(f"has {name} in clear text",
+                            f"write secrets: {{{name.lower()}: bmc}} instead, a name in the secret store")
         if self.acts_within:
             self._check_duration()
         if self.agent == WATCHDOG:
             self._check_watchdog()
         for name, secret in self.secrets.items():
-            if name not in SCRIPTED:
-                raise Wrong(f"has secret {name}", f"write one of: {', '.join(SCRIPTED)}")
+            if not _is_secret(name):
+                raise Wrong(f"has secret {name}", "write the agent's parameter for a secret, such as "
+                            "password, community, snmp_priv_passwd or hexadecimal_kg")
             if not _NAME.fullmatch(secret):
                 raise Wrong(f"has secret {secret}", "write a name of lower-case letters, digits and hyphens")
 

@@ -1,0 +1,69 @@
+"""Warnings about fencing devices and disks that work in a lab, but are risky on real hardware."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from difflib import get_close_matches
+from typing import Any
+
+from fournines.cluster.document import Path, Problem
+from fournines.cluster.fencing_speed import WATCHDOG
+from fournines.cluster.notation import one_line
+from fournines.cluster.topology import Cluster
+from fournines.distros import DISTROS
+
+# Named in the order of discovery, by the kernel or by multipath's user_friendly_names.
+_UNSTABLE_DISK = re.compile(r"/dev/((sd|vd|xvd|hd)[a-z]+\d*|nvme\d+n\d+(p\d+)?|dm-\d+"
+                            r"|mapper/mpath([a-z]{1,2}|\d+)(-part\d+|p?\d+)?)")
+_OFF = ("0", "no", "off", "false")
+
+
+def hardware_risks(cluster: Cluster) -> Iterator[Problem]:
+    """The problems of all fencing devices and volumes."""
+    devices: Any = getattr(cluster.layers.get("membership"), "fencing", ())
+    for index, device in enumerate(() if isinstance(devices, str) else devices):
+        path = ("layers", "membership", "fencing", index)
+        yield from _unknown_agent(cluster, device.agent, path)
+        yield from dict.fromkeys(problem for group in (device.parameters, *device.nodes.values())
+                                 for name, value in group.items()
+                                 for problem in _parameter(device.agent, name, str(value), path))
+    yield from _unstable_disks(cluster)
+
+
+def _unknown_agent(cluster: Cluster, agent: str, path: Path) -> Iterator[Problem]:
+    """Not an error, because operators may install an agent of their own."""
+    distro = DISTROS[cluster.distro]
+    if agent == WATCHDOG or agent in distro.fence_agents:
+        return
+    known = [name.removeprefix("fence_") for name in (*distro.fence_agents, WATCHDOG)]
+    close = get_close_matches(agent.removeprefix("fence_"), known, n=1, cutoff=0.7)
+    yield Problem((*path, "agent"), f"{agent} is not among the fence agents of {distro.title}",
+                  f"did you mean fence_{close[0]}?" if close else "install it on every member before apply")
+
+
+def _parameter(agent: str, written: str, value: str, path: Path) -> Iterator[Problem]:
+    name = written.replace("-", "_")   # agents accept both
+    if name == "hexadecimal_kg":
+        yield Problem(path, f"{written} of {agent} is a secret, and would be stored in the CIB in clear text",
+                      "move it to the secret store: write hexadecimal_kg: bmc-key under secrets")
+    if name == "method" and value.lower() == "cycle":
+        yield Problem(path, f"with method cycle, {agent} reports success before the node is off, so two "
+                      "nodes may write at once", "write method: onoff")
+    if name == "ssl_insecure" and value.lower() in _OFF:
+        yield Problem(path, f"{written} turns off certificate verification in {agent} even when it is false",
+                      "remove it, and write ssl_secure: true")
+    if "\n" in value.rstrip():
+        yield Problem(path, f"{one_line(written)} of {agent} contains a line break, where the agent stops "
+                      "reading it", "write it on one line")
+
+
+def _unstable_disks(cluster: Cluster) -> Iterator[Problem]:
+    for layer, setting, when in (("san", "volumes", "on another node or after a reboot"),
+                                 ("storage", "resources", "after a reboot")):
+        for index, volume in enumerate(getattr(cluster.layers.get(layer), setting, ())):
+            if _UNSTABLE_DISK.fullmatch(volume.disk):
+                yield Problem(("layers", layer, setting, index, "disk"),
+                              f"{volume.disk} of volume {volume.name} can be another disk {when}",
+                              "write a stable name, such as /dev/disk/by-id/wwn-..." if layer == "san"
+                              else "write a stable name, such as a logical volume: /dev/VG/NAME")

@@ -1,0 +1,38 @@
+"""Warnings about OpenStack services that lack the parts they need to be useful.
+
+None is an error, because operators may provide those parts themselves.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from fournines.cluster.document import Problem
+from fournines.cluster.topology import Cluster
+from fournines.distros import DISTROS
+
+IMAGES_MOUNT = "/var/lib/glance/images"
+_LOCAL_IMAGES_RULE = "GLA001"
+
+
+def incomplete_services(cluster: Cluster) -> Iterator[Problem]:
+    """One problem for each such service."""
+    services = getattr(cluster.layers.get("api"), "services", ())
+    layers, path = cluster.layers.keys(), ("layers", "api", "services")
+    unsupported = DISTROS[cluster.distro].unsupported_layers
+    if "glance" in services and len(cluster.controllers) > 1 and not _shares_images(cluster):
+        yield Problem(path, "glance has no shared store, so an image exists only on the controller that "
+                      "received it", "add images: {} under layers. If you mount shared storage on "
+                      f"{IMAGES_MOUNT} yourself, accept {_LOCAL_IMAGES_RULE} under audit")
+    if "cinder" in services and "ceph" not in layers:
+        yield Problem(path, "cinder has only its API, without cinder-scheduler and cinder-volume, so no "
+                      "volume can be created",
+                      "run them yourself, or use release 2025.1 with the layers ceph and etcd"
+                      if "ceph" in unsupported else "add the layers ceph and etcd")
+    if "neutron" in services and not layers & {"network", "ovn"}:
+        yield Problem(path, "neutron has only its API, without agents, so its networks carry no traffic",
+                      f"add the layer {'network' if 'ovn' in unsupported else 'ovn'}")
+
+
+def _shares_images(cluster: Cluster) -> bool:
+    return bool(cluster.layers.keys() & {"images", "ceph"}) or _LOCAL_IMAGES_RULE in cluster.accepted

@@ -1,0 +1,55 @@
+"""What fence agents need on a node: their helper programs, and secrets that no script can provide."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+
+import pytest
+
+from fournines.api.context import load
+from fournines.layers.membership import artifacts, fencing, procedures
+
+FILE = """\
+cluster: shop
+release: zed
+recovery: {recover_within: 60s}
+networks: {management: {cidr: 10.7.0.0/24}}
+nodes: [{name: n1, management: 10.7.0.1}, {name: n2, management: 10.7.0.2}]
+layers:
+  host: {}
+  membership:
+    fencing: [{agent: %s, nodes: {n1: {ip: 10.8.0.1}, n2: {ip: 10.8.0.2}}, secrets: {%s}}]
+"""
+HELPERS = {"ipmitool", "snmp", "inetutils-telnet", "openssh-client", "gnutls-bin"}
+
+
+@pytest.fixture
+def blueprint(tmp_path):
+    def of(agent, secrets=""):
+        (tmp_path / "c.yaml").write_text(FILE % (agent, secrets))
+        return load(tmp_path / "c.yaml").blueprint_with_placeholders()
+
+    return of
+
+
+@pytest.mark.parametrize(("agent", "packages"), [
+    ("fence_ipmilan", {"ipmitool"}), ("fence_eaton_snmp", {"snmp"}), ("fence_ilo2", {"gnutls-bin"}),
+    ("fence_apc", {"inetutils-telnet", "openssh-client"}), ("fence_redfish", set()), ("fence_own", set())])
+def test_helper_programs_are_installed(blueprint, agent, packages):
+    assert HELPERS & set(blueprint(agent).packages["n1"]) == packages
+
+
+@pytest.mark.parametrize(("agent", "name"), [("fence_eaton_snmp", "community"),
+                                             ("fence_ipmilan", "hexadecimal_kg")])
+def test_a_secret_without_a_script_stays_out_of_the_cib(blueprint, agent, name):
+    built, value = blueprint(agent, f"{name}: key"), b"SECRET-fencing.key"
+    files = {each.path: each for each in built.files["n1"]}
+    assert f'name="{name}" value="lrm://"'.encode() in files[artifacts.CIB].content
+    assert all(each.secret and each.mode == 0o600 for each in files.values() if value in each.content)
+    path = f"{fencing.CIB_SECRETS}/fence_n2_1/{name}"
+    assert files[path].content == value + b"\n"
+    assert files[f"{path}.sign"].content.decode() == hashlib.md5(value).hexdigest() + "\n"  # noqa: S324
+    (step,) = (each for each in built.steps if each.name == procedures.TEST_FENCING)
+    (request,) = step.do["n1"]
+    assert {each["parameters"][name] for each in json.loads(request.stdin)["devices"]} == {value.decode()}
