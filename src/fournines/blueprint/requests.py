@@ -97,6 +97,8 @@ class WriteFile(Request):
     mode: int = 0o644
     owner: str = "root"
     group: str = "root"
+    originals: str = ""
+    """A directory that keeps what was at ``path`` before the first write, or empty to keep nothing."""
 
     def describe(self) -> str:
         return f"write {self.path} ({self.mode:04o} {self.owner}:{self.group})"

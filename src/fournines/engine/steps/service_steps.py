@@ -33,6 +33,8 @@ from fournines.engine.steps.desired_state import (
 )
 
 STAMPS = "/var/lib/fournines/started"
+ORIGINALS = "/var/lib/fournines/originals"
+_OWN_FILES = ("/etc/fournines/", "/usr/lib/fournines/", "/var/lib/fournines/")
 _UNIT_FILES = ("/etc/systemd/system/", "/usr/lib/systemd/system/", "/lib/systemd/system/")
 
 
@@ -96,7 +98,8 @@ def writes(items: Sequence[NodeDirectory | NodeFile]) -> tuple[Request, ...]:
     """The requests that create the directories, write the files and, for unit files, reload systemd."""
     directories = [MakeDirectory(item.path, item.mode, item.owner, item.group)
                    for item in items if isinstance(item, NodeDirectory)]
-    files = [WriteFile(item.path, item.content, item.mode, item.owner, item.group)
+    files = [WriteFile(item.path, item.content, item.mode, item.owner, item.group,
+                       originals="" if item.path.startswith(_OWN_FILES) else ORIGINALS)
              for item in items if isinstance(item, NodeFile)]
     reload = [Unit("daemon-reload")] if any(item.path.startswith(_UNIT_FILES) for item in items) else []
     return (*directories, *files, *reload)

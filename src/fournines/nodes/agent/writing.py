@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from fournines.nodes.agent.commands import Batch
 
 WRITING = threading.Lock()   # one temporary name per target and process
+ABSENT = ".absent"
 
 
 def ids(owner: str, group: str) -> tuple[int, int]:
@@ -77,7 +78,33 @@ def sweep(directory: str, prefix: str) -> None:
             os.unlink(os.path.join(directory, name))
 
 
-def write_file(batch: Batch, path: str, content: str, mode: int, owner: str, group: str) -> Facts:
+def keep_original(path: str, originals: str) -> None:
+    """Copy the file or symbolic link to its path below ``originals``, unless it has been written before.
+
+    A missing file is recorded below ``ABSENT``, so that our own first version is never kept as the original.
+    """
+    copy, absent = originals + path, f"{originals}/{ABSENT}{path}"
+    if os.path.lexists(copy) or os.path.lexists(absent):
+        return
+    make_parents(originals)
+    os.makedirs(originals, 0o700, exist_ok=True)   # a file's own directory may be all that protects it
+    sync_directory(os.path.dirname(originals))
+    kept = copy if os.path.lexists(path) else absent
+    make_parents(kept)
+    temporary = f"{originals}/.temporary-{os.getpid()}"
+    if os.path.islink(path):
+        os.symlink(os.readlink(path), kept)
+    elif os.path.isfile(path):
+        with open(path, "rb") as file:
+            seen = os.fstat(file.fileno())
+            replace(kept, temporary, file.read(), stat.S_IMODE(seen.st_mode), seen.st_uid, seen.st_gid)
+    else:
+        replace(kept, temporary, b"", 0o600, os.geteuid(), os.getegid())
+    sync_directory(os.path.dirname(kept))
+
+
+def write_file(batch: Batch, path: str, content: str, mode: int, owner: str, group: str,
+               originals: str = "") -> Facts:
     absolute(path)
     data = base64.b64decode(content)
     uid, gid = ids(owner, group)
@@ -86,6 +113,8 @@ def write_file(batch: Batch, path: str, content: str, mode: int, owner: str, gro
             return {"changed": False}
         if os.path.isdir(path):
             raise Refusal(f"{path} is a directory")
+        if originals:
+            keep_original(path, originals)
         make_parents(path)
         directory, name = os.path.split(path)
         prefix = f".{name[:200]}.fournines-"
