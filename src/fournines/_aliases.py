@@ -189,6 +189,15 @@ NAMES = {
     # blueprint
     # cli
     "cli.audit.CLUSTER_FILES": "api.auditing.CLUSTER_FILES",
+    "cli.lab.Bmc": "cli.lab_faults.Bmc",
+    "cli.lab.Cable": "cli.lab_faults.Cable",
+    "cli.lab.Power": "cli.lab_faults.Power",
+    "cli.lab.bmc": "cli.lab_faults.bmc",
+    "cli.lab.freeze": "cli.lab_faults.freeze",
+    "cli.lab.link": "cli.lab_faults.link",
+    "cli.lab.power": "cli.lab_faults.power",
+    "cli.lab.thaw": "cli.lab_faults.thaw",
+    "cli.lab.throttle": "cli.lab_faults.throttle",
     "cli.recover.TALK_WITHIN_S": "api.recovery.TALK_WITHIN_S",
     # cluster
     # distros

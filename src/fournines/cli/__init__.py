@@ -13,7 +13,19 @@ from collections.abc import Sequence
 
 import typer
 
-from fournines.cli import apply, audit, check, credentials, drill, drill_judge, lab, recover, report, status
+from fournines.cli import (
+    apply,
+    audit,
+    check,
+    credentials,
+    drill,
+    drill_judge,
+    lab,
+    lab_faults,
+    recover,
+    report,
+    status,
+)
 from fournines.errors import ClusterFileError, FourninesError, Interrupted
 
 app = typer.Typer(
@@ -24,6 +36,7 @@ app = typer.Typer(
 for part in (check, audit, apply, credentials, status):
     part.add_to(app)
 app.add_typer(lab.app, name="lab")
+lab_faults.add_to(lab.app)
 app.add_typer(drill.app, name="drill")
 drill_judge.add_to(drill.app)
 app.add_typer(recover.app, name="recover")

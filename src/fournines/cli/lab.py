@@ -1,4 +1,4 @@
-"""``fournines lab``: create a lab on this host, control its machines, and run clients against it."""
+"""``fournines lab``: create a lab on this host, enter its machines, and run clients against it."""
 
 from __future__ import annotations
 
@@ -9,7 +9,6 @@ import subprocess
 import sys
 import time
 from dataclasses import asdict
-from enum import StrEnum
 from ipaddress import IPv4Address
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -32,30 +31,6 @@ MachineName = Annotated[str, typer.Argument(metavar="NODE", help="Name of a node
 Command = Annotated[list[str], typer.Argument(metavar="COMMAND...", help="Put -- before it.")]
 Bare = Annotated[bool, typer.Option("--bare", help=(
     "Give the nodes only a base system. apply installs the packages from a local repository."))]
-
-
-class Power(StrEnum):
-    """A power action."""
-
-    ON = "on"
-    OFF = "off"
-    SHUT_DOWN = "shut-down"
-    FREEZE = "freeze"
-    THAW = "thaw"
-
-
-class Bmc(StrEnum):
-    """What to do to the BMC."""
-
-    ON = "on"
-    OFF = "off"
-
-
-class Cable(StrEnum):
-    """A link action."""
-
-    CUT = "cut"
-    HEAL = "heal"
 
 
 @app.command()
@@ -150,7 +125,7 @@ def status(file: MaybeFile = None, as_json: Json = False) -> int:
 
     Example: `fournines lab status`
     """
-    state = _lab(open_cluster(file)).status()
+    state = open_lab(open_cluster(file)).status()
     if as_json:
         print(json.dumps(state.as_data(), indent=1))
         return 0
@@ -183,7 +158,7 @@ def shell(node: MachineName, cluster: ClusterOption = None) -> int:
 
     Example: `fournines lab shell ctl1`
     """
-    return subprocess.run(_machine(node, cluster).enter_argv(), check=False).returncode
+    return subprocess.run(open_machine(node, cluster).enter_argv(), check=False).returncode
 
 
 @app.command("exec", context_settings={"ignore_unknown_options": True, "allow_interspersed_args": False})
@@ -193,7 +168,7 @@ def execute(node: MachineName, command: Command, cluster: ClusterOption = None) 
     Example: `fournines lab exec ctl1 -- systemctl status mariadb`
     """
     argv = command[1:] if command[0] == "--" else command
-    return subprocess.run(_machine(node, cluster).enter_argv(argv), check=False).returncode
+    return subprocess.run(open_machine(node, cluster).enter_argv(argv), check=False).returncode
 
 
 @app.command("run", context_settings={"ignore_unknown_options": True, "allow_interspersed_args": False})
@@ -255,114 +230,13 @@ def tempest(
 
 
 @app.command()
-def power(node: MachineName, what: Annotated[Power, typer.Argument(help="What to do.")],
-          cluster: ClusterOption = None) -> int:
-    """Power a node on, cut its power, shut it down gracefully, or freeze or thaw it.
-
-    Examples: `fournines lab power ctl1 off` · `fournines lab power ctl1 on`
-    """
-    machine = _machine(node, cluster)
-    match what:
-        case Power.ON:
-            machine.power_on()
-            machine.wait_up()
-        case Power.OFF:
-            machine.power_off()
-        case Power.SHUT_DOWN:
-            machine.shut_down()
-        case Power.FREEZE:
-            machine.freeze()
-        case Power.THAW:
-            machine.thaw()
-    print(f"{node} is {machine.power}")
-    return 0
-
-
-@app.command()
-def freeze(node: MachineName, cluster: ClusterOption = None) -> int:
-    """Hang a node. It keeps its addresses and connections but stops responding.
-
-    Example: `fournines lab freeze ctl1`
-    """
-    return power(node, Power.FREEZE, cluster)
-
-
-@app.command()
-def thaw(node: MachineName, cluster: ClusterOption = None) -> int:
-    """Resume a frozen node.
-
-    Example: `fournines lab thaw ctl1`
-    """
-    return power(node, Power.THAW, cluster)
-
-
-@app.command()
-def throttle(node: MachineName,
-             percent: Annotated[int, typer.Argument(min=0, max=1000, help="Of one core; 0 for no limit.")],
-             cluster: ClusterOption = None) -> int:
-    """Limit a node's CPU to simulate an overcommitted hypervisor.
-
-    Examples: `fournines lab throttle ctl1 5` · `fournines lab throttle ctl1 0`
-    """
-    machine = _machine(node, cluster)
-    machine.throttle(percent)
-    print(f"{node} is limited to {percent}% of one core" if percent else f"{node} has no CPU limit")
-    return 0
-
-
-@app.command()
-def link(node: MachineName, network: Annotated[str, typer.Argument(metavar="NETWORK", help="A network.")],
-         what: Annotated[Cable, typer.Argument(help="What to do.")], cluster: ClusterOption = None) -> int:
-    """Cut a node's link to a network, or restore it.
-
-    Examples: `fournines lab link ctl1 replication cut` · `fournines lab link ctl1 replication heal`
-    """
-    machine = _machine(node, cluster)
-    if network not in machine.networks:
-        raise FourninesError(f"{node} has no link to network {network}",
-                             hint=f"it has: {', '.join(machine.networks)}")
-    if what is Cable.CUT:
-        machine.cut(network)
-    else:
-        machine.heal(network)
-    print(f"{node}: the link to {network} is {'up' if machine.has_link(network) else 'down'}")
-    return 0
-
-
-@app.command()
-def bmc(what: Annotated[Bmc | None, typer.Argument(help="Start it, or stop it to make fencing fail.")] = None,
-        cluster: ClusterOption = None, as_json: Json = False) -> int:
-    """Show the lab's Redfish BMC, which fence agents use, and its log of power actions.
-
-    Examples: `fournines lab bmc` · `fournines lab bmc off`
-    """
-    lab = _lab(open_cluster(cluster))
-    state = lab.status()
-    if what is Bmc.ON:
-        lab.bmc.start()
-    elif what is Bmc.OFF:
-        lab.bmc.stop()
-    status = lab.bmc.status(tuple(machine.name for machine in state.machines))
-    actions = lab.bmc.actions()
-    if as_json:
-        print(json.dumps({**asdict(status), "actions": [{**asdict(action), "at": action.at.isoformat()}
-                                                        for action in actions]}, indent=1))
-        return 0
-    from fournines.report.cluster.lab_view import show_bmc
-    from fournines.report.console import screen
-
-    show_bmc(screen(), status, actions)
-    return 0
-
-
-@app.command()
 def console(node: MachineName, lines: Annotated[int, typer.Option("--lines", min=0, help="0 for all.")] = 100,
             cluster: ClusterOption = None) -> int:
     """Show a node's console output, over all its boots.
 
     Example: `fournines lab console ctl1 --lines 20`
     """
-    print(_machine(node, cluster).console(lines))
+    print(open_machine(node, cluster).console(lines))
     return 0
 
 
@@ -381,7 +255,7 @@ def forward(
     from fournines.lab.network.forward import LOOPBACK, Target, forwarded
 
     opened = open_cluster(cluster)
-    fabric = _lab(opened).fabric.path
+    fabric = open_lab(opened).fabric.path
     host, _, port = target.rpartition(":")
     where = Target(_address(opened, host), _port(port))
 
@@ -414,11 +288,13 @@ def _port(text: str) -> int:
     return int(text)
 
 
-def _lab(opened: Opened) -> Lab:
+def open_lab(opened: Opened) -> Lab:
+    """The lab of a cluster file, whether or not it is up."""
     from fournines.lab.lab import Lab
 
     return Lab(opened.cluster)
 
 
-def _machine(node: str, cluster: ClusterOption) -> Machine:
-    return _lab(open_cluster(cluster)).machine(node)
+def open_machine(node: str, cluster: ClusterOption) -> Machine:
+    """One machine of a running lab."""
+    return open_lab(open_cluster(cluster)).machine(node)
