@@ -20,6 +20,7 @@ from fournines.layers.api import (
     records,
     rules,
     settings,
+    stray_keys,
 )
 from fournines.layers.api.services import chosen
 from fournines.layers.api.services.service import ApiService
@@ -74,9 +75,9 @@ def _contribute(site: Site) -> Contribution:
                              for item in (*service.files(site, node), *service.manage_files(site))))
                for node in site.cluster.controllers},
         services=procedures.services(site),
-        steps=(*procedures.steps(site), *cloud.steps(site)),
-        probes=(*health.probes(site), *cloud.probes(site)),
-        invariants=(*health.invariants(site), *cloud.invariants(site)),
+        steps=(stray_keys.step(site), *procedures.steps(site), *cloud.steps(site)),
+        probes=(*health.probes(site), *cloud.probes(site), stray_keys.probe(site)),
+        invariants=(*health.invariants(site), *cloud.invariants(site), stray_keys.invariant(site)),
         members=health.members(site))
 
 
