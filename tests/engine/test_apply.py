@@ -31,6 +31,7 @@ from fournines.engine.events import (
     StepSkipped,
 )
 from fournines.engine.execute_step import DAEMON_RELOAD, Reloads
+from fournines.engine.steps.service_steps import ORIGINALS
 from fournines.nodes.fake import FakeFile, FakeNode, FakeUnit
 from store_cluster import (
     MAKE_ACCOUNT,
@@ -81,7 +82,8 @@ async def test_only_what_is_missing_is_installed_and_written(world: World) -> No
     del world.nodes["ctl1"].packages["front"]
     world.nodes["ctl1"].files["/etc/store/motd"] = FakeFile(b"hello\n")
     await run(world)
-    assert world.changes() == [InstallPackages(("front",)), WriteFile("/etc/store/motd", b"welcome\n")]
+    assert world.changes() == [InstallPackages(("front",)),
+                               WriteFile("/etc/store/motd", b"welcome\n", originals=ORIGINALS)]
 
 
 async def test_a_new_configuration_reaches_one_member_after_the_other(world: World) -> None:
