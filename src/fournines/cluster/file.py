@@ -19,6 +19,7 @@ from fournines.cluster.document import MOST_BYTES, Data, Document, Problem, read
 from fournines.cluster.draft import Draft, draft_of
 from fournines.cluster.notation import Wrong, one_line, parse_override
 from fournines.cluster.rules import broken_rules
+from fournines.cluster.rules.tls import WITHOUT_BACKEND_TLS, tls_errors
 from fournines.cluster.rules.usage import usage_errors
 from fournines.cluster.schema import (
     USUAL_DOMAINS,
@@ -32,6 +33,7 @@ from fournines.cluster.schema import (
 from fournines.cluster.spelling import respelled, unwritable_settings
 from fournines.cluster.timers.derive import BY_NAME, derive
 from fournines.cluster.timers.overrides import ALIASES, read_overrides
+from fournines.cluster.tls.settings import CertificateFiles, Stage, Tls
 from fournines.cluster.topology import ROLES, Cluster, DrillRules, Network, Node, Reach, Recovery, Vip
 from fournines.cluster.wording import problems_of
 from fournines.distros import distros_with
@@ -61,7 +63,7 @@ def load(path: FilePath, specs: Mapping[str, type]) -> Cluster:
     if problems or model is None:
         raise _refusal(path, document, problems)
     cluster = _cluster(model, draft)
-    if refused := usage_errors(cluster):
+    if refused := [*usage_errors(cluster), *tls_errors(cluster)]:
         raise _refusal(path, document, refused)
     try:
         derive(cluster)
@@ -86,7 +88,9 @@ def _content(path: FilePath) -> bytes:
 
 
 def _with_settings(data: Data) -> Data:
-    """Replace empty layer settings (``host:``) by ``{}``, which selects the defaults."""
+    """Replace empty layer settings (``host:``) and an empty ``tls:`` by ``{}``, the defaults."""
+    if isinstance(data, dict) and data.get("tls", {}) is None:
+        data = {**data, "tls": {}}
     if not isinstance(data, dict) or not isinstance(data.get("layers"), dict):
         return data
     named = cast("dict[str, Data]", data["layers"])
@@ -154,10 +158,22 @@ def _cluster(model: ClusterFile, draft: Draft) -> Cluster:
         networks=networks, vips=vips,
         nodes=tuple(_node(section, drafted.addresses)
                     for section, drafted in zip(model.nodes, draft.nodes, strict=True)),
-        layers=draft.layers,
+        layers=draft.layers, tls=_tls(model),
         overrides={ALIASES.get(name, name): value for name, value in (model.overrides or {}).items()},
         drills=DrillRules(model.drills.allow) if model.drills is not None else DrillRules(),
         accepted=model.audit.accept if model.audit is not None else {})
+
+
+def _tls(model: ClusterFile) -> Tls:
+    section = model.tls
+    if section is None:
+        return Tls()
+    stage = Stage.REQUIRE if section.plain_text == "refuse" else Stage.USE
+    backends = model.release != WITHOUT_BACKEND_TLS if section.backends is None else section.backends
+    given = {"public": section.public, "internal": section.internal}
+    return Tls(stage, stage if backends else Stage.OFF,
+               {name: CertificateFiles(own.certificate, own.key, own.ca or "")
+                for name, own in given.items() if own})
 
 
 def _node(section: NodeSection, addresses: Mapping[str, IPv4Address]) -> Node:

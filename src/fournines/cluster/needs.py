@@ -15,6 +15,8 @@ class SecretKind(StrEnum):
     COROSYNC_KEY = "corosync-key"      # random bytes, as base64
     QUORUM_CERTIFICATES = "quorum-certificates"   # of an arbitrator and of the members that it serves
     CEPH_KEY = "ceph-key"              # a cephx key, as ceph-authtool prints it
+    TLS_AUTHORITY = "tls-authority"    # the key and certificate of the cluster's CA, as PEM
+    TLS_CERTIFICATE = "tls-certificate"   # a key with a certificate from that CA, as PEM
     GIVEN = "given"                    # external: the operator provides it, by environment or file
 
 
@@ -30,7 +32,12 @@ class SecretNeed:
     """For a given secret: the file that holds it, relative to the cluster file."""
     must_contain: str = ""
     """A text without which that file is refused."""
+    names: tuple[str, ...] = ()
+    """For a TLS certificate: its host names and addresses. It is issued again when they change."""
 
+
+TLS_AUTHORITY = "tls.ca"
+"""The name of the CA that signs every ``TLS_CERTIFICATE``."""
 
 LAB_SWITCHES = SecretNeed("lab.switches", SecretKind.GIVEN)
 """The password of the lab's BMC, which the lab provides."""

@@ -54,6 +54,7 @@ Release = Annotated[str, PlainValidator(platforms.parse_release),
                     WithJsonSchema({"enum": platforms.release_values()})]
 DistroName = Annotated[str, PlainValidator(platforms.parse_distro),
                        WithJsonSchema({"type": "string", "enum": [*DISTROS]})]
+FilePath = Annotated[str, Field(min_length=1)]
 
 RuleId = Annotated[str, PlainValidator(notation.parse_rule_id), _written(notation.RULE_PATTERN)]
 Reason = Annotated[str, PlainValidator(notation.parse_reason), _written(notation.REASON_PATTERN)]
@@ -159,6 +160,47 @@ class AuditSection(Section):
         examples=[{"GLA001": "every node mounts the images from CephFS"}])
 
 
+class CertificateSection(Section):
+    """Your own certificate. Paths are relative to the cluster file. The word generated selects the cluster's
+    CA instead."""
+
+    certificate: FilePath = Field(description="A PEM file with the server's certificate, then its chain.",
+                                  examples=["certs/cloud.pem"])
+    key: FilePath = Field(description="A PEM file with its private key, without a passphrase.",
+                          examples=["certs/cloud.key"])
+    ca: FilePath | None = Field(
+        default=None, examples=["certs/root.pem"],
+        description="A PEM file with the root, unless operating systems already trust it. The nodes and "
+                    "fournines credentials get it.")
+
+
+def _unless_generated(value: object) -> object:
+    if isinstance(value, str) and value != "generated":
+        raise notation.Wrong(f"is {notation.shown(value)}",
+                             "write generated, or {certificate: FILE, key: FILE}")
+    return None if value == "generated" else value
+
+
+CertificateEntry = Annotated[CertificateSection | None, BeforeValidator(
+    _unless_generated, json_schema_input_type=CertificateSection | Literal["generated"] | None)]
+
+
+class TlsSection(Section):
+    """Encrypt the cluster's traffic. {} encrypts all of it, with a CA that Fournines generates."""
+
+    public: CertificateEntry = Field(
+        default=None, examples=[{"certificate": "certs/cloud.pem", "key": "certs/cloud.key"}],
+        description="The certificate of the public VIP. It must cover its fqdn, or else its address.")
+    internal: CertificateEntry = Field(
+        default=None, examples=["generated"],
+        description="The certificate of the internal API endpoints. It must cover the VIP's address.")
+    backends: bool | None = Field(
+        default=None, description="Also encrypt the traffic behind the VIPs, with the generated CA. The "
+                                  "default is true, except on zed, which does not support it.")
+    plain_text: Literal["refuse", "accept"] = Field(
+        default="refuse", description="accept: servers also answer clients that do not use TLS yet.")
+
+
 class Layers(Section):
     """The layers to deploy. A layer that is not listed is not deployed, and {} selects its defaults."""
 
@@ -195,6 +237,7 @@ class ClusterFile(Section):
         description="The machines.",
         examples=[[{"name": "ctl1", "management": "192.168.42.11", "rack": "r1", "power": "pdu-a"}]])
     layers: Layers
+    tls: TlsSection | None = None
     overrides: dict[str, Override] | None = Field(
         default=None, description="Your own values for timers, by name. fournines render --explain lists "
                                   "them.",

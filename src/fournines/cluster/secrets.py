@@ -32,7 +32,8 @@ from fournines.cluster.identity import (
     read_identity,
 )
 from fournines.cluster.masking import Mask
-from fournines.cluster.needs import SecretKind, SecretNeed
+from fournines.cluster.needs import TLS_AUTHORITY, SecretKind, SecretNeed
+from fournines.cluster.tls import pem
 from fournines.durable import make_private_directory, write_durably
 from fournines.errors import SecretsError
 
@@ -79,7 +80,34 @@ _MAKE: Mapping[SecretKind, Callable[[], str]] = {
 def _made(need: SecretNeed) -> str:
     if need.kind is SecretKind.QUORUM_CERTIFICATES:
         return certificates.made_for(need.subject).as_json()
+    if need.kind is SecretKind.TLS_AUTHORITY:
+        from fournines.cluster.tls import authority  # imported late: it loads slowly
+
+        return authority.create(need.subject)
     return _MAKE[need.kind]()
+
+
+def _outdated(needs: Iterable[SecretNeed], held: Held) -> list[SecretNeed]:
+    """The TLS certificates that are missing or are for other names."""
+    wanted = [need for need in needs if need.kind is SecretKind.TLS_CERTIFICATE]
+    if not wanted:
+        return []
+    from fournines.cluster.tls import authority
+
+    return [need for need in wanted if need.name not in held
+            or (held[need.name][0] is need.kind
+                and not authority.names_exactly(held[need.name][1], need.names))]
+
+
+def _with_issued(needs: Iterable[SecretNeed], held: Held) -> Held:
+    """``held`` with a new key and certificate for each need."""
+    wanted = list(needs)
+    if not wanted:
+        return held
+    from fournines.cluster.tls import authority
+
+    return {**held, **{need.name: (need.kind, authority.issue(held[TLS_AUTHORITY][1], need.subject,
+                                                              need.names)) for need in wanted}}
 
 
 class SecretStore:
@@ -107,12 +135,14 @@ class SecretStore:
         told = {name: (kind, (given or {})[name]) for name, kind in wanted.items()
                 if kind is SecretKind.GIVEN and name in (given or {})}
         news = {name: value for name, value in told.items() if self._held.get(name) != value}
-        if news or wanted.keys() - self._held.keys():
+        if news or wanted.keys() - self._held.keys() or _outdated(asked.values(), self._held):
             with _locked(self._path):
                 held = {**self._stored(), **told}
                 missing = {name: kind for name, kind in wanted.items() if name not in held}
                 _refuse_ungiven([name for name, kind in missing.items() if kind is SecretKind.GIVEN])
-                self._store({**held, **{name: (kind, _made(asked[name])) for name, kind in missing.items()}})
+                held |= {name: (kind, _made(asked[name])) for name, kind in missing.items()
+                         if kind is not SecretKind.TLS_CERTIFICATE}
+                self._store(_with_issued(_outdated(asked.values(), held), held))
         for name, kind in wanted.items():
             if self._held[name][0] is not kind:
                 raise SecretsError(f"the secret {name} is stored as {self._held[name][0].value}, "
@@ -134,6 +164,15 @@ class SecretStore:
                                    hint="apply the cluster first, which creates them")
             rotated = FernetKeys.from_json(value).rotated(_fernet_key(), max_active_keys)
             self._store({**held, name: (kind, rotated.as_json())})
+
+    def renew_certificates(self, needs: Iterable[SecretNeed]) -> int:
+        """Replace the key and certificate of each TLS certificate in ``needs``, and return their number.
+
+        ``ensure`` must have created the CA. Raises ``SecretsError``."""
+        renewed = [need for need in needs if need.kind is SecretKind.TLS_CERTIFICATE]
+        with _locked(self._path):
+            self._store(_with_issued(renewed, self._stored()))
+        return len(renewed)
 
     def mask(self, text: str) -> str:
         """The text with every secret of this store made unreadable."""
@@ -237,6 +276,9 @@ def _read(path: Path, identity: Identity) -> Held:
 def _mask_of(held: Held) -> Mask:
     values = []
     for kind, value in held.values():
+        if kind in (SecretKind.TLS_AUTHORITY, SecretKind.TLS_CERTIFICATE):
+            values.extend(pem.key(value).splitlines()[1:3])   # the lines with the private number
+            continue
         values.append(value)
         if kind is SecretKind.FERNET_KEYS:
             values.extend(FernetKeys.from_json(value).keys)

@@ -8,6 +8,9 @@ from functools import cached_property
 from ipaddress import IPv4Address, IPv4Network
 from typing import TypeVar
 
+from fournines.cluster.tls.settings import Stage as Stage  # re-exported for the layers
+from fournines.cluster.tls.settings import Tls
+
 LayerSpec = TypeVar("LayerSpec")
 
 CONTROLLER, COMPUTE, STORAGE, GATEWAY = ROLES = ("controller", "compute", "storage", "gateway")
@@ -113,6 +116,7 @@ class Cluster:
     drills: DrillRules = DrillRules()
     accepted: Mapping[str, str] = field(default_factory=dict)
     """The reason for accepting an audit rule's findings, by rule id."""
+    tls: Tls = field(default_factory=Tls)
 
     def node(self, name: str) -> Node:
         """The node with that name. Raises KeyError if there is none."""

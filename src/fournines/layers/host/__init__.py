@@ -8,14 +8,15 @@ from fournines.blueprint.requests import Run
 from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
-from fournines.layers.host import artifacts, health
+from fournines.layers import tls
+from fournines.layers.host import artifacts, health, trust
 from fournines.layers.host.spec import HostSpec
 from fournines.layers.layer import Layer, Site
 
 
 def exchange(cluster: Cluster, timers: Timers) -> Exchange:
-    """Only the secret that identifies the deployment."""
-    return Exchange(secrets=(SecretNeed(artifacts.OWNER_SECRET, SecretKind.PASSWORD),))
+    """The secret that identifies the deployment, and the certificates."""
+    return Exchange(secrets=(SecretNeed(artifacts.OWNER_SECRET, SecretKind.PASSWORD), *tls.needs(cluster)))
 
 
 def contribute(site: Site) -> Contribution:
@@ -26,7 +27,8 @@ def contribute(site: Site) -> Contribution:
     return Contribution(
         packages=dict.fromkeys(nodes, site.distro.layers["host"]),
         directories=dict.fromkeys(nodes, artifacts.DIRECTORIES),
-        files=artifacts.files_by_node(site.cluster, site.timers, spec, owner),
+        files={name: (*files, *trust.files(site, site.cluster.node(name)))
+               for name, files in artifacts.files_by_node(site.cluster, site.timers, spec, owner).items()},
         services=(Service(artifacts.CHRONY_UNIT, nodes, (artifacts.CHRONY_FILE, artifacts.CHRONY_DROP_IN),
                           ready=Gate(Answers(health.TIMEKEEPER), 30.0)),),
         steps=(Step("host: load the kernel settings", On.EACH,

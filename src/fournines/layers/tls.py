@@ -1,0 +1,204 @@
+"""Certificates on the nodes: the secrets behind them, and how a layer installs and reloads them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+
+from fournines.blueprint.files import NodeDirectory, NodeFile, digest
+from fournines.blueprint.predicate import Fact, Judgement, Predicate
+from fournines.blueprint.requests import FileFacts, JsonValue, Request, WriteFile
+from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.steps import Gate, On, Step
+from fournines.cluster.needs import TLS_AUTHORITY, SecretKind, SecretNeed
+from fournines.cluster.tls import pem
+from fournines.cluster.topology import CONTROLLER, INTERNAL, PUBLIC, Cluster, Node, Vip
+from fournines.layers.layer import Site
+
+DIRECTORY = "/etc/fournines/tls"
+CA = f"{DIRECTORY}/ca.pem"
+"""The cluster's CA, readable by all, on every node."""
+_LOADED = "/var/lib/fournines/certificates"
+_BACKEND_PORT_OFFSET = 10000
+
+
+def backend_port(port: int) -> int:
+    """Where a controller's HAProxy accepts TLS from the others for its local HTTP service on ``port``."""
+    return port + _BACKEND_PORT_OFFSET
+
+
+def endpoints(cluster: Cluster) -> dict[str, Vip]:
+    """The VIPs that serve the APIs, by the name of their setting under ``tls``."""
+    if "api" not in cluster.layers or not cluster.vips:
+        return {}
+    return {INTERNAL: cluster.service_vip, **({PUBLIC: cluster.public_vip} if cluster.public_vip else {})}
+
+
+def needs(cluster: Cluster) -> Iterator[SecretNeed]:
+    """The CA, and a certificate for each node and each endpoint."""
+    if not cluster.tls.apis:
+        return
+    yield SecretNeed(TLS_AUTHORITY, SecretKind.TLS_AUTHORITY, cluster.name)
+    for node in cluster.nodes:
+        yield SecretNeed(_node_secret(node), SecretKind.TLS_CERTIFICATE, node.name,
+                         names=_names(cluster, node))
+    for name, vip in endpoints(cluster).items():
+        own = cluster.tls.own.get(name)
+        if own is None:
+            yield SecretNeed(f"tls.{name}", SecretKind.TLS_CERTIFICATE, vip.host,
+                             names=tuple(dict.fromkeys((vip.host, str(vip.address)))))
+            continue
+        for part, path in (("certificate", own.certificate), ("key", own.key), ("ca", own.ca)):
+            if path:
+                yield SecretNeed(f"tls.{name}.{part}", SecretKind.GIVEN, file=path)
+
+
+def _node_secret(node: Node) -> str:
+    return f"tls.node.{node.name}"
+
+
+def _names(cluster: Cluster, node: Node) -> tuple[str, ...]:
+    """HAProxy passes SQL, AMQP and memcached through, so clients expect a controller to name the VIP."""
+    vips = [vip.address for vip in cluster.vips.values()
+            if node.has(CONTROLLER) and vip is not cluster.public_vip]
+    return (node.name, "localhost", *map(str, (*node.addresses.values(), *vips)), "127.0.0.1")
+
+
+def authority(secrets: Mapping[str, str]) -> str:
+    """The certificate of the cluster's CA, as PEM."""
+    return pem.certificates(secrets[TLS_AUTHORITY])
+
+
+def trusted(cluster: Cluster, secrets: Mapping[str, str]) -> dict[str, str]:
+    """The roots that a client of the APIs needs besides its system's, as PEM by name."""
+    if not cluster.tls.apis:
+        return {}
+    return {"cluster": authority(secrets), **{name: pem.certificates(secrets[f"tls.{name}.ca"])
+                                              for name, own in cluster.tls.own.items() if own.ca}}
+
+
+def endpoint_pem(site: Site, name: str) -> bytes:
+    """The certificate, chain and key of one of ``endpoints``."""
+    if name not in site.cluster.tls.own:
+        return _combined(site.secret(f"tls.{name}"), site.secret(f"tls.{name}"))
+    return _combined(site.secret(f"tls.{name}.certificate"), site.secret(f"tls.{name}.key"))
+
+
+def _combined(certificates: str, key: str) -> bytes:
+    return (pem.certificates(certificates) + pem.key(key)).encode()
+
+
+@dataclass(frozen=True, slots=True)
+class Identity:
+    """A copy of the node's certificate, its key and the CA, for one program."""
+
+    directory: str
+    group: str = "root"
+    """The group that may read the key."""
+    owner: str = "root"
+    combined: bool = False
+    """Keep certificate and key in one file, so that a program that watches it never sees a mismatch."""
+    certificate_name: str = "node.pem"
+    key_name: str = "node.key"
+    ca_name: str = "ca.pem"
+
+    @property
+    def certificate(self) -> str:
+        """The path of the certificate."""
+        return f"{self.directory}/{self.certificate_name}"
+
+    @property
+    def key(self) -> str:
+        """The path of the private key."""
+        return self.certificate if self.combined else f"{self.directory}/{self.key_name}"
+
+    @property
+    def ca(self) -> str:
+        """The path of the CA's certificate."""
+        return f"{self.directory}/{self.ca_name}"
+
+    @property
+    def paths(self) -> tuple[str, ...]:
+        """The paths of ``files``."""
+        return tuple(dict.fromkeys((self.ca, self.certificate, self.key)))
+
+    @property
+    def directory_entry(self) -> NodeDirectory:
+        """The directory, for a layer's contribution."""
+        return NodeDirectory(self.directory)
+
+    def files(self, site: Site, node: Node) -> tuple[NodeFile, ...]:
+        """The files on one node."""
+        issued = site.secret(_node_secret(node))
+        private = _combined(issued, issued) if self.combined else pem.key(issued).encode()
+        public = () if self.combined else (NodeFile(self.certificate, pem.certificates(issued).encode()),)
+        return (NodeFile(self.ca, authority(site.secrets).encode()), *public,
+                NodeFile(self.key, private, 0o600 if self.group == "root" else 0o640, self.owner, self.group,
+                         secret=True))
+
+
+NODE = Identity(DIRECTORY)
+"""For root's scripts and probes. The host layer installs it on every node."""
+
+
+@dataclass(frozen=True, slots=True)
+class Reload:
+    """Makes a running program load a renewed ``identity``, one node at a time and once per certificate.
+
+    The identity's files must belong to no service, so that they are written without a restart."""
+
+    layer: str
+    program: str
+    identity: Identity
+    nodes: tuple[str, ...]
+    requests: Mapping[str, tuple[Request, ...]]
+    needs: tuple[str, ...] = ()
+    only_if: Predicate | None = None
+    until: Gate | None = None
+
+    @property
+    def _probe(self) -> str:
+        return f"{self.layer}.{self.program}_certificate"
+
+    @property
+    def _stamp(self) -> str:
+        return f"{_LOADED}/{self.program}"
+
+    def probe(self) -> Probe:
+        """Which certificate each node has loaded."""
+        return Probe(self._probe, dict.fromkeys(self.nodes, FileFacts((self._stamp,))), _parse_stamp)
+
+    def step(self, site: Site) -> Step:
+        """The reload."""
+        stamps = {name: "".join(f"{item.sha256}\n" for item in self.identity.files(
+            site, site.cluster.node(name))).encode() for name in self.nodes}
+        return Step(f"{self.layer}: load the certificate into {self.program}", On.ROLLING,
+                    {name: (*self.requests[name], WriteFile(self._stamp, stamps[name], 0o600))
+                     for name in self.nodes},
+                    why="it keeps the certificate that it started with until it is told to reload",
+                    unless=_Loaded(self._probe, {name: digest(stamp) for name, stamp in stamps.items()}),
+                    only_if=self.only_if, refusal="bring the other members back first (fournines status)",
+                    until=self.until, needs=self.needs)
+
+
+def _parse_stamp(reply: JsonValue) -> str:
+    if not isinstance(reply, dict):
+        raise Unreadable("the reply has no file facts")
+    facts = next(iter(reply.values()), None)
+    return str(facts["sha256"]) if isinstance(facts, dict) else ""
+
+
+@dataclass(frozen=True, slots=True)
+class _Loaded:
+    probe: str
+    wanted: Mapping[str, str]
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        inner = Fact(self.probe, wanted=self.wanted[node]).judge(snapshot, node)
+        if inner.truth is None:
+            return inner
+        what = "is loaded" if inner.truth else "is new"
+        return Judgement(inner.truth, f"{node}: the certificate {what}", inner.consulted)
+
+    def __str__(self) -> str:
+        return "the certificate is loaded"
