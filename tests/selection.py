@@ -27,7 +27,7 @@ REAL_TIME = {
     *(f"drills/run/test_{name}.py"
       for name in ("runner", "runner_faults", "runner_second_faults", "runner_several", "series_runner")),
     *(f"layers/loadbalancer/test_{name}.py"
-      for name in ("failing", "much_to_do", "one_member", "one_owner", "sent_again")),
+      for name in ("failing", "much_to_do", "one_member", "one_owner", "sent_again", "tls")),
 }
 assert all((LAB.parent / name).exists() for name in REAL_TIME), "REAL_TIME names a file that does not exist"
 

@@ -2,22 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from pathlib import Path
 
-from fournines.api import signals
+from fournines.api import signals, tls_stages
 from fournines.api.connection import Via, connected
 from fournines.api.context import Notify, Opened, ignore
 from fournines.api.planning import snapshot_for_plan
 from fournines.api.rotation import note_keys
 from fournines.engine.apply import ActionOutcome
 from fournines.engine.apply import apply as run_plan
+from fournines.engine.compile import Blueprint
 from fournines.engine.events import CARRIED_OUT, ApplyEnded, Event
 from fournines.engine.journal import Journal, last_run
 from fournines.engine.lock import only_one
 from fournines.engine.plan import Plan
 from fournines.engine.plan_file import refuse_stale
 from fournines.engine.planner import make_plan
+from fournines.nodes.node import Node
 
 
 def apply(opened: Opened, saved: Plan | None = None, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
@@ -30,27 +32,42 @@ def apply(opened: Opened, saved: Plan | None = None, *, via: Via = Via.AUTO, ssh
     nothing: check that the result's ``outcome`` is ``done``.
 
     ``on_plan`` gets the plan before it runs, and ``on_event`` each event after it is in the journal.
+
+    Turning TLS on in a running cluster takes three plans, each with its own events. ``saved`` covers one.
     """
     with only_one(opened.state, f"apply of {opened.cluster.name}"):
         store = opened.store()
         blueprint = opened.blueprint(store)
         for note in store.notes:
             on_notice(note)
-        before = last_run(opened.state)
+
+        async def carry_out(plan: Plan, blueprint: Blueprint, nodes: Mapping[str, Node]) -> ApplyEnded:
+            before = last_run(opened.state)
+            on_plan(plan)
+            with Journal(opened.state) as journal, signals.stop_on_signals() as stop:
+                def tell(event: Event) -> None:
+                    journal.write(event)
+                    on_event(event)
+
+                return await run_plan(plan, blueprint, nodes, tell, store.mask, stop=stop,
+                                      resumes=before.resumes if before else "")
 
         async def run() -> ApplyEnded:
             async with connected(opened, via, ssh_config) as nodes:
-                plan = make_plan(blueprint, await snapshot_for_plan(blueprint, nodes), store.mask)
-                if saved is not None:
-                    refuse_stale(saved, plan)
-                on_plan(plan)
-                with Journal(opened.state) as journal, signals.stop_on_signals() as stop:
-                    def tell(event: Event) -> None:
-                        journal.write(event)
-                        on_event(event)
-
-                    return await run_plan(plan, blueprint, nodes, tell, store.mask, stop=stop,
-                                          resumes=before.resumes if before else "")
+                stages = await tls_stages.stages(opened, store, nodes)
+                for stage in stages:
+                    staged = blueprint if stage is opened else stage.blueprint(store)
+                    plan = make_plan(staged, await snapshot_for_plan(staged, nodes), store.mask)
+                    is_saved = saved is not None and (stage is opened or plan.exit_code != 0)
+                    if saved is not None and is_saved:
+                        refuse_stale(saved, plan)
+                    if len(stages) > 1:
+                        on_notice(tls_stages.describe(stage))
+                    ended = await carry_out(plan, staged, nodes)
+                    if stage is not opened and (is_saved or ended.outcome != ActionOutcome.DONE):
+                        on_notice("TLS is not fully on yet; the next apply continues")
+                        break
+                return ended
 
         ended = signals.run(run(), "run the same command to continue")
         if ended.outcome in (*CARRIED_OUT, ActionOutcome.PARTIAL):   # every controller has the Fernet keys

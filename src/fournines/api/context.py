@@ -7,13 +7,14 @@ import json
 import os
 import sys
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeAlias
 
 from fournines.cluster.topology import ROLES, Cluster
 from fournines.durable import write_durably
 from fournines.errors import FourninesError
+from fournines.findings import Finding, Severity
 from fournines.lab.paths import Places
 
 if TYPE_CHECKING:   # imported on use, so that commands start quickly
@@ -23,7 +24,6 @@ if TYPE_CHECKING:   # imported on use, so that commands start quickly
     from fournines.cluster.secrets import SecretStore
     from fournines.cluster.timers import Timers
     from fournines.engine.compile import Blueprint
-    from fournines.findings import Finding
 
 DEFAULT_FILE = Path("cluster.yaml")
 _NOTE = "cluster_file"
@@ -67,7 +67,17 @@ class Opened:
         """Valid but risky settings: overrides that miss the recovery target, or shared failure domains."""
         from fournines.cluster.rules import advice
 
-        return (*self.timers.warnings, *advice(self.cluster))
+        return (*self.timers.warnings, *advice(self.cluster),
+                *(replace(each, severity=Severity.WARNING) for each in self.certificate_findings))
+
+    @property
+    def certificate_findings(self) -> tuple[Finding, ...]:
+        """About the operator's certificates today. Only ``check`` fails for an error among them."""
+        if not self.cluster.tls.own:
+            return ()
+        from fournines.cluster.tls import own
+
+        return tuple(own.advice(self.cluster, self.file.resolve().parent))
 
     def tell_warnings(self) -> None:
         """Print the warnings on standard error."""

@@ -18,6 +18,7 @@ class Format(StrEnum):
 
     CLOUDS = "clouds"
     OPENRC = "openrc"
+    CA = "ca"
 
 
 class Interface(StrEnum):
@@ -42,6 +43,10 @@ class Credentials:
     """The domain of both the user and the project."""
     region: str
     interface: str
+    ca: str = field(default="", repr=False)
+    """The root that signed the endpoints' certificate, as PEM. Empty if the system's roots suffice."""
+    ca_file: str = ""
+    """The absolute path of a file with ``ca``."""
 
     def environment(self) -> dict[str, str]:
         """The ``OS_*`` variables. One of them is the password."""
@@ -56,6 +61,7 @@ class Credentials:
             "OS_REGION_NAME": self.region,
             "OS_INTERFACE": self.interface,
             "OS_IDENTITY_API_VERSION": "3",
+            **({"OS_CACERT": self.ca_file} if self.ca_file else {}),
         }
 
     def openrc(self) -> str:
@@ -77,14 +83,20 @@ class Credentials:
                 "project_name": self.project, "user_domain_name": self.domain,
                 "project_domain_name": self.domain}
         cloud = {"auth_type": "password", "auth": {key: Quoted(value) for key, value in auth.items()},
-                 "region_name": Quoted(self.region), "interface": self.interface, "identity_api_version": 3}
+                 "region_name": Quoted(self.region), "interface": self.interface, "identity_api_version": 3,
+                 **({"cacert": Quoted(self.ca_file)} if self.ca_file else {})}
         text = io.StringIO()
         YAML().dump({"clouds": {Quoted(self.cloud): cloud}}, text)
         return (f"# The administrator of the cloud {self.cloud}. This file contains a password.\n"
                 f"{text.getvalue()}")
 
     def text(self, file_format: Format) -> str:
-        """The content of a file in that format."""
+        """The content of a file in that format. Raises ``FourninesError`` if there is no CA to give."""
+        if Format(file_format) is Format.CA:
+            if not self.ca:
+                raise FourninesError(f"the {self.interface} endpoints of {self.cloud} have no private CA",
+                                     hint="there is one with tls: {}, or with ca: beside your certificate")
+            return self.ca
         return self.clouds_yaml() if Format(file_format) is Format.CLOUDS else self.openrc()
 
 
@@ -96,7 +108,8 @@ def has_keystone(opened: Opened) -> bool:
 def admin_credentials(opened: Opened, interface: Interface = Interface.PUBLIC) -> Credentials:
     """Read the administrator's credentials from the secret store. Contacts no node and creates no secret.
 
-    A cluster file's lab and its real hosts have the same credentials.
+    A cluster file's lab and its real hosts have the same credentials. The CA, if there is one, is written to
+    the cluster's state directory, because clients take it by path.
     """
     from fournines.layers.api import records, settings
     from fournines.layers.api.services import keystone
@@ -114,8 +127,37 @@ def admin_credentials(opened: Opened, interface: Interface = Interface.PUBLIC) -
             hint=f"run fournines apply {opened.file} or fournines lab up {opened.file}; if it was deployed "
                  f"from another directory, copy its secret store to {opened.secrets_file}")
     site, chosen = Site(cluster, opened.timers, {}), Interface(interface).value
+    ca, ca_file = _root(opened, chosen), opened.state / f"{chosen}-ca.pem"
+    if ca:
+        _write(ca_file, ca)
     return Credentials(cluster.name, keystone.SERVICE.url(site, chosen), records.ADMIN, password,
-                       records.ADMIN_PROJECT, settings.DOMAIN, settings.spec_of(cluster).region, chosen)
+                       records.ADMIN_PROJECT, settings.DOMAIN, settings.spec_of(cluster).region, chosen,
+                       ca, str(ca_file) if ca else "")
+
+
+def _root(opened: Opened, interface: str) -> str:
+    from fournines.layers import tls
+
+    if not opened.cluster.tls.apis:
+        return ""
+    root = tls.endpoint_root(opened.cluster, interface, opened.store().get)
+    if root is None:
+        raise FourninesError(f"the secret store of {opened.cluster.name} has no certificates yet",
+                             hint=f"run fournines apply {opened.file}")
+    return root
+
+
+def _write(path: Path, text: str) -> None:
+    try:
+        make_private_directory(path.parent)
+        write_durably(path, text.encode())
+    except OSError as problem:
+        raise _unwritable(path, problem) from problem
+
+
+def _unwritable(path: Path, problem: OSError) -> FourninesError:
+    return FourninesError(f"cannot write {path}: {problem.strerror}",
+                          hint="choose a path in a writable directory")
 
 
 def admin_environment(opened: Opened, interface: Interface = Interface.PUBLIC) -> dict[str, str]:
@@ -135,11 +177,9 @@ def save_credentials(opened: Opened, credentials: Credentials, file_format: Form
         if others := sorted(_clouds_in(path) - {credentials.cloud}):
             raise Refused(f"{path} has the credentials of other clouds: {', '.join(others)}",
                           hint="choose another path, or leave out --out and add the entry to that file")
-        make_private_directory(path.parent)
-        write_durably(path, credentials.text(file_format).encode())
     except OSError as problem:
-        raise FourninesError(f"cannot write {path}: {problem.strerror}",
-                             hint="choose a path in a writable directory") from problem
+        raise _unwritable(path, problem) from problem
+    _write(path, credentials.text(file_format))
 
 
 def _has_store(opened: Opened) -> bool:

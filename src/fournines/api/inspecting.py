@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from fournines.api.connection import Via, connected
-from fournines.api.context import Opened
+from fournines.api.context import Notify, Opened, ignore
 
 if TYPE_CHECKING:
     from fournines.cluster.secrets import SecretStore
@@ -20,17 +20,25 @@ if TYPE_CHECKING:
     from fournines.nodes.node import Node
 
 
-def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None) -> Plan:
+def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
+         on_notice: Notify = ignore) -> Plan:
     """Compare the nodes with the cluster file. Secrets that do not exist yet are generated and stored.
 
     The plan's ``actions`` are what ``apply`` would do, and ``blocking`` has any reasons why it would refuse.
+    While TLS is being turned on in a running cluster, it is the plan of the next stage.
     """
     store = opened.store()
 
     async def run() -> Plan:
         async with _prepared(opened, store, via, ssh_config) as (nodes, blueprint):
+            from fournines.api import tls_stages
             from fournines.api.planning import plan_with_diffs
 
+            for stage in (await tls_stages.stages(opened, store, nodes))[:-1]:
+                staged = await plan_with_diffs(stage.blueprint(store), nodes, store.mask)
+                if staged.exit_code:
+                    on_notice(f"{tls_stages.describe(stage)}; apply continues with the later stages")
+                    return staged
             return await plan_with_diffs(blueprint, nodes, store.mask)
 
     return asyncio.run(run())

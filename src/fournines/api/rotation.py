@@ -1,8 +1,8 @@
-"""Fernet key rotation.
+"""Rotation of Fernet keys and of certificates.
 
-A second rotation is refused until the first is on all nodes. Otherwise a node could get tokens signed with a
-key that it has never seen. A cluster file's lab and its real hosts share the secrets, so both need every
-rotation. A digest of the keys that each has is stored beside the secrets.
+A second Fernet rotation is refused until the first is on all nodes. Otherwise a node could get tokens signed
+with a key that it has never seen. A cluster file's lab and its real hosts share the secrets, so both need
+every rotation. A digest of the keys that each has is stored beside the secrets.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from fournines.api.context import Opened
 from fournines.durable import write_durably
 from fournines.engine.lock import only_one
 from fournines.errors import Refused
+from fournines.layers import tls
 from fournines.layers.api.services.keystone import FERNET_SECRET
 
 if TYPE_CHECKING:
@@ -41,6 +42,22 @@ def rotate_fernet(opened: Opened) -> int:
                               hint=f"fournines apply {opened.file} --via {via}, then rotate again")
         store.rotate_fernet_keys(FERNET_SECRET)
     print(f"rotated; to install the keys on the nodes: fournines apply {opened.file}")
+    return 0
+
+
+def rotate_certificates(opened: Opened) -> int:
+    """Issue the certificates again in the secret store. The next apply installs them. Raises ``Refused``."""
+    cluster = opened.cluster
+    if not cluster.tls.apis:
+        raise Refused(f"the cluster {cluster.name} has no certificates",
+                      hint=f"add tls: {{}} to {opened.file}, then apply it")
+    with only_one(opened.state, f"rotation for {cluster.name}"):
+        store = opened.store()
+        opened.secrets(store)
+        count = store.renew_certificates(tls.needs(cluster))
+    for name, own in cluster.tls.own.items():
+        print(f"the {name} certificate is your own; to renew it, replace {own.certificate} and {own.key}")
+    print(f"issued {count} certificates; to install them on the nodes: fournines apply {opened.file}")
     return 0
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sys
 from pathlib import Path
 from typing import Annotated
 
@@ -13,7 +14,7 @@ from fournines.api.connection import Via
 from fournines.api.context import open_cluster
 from fournines.cli.options import FILE_HELP, Json, JsonEvents, MaybeFile, SshConfig, Verbose, ViaOption
 
-rotating = typer.Typer(no_args_is_help=True, help="Rotate keys.")
+rotating = typer.Typer(no_args_is_help=True, help="Rotate keys and certificates.")
 
 
 def add_to(app: typer.Typer) -> None:
@@ -38,7 +39,8 @@ def plan(
     """
     opened = open_cluster(file)
     opened.tell_warnings()
-    plan = inspecting.plan(opened, via=via, ssh_config=ssh_config)
+    plan = inspecting.plan(opened, via=via, ssh_config=ssh_config,
+                           on_notice=lambda note: print(f"note: {note}", file=sys.stderr))
     from fournines.engine import plan_file
 
     if out is not None:
@@ -96,3 +98,16 @@ def fernet(file: MaybeFile = None) -> int:
     from fournines.api.rotation import rotate_fernet
 
     return rotate_fernet(open_cluster(file))
+
+
+@rotating.command()
+def certificates(file: MaybeFile = None) -> int:
+    """Issue new keys and certificates from the cluster's CA. `apply` then installs them on the nodes.
+
+    The CA stays, so clients need no change. To renew your own certificate, replace its files and apply.
+
+    Example: `fournines rotate certificates && fournines apply`
+    """
+    from fournines.api.rotation import rotate_certificates
+
+    return rotate_certificates(open_cluster(file))

@@ -48,6 +48,8 @@ def check(file: File, as_json: Json = False) -> int:
     try:
         opened = open_cluster(file)
         opened.blueprint_with_placeholders()
+        if invalid := [each for each in opened.certificate_findings if each.severity is Severity.ERROR]:
+            raise ClusterFileError(invalid)
     except ClusterFileError as problem:
         if not as_json:
             raise

@@ -22,7 +22,8 @@ def add_to(app: typer.Typer) -> None:
 def credentials(
     file: MaybeFile = None,
     file_format: Annotated[Format, typer.Option(
-        "--format", help="clouds: a clouds.yaml. openrc: a shell script that exports OS_* variables.")]
+        "--format", help="clouds: a clouds.yaml. openrc: a shell script that exports OS_* variables. "
+                         "ca: the CA certificate that both refer to, for clients on other machines.")]
     = Format.CLOUDS,
     out: Annotated[Path | None, typer.Option(
         "--out", metavar="PATH", dir_okay=False, readable=False,
@@ -48,6 +49,9 @@ def credentials(
         print(found.text(file_format), end="")
         return 0
     save_credentials(opened, found, file_format, out)
+    if file_format is Format.CA:
+        print(f"wrote {out}; give its path to clients as cacert or OS_CACERT", file=sys.stderr)
+        return 0
     path = shlex.quote(str(out.absolute()))
     use = (f". {path} && openstack" if file_format is Format.OPENRC
            else f"OS_CLIENT_CONFIG_FILE={path} openstack --os-cloud {found.cloud}")

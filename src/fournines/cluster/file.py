@@ -63,13 +63,21 @@ def load(path: FilePath, specs: Mapping[str, type]) -> Cluster:
     if problems or model is None:
         raise _refusal(path, document, problems)
     cluster = _cluster(model, draft)
-    if refused := [*usage_errors(cluster), *tls_errors(cluster)]:
+    if refused := [*usage_errors(cluster), *tls_errors(cluster)] or _wrong_certificates(cluster, path):
         raise _refusal(path, document, refused)
     try:
         derive(cluster)
     except ClusterFileError as impossible:
         raise _refusal(path, document, map(_timer_problem, impossible.findings)) from None
     return cluster
+
+
+def _wrong_certificates(cluster: Cluster, path: FilePath) -> list[Problem]:
+    if not cluster.tls.own:
+        return []
+    from fournines.cluster.tls import own  # imported late: it loads slowly
+
+    return list(own.errors(cluster, path.resolve().parent))
 
 
 def _content(path: FilePath) -> bytes:

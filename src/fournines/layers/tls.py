@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 
 from fournines.blueprint.files import NodeDirectory, NodeFile, digest
@@ -18,6 +18,8 @@ from fournines.layers.layer import Site
 DIRECTORY = "/etc/fournines/tls"
 CA = f"{DIRECTORY}/ca.pem"
 """The cluster's CA, readable by all, on every node."""
+STAGE_FILE = f"{DIRECTORY}/stage"
+"""The stages of the APIs and of the back ends that were last applied."""
 _LOADED = "/var/lib/fournines/certificates"
 _BACKEND_PORT_OFFSET = 10000
 
@@ -32,6 +34,11 @@ def endpoints(cluster: Cluster) -> dict[str, Vip]:
     if "api" not in cluster.layers or not cluster.vips:
         return {}
     return {INTERNAL: cluster.service_vip, **({PUBLIC: cluster.public_vip} if cluster.public_vip else {})}
+
+
+def endpoint_path(name: str) -> str:
+    """Where the controllers have the certificate and key of one of ``endpoints``."""
+    return f"/etc/haproxy/tls/{name}.pem"
 
 
 def needs(cluster: Cluster) -> Iterator[SecretNeed]:
@@ -75,6 +82,17 @@ def trusted(cluster: Cluster, secrets: Mapping[str, str]) -> dict[str, str]:
         return {}
     return {"cluster": authority(secrets), **{name: pem.certificates(secrets[f"tls.{name}.ca"])
                                               for name, own in cluster.tls.own.items() if own.ca}}
+
+
+def endpoint_root(cluster: Cluster, interface: str, stored: Callable[[str], str | None]) -> str | None:
+    """The root behind the ``public`` or ``internal`` endpoints, as PEM. Empty if systems already trust it,
+    and None if it is not stored yet."""
+    name = interface if interface in endpoints(cluster) else INTERNAL
+    own = cluster.tls.own.get(name)
+    if own and not own.ca:
+        return ""
+    text = stored(f"tls.{name}.ca" if own else TLS_AUTHORITY)
+    return text and pem.certificates(text)
 
 
 def endpoint_pem(site: Site, name: str) -> bytes:
@@ -149,12 +167,15 @@ class Reload:
 
     layer: str
     program: str
-    identity: Identity
+    identity: Identity | None
     nodes: tuple[str, ...]
     requests: Mapping[str, tuple[Request, ...]]
     needs: tuple[str, ...] = ()
     only_if: Predicate | None = None
     until: Gate | None = None
+    others: tuple[NodeFile, ...] = ()
+    """Further certificate files that it loads, the same on every node."""
+    on: On = On.ROLLING
 
     @property
     def _probe(self) -> str:
@@ -164,18 +185,21 @@ class Reload:
     def _stamp(self) -> str:
         return f"{_LOADED}/{self.program}"
 
+    def _files(self, site: Site, node: str) -> tuple[NodeFile, ...]:
+        return (*(self.identity.files(site, site.cluster.node(node)) if self.identity else ()), *self.others)
+
     def probe(self) -> Probe:
         """Which certificate each node has loaded."""
         return Probe(self._probe, dict.fromkeys(self.nodes, FileFacts((self._stamp,))), _parse_stamp)
 
     def step(self, site: Site) -> Step:
         """The reload."""
-        stamps = {name: "".join(f"{item.sha256}\n" for item in self.identity.files(
-            site, site.cluster.node(name))).encode() for name in self.nodes}
-        return Step(f"{self.layer}: load the certificate into {self.program}", On.ROLLING,
+        stamps = {name: "".join(f"{item.sha256}\n" for item in self._files(site, name)).encode()
+                  for name in self.nodes}
+        return Step(f"{self.layer}: load the certificate into {self.program}", self.on,
                     {name: (*self.requests[name], WriteFile(self._stamp, stamps[name], 0o600))
                      for name in self.nodes},
-                    why="it keeps the certificate that it started with until it is told to reload",
+                    why="it keeps the certificates that it has loaded until it is told to read them again",
                     unless=_Loaded(self._probe, {name: digest(stamp) for name, stamp in stamps.items()}),
                     only_if=self.only_if, refusal="bring the other members back first (fournines status)",
                     until=self.until, needs=self.needs)

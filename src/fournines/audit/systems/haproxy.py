@@ -145,6 +145,13 @@ class Proxy:
     def servers(self) -> tuple[Server, ...]:
         return tuple(_servers((*self.inherited.of("default-server"), *self.own.lines)))
 
+    @property
+    def only_terminates_tls(self) -> bool:
+        """Whether it passes TLS connections on to one server at its own address, as stunnel would. It
+        balances nothing: its clients have the checks and timeouts."""
+        return self.mode == "tcp" and len(self.servers) == 1 and bool(self.binds) and all(
+            "ssl" in bind.options and bind.address == self.servers[0].address for bind in self.binds)
+
     @cached_property
     def health_check(self) -> Setting | None:
         """The ``option`` that defines the health check, or None for a plain TCP check."""
@@ -193,6 +200,8 @@ class Balancer:
 
     def _service(self, proxy: Proxy) -> str:
         """The health check decides first, then the servers' ports, and only then the frontend's port."""
+        if proxy.only_terminates_tls:
+            return ""
         check = proxy.health_check
         if check is not None and check.words[1] in _CHECKED_SERVICES:
             return _CHECKED_SERVICES[check.words[1]]
@@ -240,10 +249,10 @@ def _instances(files: list[tuple[File, haproxy.Document]]) -> list[list[tuple[Fi
 
 
 def balanced(cloud: Cloud) -> Iterator[tuple[Balancer, Proxy]]:
-    """Every proxy with servers."""
+    """Every proxy that balances servers."""
     for balancer in balancers(cloud):
         for proxy in balancer.proxies:
-            if proxy.servers:
+            if proxy.servers and not proxy.only_terminates_tls:
                 yield balancer, proxy
 
 

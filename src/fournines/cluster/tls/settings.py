@@ -7,6 +7,9 @@ from dataclasses import dataclass, field, replace
 from enum import IntEnum
 from typing import Self
 
+WARNING_DAYS = 30
+"""How long before a certificate expires ``check`` and ``verify`` warn."""
+
 
 class Stage(IntEnum):
     """How far TLS is in use. A running cluster goes through each stage, so that no client is cut off."""

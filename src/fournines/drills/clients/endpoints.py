@@ -18,6 +18,7 @@ from fournines.drills.model.settings import (
     SqlSettings,
     listing_path,
 )
+from fournines.layers import tls
 from fournines.layers.api.records import DRILL_PROJECT, DRILL_SECRET, DRILL_USER
 from fournines.layers.api.services import chosen
 from fournines.layers.api.settings import DOMAIN, IDENTITY_PORT, SQL_PORT, api_vip, is_active_passive
@@ -49,8 +50,8 @@ def address_of(cluster: Cluster, layer: str) -> str:
 
 def _urls(cluster: Cluster) -> dict[str, str]:
     """The URL of each service with an API, without the version."""
-    return {service.name: f"http://{api_vip(cluster).address}:{service.port}" for service in chosen(cluster)
-            if service.port}
+    return {service.name: f"{cluster.tls.scheme}://{api_vip(cluster).address}:{service.port}"
+            for service in chosen(cluster) if service.port}
 
 
 def clients_of(cluster: Cluster, timers: Timers,
@@ -61,7 +62,7 @@ def clients_of(cluster: Cluster, timers: Timers,
     ``arp``: the clients are on the VIP's network. ``low_rates``: send fewer requests, for a lab with a whole
     cloud.
     """
-    host = str(cluster.service_vip.address)
+    host, ca = str(cluster.service_vip.address), "".join(tls.trusted(cluster, secrets).values())
 
     def settings(run: str) -> ClientSettings:
         sql = amqp = keystone = None
@@ -78,7 +79,7 @@ def clients_of(cluster: Cluster, timers: Timers,
         urls = _urls(cluster) if api is not None else {}
         if api is not None:
             keystone = KeystoneSettings(urls["keystone"], DRILL_USER, secrets[DRILL_SECRET], DRILL_PROJECT,
-                                        DOMAIN)
+                                        DOMAIN, ca)
         cache_port = CACHE_PORT if "cache" in cluster.layers else 0
         # Active-passive APIs have their own VIP, so the service VIP is probed at the cache's port.
         tcp_port = IDENTITY_PORT if api is not None and not is_active_passive(cluster) else cache_port
@@ -91,7 +92,7 @@ def clients_of(cluster: Cluster, timers: Timers,
             periods_s |= dict.fromkeys((GLANCE, *listed), CLOUD_LAB_LISTING_PERIOD_S)
         return ClientSettings(host, tcp_port, sql, amqp, keystone, urls.get("glance", ""),
                               {path: urls[each.name] + each.listing for path, each in listed.items()},
-                              cache_port, run, arp, periods_s=periods_s,
+                              cache_port, run, arp, periods_s=periods_s, ca=ca,
                               listing_headers={path: dict(each.headers) for path, each in listed.items()})
 
     return settings

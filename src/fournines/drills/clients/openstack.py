@@ -10,6 +10,7 @@ from typing import Any, TypeAlias
 
 import httpx
 
+from fournines.drills.clients import trust
 from fournines.drills.clients.workloads.http import authenticate
 from fournines.drills.model.settings import KeystoneSettings
 
@@ -37,7 +38,7 @@ class Session:
 
     def __init__(self, keystone: KeystoneSettings) -> None:
         self._keystone = keystone
-        self.web = httpx.AsyncClient(timeout=TIMEOUT, trust_env=False)
+        self.web = httpx.AsyncClient(timeout=TIMEOUT, trust_env=False, verify=trust.context(keystone.ca))
         self._token = ""
         self._endpoints: dict[str, str] = {}
 

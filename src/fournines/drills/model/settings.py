@@ -112,6 +112,8 @@ class KeystoneSettings:
     password: str = field(repr=False)
     project: str = ""
     domain: str = "Default"
+    ca: str = ""
+    """The roots to trust besides the system's, as PEM."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,6 +140,8 @@ class ClientSettings:
     periods_s: Mapping[str, float] = field(default_factory=lambda: dict(PERIOD_S))
     listing_headers: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     tenant: TenantSettings | None = None
+    ca: str = ""
+    """The roots to trust besides the system's, as PEM. Empty without TLS."""
 
     def to_line(self) -> bytes:
         """One line of JSON. It contains passwords, so write it only to a pipe."""

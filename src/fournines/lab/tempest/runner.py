@@ -82,6 +82,9 @@ def run_tempest(cluster: Cluster, credentials: Mapping[str, str], directory: Pat
     make_private_directory(directory)
     for name in ("prepare.py", "exclude.txt"):
         shutil.copy(HERE / name, directory)
+    if "OS_CACERT" in credentials:
+        shutil.copy(credentials["OS_CACERT"], directory / "ca.pem")
+        credentials = {**credentials, "OS_CACERT": f"{WORK}/ca.pem"}
     inside = [*client, *in_namespaces(["sh", "-c", _CHROOT, "tempest", str(root), str(directory.resolve()),
                                        str(image.resolve())])]
     plain = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/tmp", "LC_ALL": "C.UTF-8",  # noqa: S108

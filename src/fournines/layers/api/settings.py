@@ -53,8 +53,10 @@ def public_host(site: Site) -> str:
 
 
 def public_endpoint(site: Site, port: int) -> Section:
-    """The base of the links in a service's version document. With a public VIP it is left out, and the
-    service answers with the host that the client used."""
+    """The base of the links in a service's version document. With a public VIP or TLS it is left out,
+    and the service answers with the scheme and host that the client used."""
+    if site.cluster.tls.apis:
+        return {}
     return {"public_endpoint": f"http://{vip(site)}:{port}"} if public_host(site) == str(vip(site)) else {}
 
 
@@ -66,7 +68,7 @@ def listening(site: Site, node: Node) -> IPv4Address:
 
 def identity_url(site: Site) -> str:
     """Keystone through the VIP."""
-    return f"http://{vip(site)}:{IDENTITY_PORT}/v3"
+    return f"{site.cluster.tls.scheme}://{vip(site)}:{IDENTITY_PORT}/v3"
 
 
 def database_address(site: Site) -> IPv4Address:
@@ -153,7 +155,7 @@ def authtoken(site: Site, user: str, secret: str) -> Section:
         "memcache_pool_conn_get_timeout": round(timers.seconds("oslo.cache.pool_connection_get_timeout")),
     }
     return {
-        "www_authenticate_uri": f"http://{public_host(site)}:{IDENTITY_PORT}/v3",
+        "www_authenticate_uri": f"{site.cluster.tls.scheme}://{public_host(site)}:{IDENTITY_PORT}/v3",
         "auth_url": identity_url(site),
         "auth_type": "password",
         "username": user,

@@ -89,7 +89,7 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
         "vnc": {
             "server_listen": node.management,
             "server_proxyclient_address": node.management,
-            "novncproxy_base_url": f"http://{console}/vnc_lite.html",
+            "novncproxy_base_url": f"{cluster.tls.scheme}://{console}/vnc_lite.html",
         },
         **oslo.nova_clients(site),
     })
@@ -106,6 +106,7 @@ def _metadata(site: Site, node: Node) -> tuple[NodeFile, ...]:
             "state_path": "/var/lib/neutron",
             "nova_metadata_host": cluster.service_vip.address,
             "nova_metadata_port": backends.METADATA_PORT,
+            **({"nova_metadata_protocol": "https"} if cluster.tls.scheme == "https" else {}),
             "metadata_proxy_shared_secret": site.secret(backends.METADATA_SECRET),
         },
         "agent": {"root_helper": "env"},

@@ -24,19 +24,20 @@ def contribute(site: Site) -> Contribution:
     spec = site.cluster.spec(HostSpec) or HostSpec()
     nodes = tuple(node.name for node in site.cluster.nodes)
     kernel, owner = artifacts.kernel(site.timers), site.secret(artifacts.OWNER_SECRET)
+    secure = trust.contribution(site)
     return Contribution(
-        packages=dict.fromkeys(nodes, site.distro.layers["host"]),
+        packages={name: (*site.distro.layers["host"], *secure.packages.get(name, ())) for name in nodes},
         directories=dict.fromkeys(nodes, artifacts.DIRECTORIES),
-        files={name: (*files, *trust.files(site, site.cluster.node(name)))
+        files={name: (*files, *secure.files.get(name, ()))
                for name, files in artifacts.files_by_node(site.cluster, site.timers, spec, owner).items()},
         services=(Service(artifacts.CHRONY_UNIT, nodes, (artifacts.CHRONY_FILE, artifacts.CHRONY_DROP_IN),
                           ready=Gate(Answers(health.TIMEKEEPER), 30.0)),),
         steps=(Step("host: load the kernel settings", On.EACH,
                     {name: (Run(("sysctl", "--load", artifacts.SYSCTL_FILE)),) for name in nodes},
                     why="the kernel reads the file only at boot",
-                    unless=health.kernel_as(kernel)),),
-        probes=health.probes(site.cluster, kernel),
-        invariants=health.invariants(site.cluster, kernel))
+                    unless=health.kernel_as(kernel)), *secure.steps),
+        probes=(*health.probes(site.cluster, kernel), *secure.probes),
+        invariants=(*health.invariants(site.cluster, kernel), *secure.invariants))
 
 
 LAYER = Layer("host", HostSpec, after=(), exchange=exchange, contribute=contribute)

@@ -2,12 +2,32 @@
 
 from __future__ import annotations
 
+from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.files import NodeFile
-from fournines.cluster.topology import Node
+from fournines.blueprint.requests import Run
+from fournines.blueprint.steps import On
 from fournines.layers import tls
+from fournines.layers.host import expiry
 from fournines.layers.layer import Site
 
+_PACKAGES = ("ca-certificates", "openssl")
+_ROOTS = "/usr/local/share/ca-certificates"
 
-def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
-    """None without TLS."""
-    return tls.NODE.files(site, node) if site.cluster.tls.apis else ()
+
+def contribution(site: Site) -> Contribution:
+    """Nothing without TLS."""
+    cluster = site.cluster
+    if not cluster.tls.apis:
+        return Contribution()
+    nodes = tuple(node.name for node in cluster.nodes)
+    roots = tuple(NodeFile(f"{_ROOTS}/fournines-{name}.crt", text.encode())
+                  for name, text in tls.trusted(cluster, site.secrets).items())
+    update = tls.Reload("host", "ca-certificates", None, nodes,
+                        dict.fromkeys(nodes, (Run(("update-ca-certificates",), timeout_s=120.0),)),
+                        others=roots, on=On.EACH)
+    stage = NodeFile(tls.STAGE_FILE, f"{cluster.tls.apis.name} {cluster.tls.backends.name}\n".encode())
+    return Contribution(
+        packages=dict.fromkeys(nodes, _PACKAGES),
+        files={node.name: (*tls.NODE.files(site, node), *roots, stage) for node in cluster.nodes},
+        steps=(update.step(site),), probes=(update.probe(), *expiry.probes(cluster)),
+        invariants=tuple(expiry.invariants(cluster)))

@@ -6,7 +6,7 @@ from fournines.blueprint.contribution import Contribution, Exchange
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers.layer import Layer, Site
-from fournines.layers.loadbalancer import artifacts, health, procedures, witness
+from fournines.layers.loadbalancer import artifacts, health, procedures, tls_config, witness
 from fournines.layers.loadbalancer.spec import LoadbalancerSpec
 
 
@@ -15,14 +15,17 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 
 
 def _contribute(site: Site) -> Contribution:
+    reloads = tls_config.reloads(site, f"loadbalancer: restart {artifacts.HAPROXY_UNIT}")
     return Contribution(
         packages=dict.fromkeys(site.controllers, site.distro.layers["loadbalancer"]),
-        files={node.name: (*artifacts.files(site, node), *witness.files(site, node))
+        files={node.name: (*artifacts.files(site, node), *witness.files(site, node),
+                           *tls_config.files(site, node))
                for node in site.cluster.controllers},
         services=(*procedures.services(site), *witness.services(site)),
         gates=health.gates(site),
-        steps=procedures.steps(site),
-        probes=(*health.probes(site), procedures.probe(site), *witness.probes(site)),
+        steps=(*procedures.steps(site), *(each.step(site) for each in reloads)),
+        probes=(*health.probes(site), procedures.probe(site), *witness.probes(site),
+                *(each.probe() for each in reloads)),
         invariants=(*health.invariants(site), *procedures.invariants(site), *witness.invariants(site)),
         seats=health.seats(site),
         members=(health.members(site),))

@@ -16,7 +16,7 @@ from fournines.blueprint.contribution import Listener, Spread
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Node
 from fournines.layers.layer import Site
-from fournines.layers.loadbalancer import alive
+from fournines.layers.loadbalancer import alive, tls_config
 from fournines.layers.loadbalancer.source_address import checked_by, connects_from_vip
 from fournines.layers.loadbalancer.spec import LoadbalancerSpec
 from fournines.layers.shipped_library import script
@@ -60,7 +60,8 @@ def _document(site: Site, node: Node, description: Iterable[Line]) -> haproxy.Do
         haproxy.section("peers", _PEERS, (("peer", each.name, f"{each.replication}:{PEERS_PORT}")
                                           for each in site.cluster.controllers)),
         *alive.sections(site, node),
-        *(section for listener in site.exchange.listeners for section in _sections(site, listener)),
+        *(section for listener in site.exchange.listeners
+          for section in _sections(site, listener, node)),
     )
 
 
@@ -73,12 +74,13 @@ def _global(site: Site, node: Node) -> Iterator[Line]:
     yield ("group", "haproxy")
     yield ("stats", "socket", SOCKET, "user", "haproxy", "group", "haproxy", "mode", "660",
            "level", "operator")
+    yield from tls_config.global_lines(site)
     yield ("lua-load", ONE_MEMBER_SCRIPT)
     yield ("localpeer", node.name)
     # Two descriptors per connection, with every frontend full. A full process would not accept Keepalived's
     # check either, so the VIP would move to the next node and fill that too. A global maxconn would keep
     # HAProxy from starting where the host's limit is lower.
-    frontends = len(site.exchange.listeners) + alive.FRONTENDS
+    frontends = len(site.exchange.listeners) + alive.FRONTENDS + tls_config.extra_frontends(site)
     yield ("fd-hard-limit", 2 * spec.connections * frontends)
     # An old worker runs no health checks after a reload, so its connections must not last for days.
     yield ("hard-stop-after", f"{_OLD_WORKERS_END_S}s")
@@ -108,12 +110,13 @@ def _defaults(site: Site) -> Iterator[Line]:
         yield (f"{side}-cnt", timers.count("tcp.keepalive_probes"))
 
 
-def _sections(site: Site, listener: Listener) -> Iterator[haproxy.Section]:
-    yield haproxy.section("listen", listener.name, _listener(site, listener))
+def _sections(site: Site, listener: Listener, node: Node) -> Iterator[haproxy.Section]:
+    yield haproxy.section("listen", listener.name, _listener(site, listener, node))
     if connects_from_vip(site, listener):
-        yield haproxy.section("backend", checked_by(site, listener), _checking_backend(site, listener))
+        yield haproxy.section("backend", checked_by(site, listener), _checking_backend(site, listener, node))
     if listener.errand_port:
-        yield haproxy.section("backend", _running(listener), _members_running(site, listener))
+        yield haproxy.section("backend", _running(listener), _members_running(site, listener, node))
+    yield from tls_config.sections(site, listener, node, _user_timeout(site.timers))
 
 
 def _running(listener: Listener) -> str:
@@ -121,13 +124,12 @@ def _running(listener: Listener) -> str:
     return f"{listener.name}_running"
 
 
-def _listener(site: Site, listener: Listener) -> Iterator[Line]:
+def _listener(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
     timers, vip = site.timers, site.cluster.vips[listener.vip]
-    public = site.cluster.public_vip if listener.public else None
-    for each in (vip, public) if public else (vip,):
-        yield ("bind", f"{each.address}:{listener.port}", *_user_timeout(timers))
+    yield from tls_config.binds(site, listener, _user_timeout(timers))
     yield ("mode", listener.mode)
     yield from _http(timers, listener) if listener.mode == "http" else _tcp(timers, listener)
+    yield from tls_config.http_lines(site, listener)
     yield from _spread(listener, site.cluster.spec(LoadbalancerSpec) or LoadbalancerSpec())
     if listener.errand_port:
         # If no server passes its synthetic check, the fault is in something that all depend on, and refusing
@@ -140,28 +142,28 @@ def _listener(site: Site, listener: Listener) -> Iterator[Line]:
     for number, name in enumerate(listener.members):
         spare = ("backup",) if listener.spread is Spread.ONE_ACTIVE and number else ()
         track = ("track", f"{checked_by(site, listener)}/{name}") if from_vip else ()
-        yield (*_server(site, listener, name), *spare, *track)
+        yield (*_server(site, listener, node, name), *spare, *track)
 
 
-def _server(site: Site, listener: Listener, name: str) -> Line:
-    return ("server", name, f"{site.cluster.node(name).management}:{listener.port}")
+def _server(site: Site, listener: Listener, node: Node, name: str) -> Line:
+    return ("server", name, *tls_config.server(site, listener, node, site.cluster.node(name)))
 
 
-def _checking_backend(site: Site, listener: Listener) -> Iterator[Line]:
+def _checking_backend(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
     yield ("mode", listener.mode)
     yield from _check(site.timers, listener)
     yield ("default-server", *_check_options(site.timers, listener))
-    yield from (_server(site, listener, name) for name in listener.members)
+    yield from (_server(site, listener, node, name) for name in listener.members)
 
 
-def _members_running(site: Site, listener: Listener) -> Iterator[Line]:
+def _members_running(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
     """The same servers, which track the listener's health checks but ignore its agent-check weights."""
     yield _RETRY_ON
     yield from _abort_on_close(listener)
     yield from _spread(listener, site.cluster.spec(LoadbalancerSpec) or LoadbalancerSpec())
     yield ("default-server", *_maxconn(listener), *_on_failure(site.timers))
     for name in listener.members:
-        yield (*_server(site, listener, name), "track", f"{listener.name}/{name}")
+        yield (*_server(site, listener, node, name), "track", f"{listener.name}/{name}")
 
 
 def _http(timers: Timers, listener: Listener) -> Iterator[Line]:

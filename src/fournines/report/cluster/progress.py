@@ -86,6 +86,8 @@ class ApplyView:
         """Take the plan that the events will be about."""
         self._open_steps = Counter(_layer(step.name) for step in plan.steps)
         self._planned = Counter(_layer(action.step) for action in plan.actions)
+        self._settled.clear()
+        self._began_steps.clear()
 
     def tell(self, event: Event) -> None:
         """Show one event."""

@@ -70,7 +70,7 @@ def glance() -> Glance:
 
 def workload(glance: Glance, events: list[Mapping[str, object]]) -> ImageWorkload:
     return ImageWorkload("http://glance", KeystoneSettings("http://keystone", "u", "p"), "run_1",
-                         events.append, "images", 1.0, _web=httpx.AsyncClient(transport=glance))
+                         events.append, "images", 1.0, web=httpx.AsyncClient(transport=glance))
 
 
 async def test_uploads_are_compared_at_once_and_in_the_end_and_removed(glance: Glance) -> None:

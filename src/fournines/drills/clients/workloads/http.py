@@ -7,6 +7,7 @@ from collections.abc import Mapping
 
 import httpx
 
+from fournines.drills.clients import trust
 from fournines.drills.clients.outcomes import HttpError, of_http_error, of_http_status
 from fournines.drills.clients.workloads.workload import CONNECT_TIMEOUT_S, REPLY_TIMEOUT_S, Reply
 from fournines.drills.model.operation import Outcome
@@ -15,9 +16,10 @@ from fournines.drills.model.settings import KeystoneSettings
 HTTP_TIMEOUT = httpx.Timeout(REPLY_TIMEOUT_S, connect=CONNECT_TIMEOUT_S)
 
 
-def client() -> httpx.AsyncClient:
+def client(ca: str = "") -> httpx.AsyncClient:
     """A client without a connection limit. It ignores the environment's proxy settings."""
     return httpx.AsyncClient(timeout=HTTP_TIMEOUT, trust_env=False, follow_redirects=False,
+                             verify=trust.context(ca),
                              limits=httpx.Limits(max_connections=None, max_keepalive_connections=20))
 
 

@@ -43,7 +43,7 @@ class ImageWorkload:
     path: str
     period_s: float
     op: str = "upload"
-    _web: httpx.AsyncClient = field(default_factory=client)
+    web: httpx.AsyncClient = field(default_factory=client)
     _token: str = field(default="", repr=False)
     _values: list[str] = field(default_factory=list)
 
@@ -52,7 +52,7 @@ class ImageWorkload:
 
         The next drill continues if time runs out.
         """
-        self._token = await log_in(self._web, self.keystone)
+        self._token = await log_in(self.web, self.keystone)
         left: dict[str, str] = {}
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(TIDY_S):
@@ -111,7 +111,7 @@ class ImageWorkload:
 
         await asyncio.gather(*map(check, self._values))
         await self._remove(found or {})
-        await self._web.aclose()
+        await self.web.aclose()
 
     async def _state(self, ids: list[str], value: str) -> ImageState:
         if not ids:
@@ -153,7 +153,7 @@ class ImageWorkload:
 
     async def _request(self, method: str, what: str, *, json: object = None, content: bytes | None = None,
                    headers: dict[str, str] | None = None) -> httpx.Response:
-        return await self._web.request(method, f"{self.url}/v2/images{what}", json=json, content=content,
+        return await self.web.request(method, f"{self.url}/v2/images{what}", json=json, content=content,
                                        headers={"X-Auth-Token": self._token, **(headers or {})})
 
 

@@ -25,19 +25,19 @@ class KeystoneWorkload:
     path: str
     period_s: float
     op: str = "token"
-    _web: httpx.AsyncClient = field(default_factory=client)
+    web: httpx.AsyncClient = field(default_factory=client)
     _token: str = field(default="", repr=False)
 
     async def start(self) -> None:
         """Log in once, by password."""
-        self._token = await log_in(self._web, self.settings)
+        self._token = await log_in(self.web, self.settings)
 
     async def attempt(self, value: str) -> Reply:
         """See ``workload.Workload``."""
         identity = {"methods": ["token"], "token": {"id": self._token}}
-        return await ask(self._web, "POST", f"{self.settings.url}/v3/auth/tokens", CREATED,
+        return await ask(self.web, "POST", f"{self.settings.url}/v3/auth/tokens", CREATED,
                          body={"auth": {"identity": identity, "scope": scope(self.settings)}})
 
     async def finish(self) -> None:
         """See ``workload.Workload``."""
-        await self._web.aclose()
+        await self.web.aclose()

@@ -25,13 +25,13 @@ class ListingWorkload:
     path: str
     period_s: float
     op: str = "list"
-    _web: httpx.AsyncClient = field(default_factory=client)
+    web: httpx.AsyncClient = field(default_factory=client)
     _token: str = field(default="", repr=False)
     headers: Mapping[str, str] = field(default_factory=dict)
 
     async def start(self) -> None:
         """Log in once."""
-        answer = await authenticate(self._web, self.keystone)
+        answer = await authenticate(self.web, self.keystone)
         self._token = answer.headers["X-Subject-Token"]
         if "{project}" in self.url:
             self.url = self.url.format(project=answer.json()["token"]["project"]["id"])
@@ -39,8 +39,8 @@ class ListingWorkload:
     async def attempt(self, value: str) -> Reply:
         """See ``workload.Workload``."""
         headers = {**self.headers, "X-Auth-Token": self._token}
-        return await ask(self._web, "GET", self.url, DONE, headers=headers)
+        return await ask(self.web, "GET", self.url, DONE, headers=headers)
 
     async def finish(self) -> None:
         """See ``workload.Workload``."""
-        await self._web.aclose()
+        await self.web.aclose()

@@ -105,16 +105,18 @@ def _of_broker(amqp: AmqpSettings, emit: Emit, periods_s: Mapping[str, float]) -
 
 def _of_services(settings: ClientSettings, keystone: KeystoneSettings, emit: Emit,
                  periods_s: Mapping[str, float]) -> list[Workload]:
+    from fournines.drills.clients.workloads.http import client
     from fournines.drills.clients.workloads.images import ImageWorkload
     from fournines.drills.clients.workloads.keystone import KeystoneWorkload
     from fournines.drills.clients.workloads.listing import ListingWorkload
 
     images = {GLANCE: f"{settings.glance_url}/v2/images?limit=1"} if settings.glance_url else {}
-    found: list[Workload] = [KeystoneWorkload(keystone, KEYSTONE, periods_s[KEYSTONE])]
+    found: list[Workload] = [KeystoneWorkload(keystone, KEYSTONE, periods_s[KEYSTONE],
+                                              web=client(keystone.ca))]
     found += [ListingWorkload(url, keystone, path, periods_s.get(path, LISTING_PERIOD_S),
-                              headers=settings.listing_headers.get(path, {}))
+                              web=client(keystone.ca), headers=settings.listing_headers.get(path, {}))
               for path, url in {**images, **settings.listings}.items()]
     if settings.glance_url:
         found.append(ImageWorkload(settings.glance_url, keystone, settings.run, emit, IMAGES,
-                                   periods_s[IMAGES]))
+                                   periods_s[IMAGES], web=client(keystone.ca)))
     return found

@@ -87,7 +87,8 @@ def request(method: str, url: str, headers: Mapping[str, str], body: str | None,
             timeout_s: float) -> tuple[int, Message, bytes]:
     """The response's status, headers and body. Raises OSError or HTTPException if there is none."""
     parts = urlsplit(url)
-    connection = http.client.HTTPConnection(parts.hostname or "", parts.port, timeout=timeout_s)
+    kind = http.client.HTTPSConnection if parts.scheme == "https" else http.client.HTTPConnection
+    connection = kind(parts.hostname or "", parts.port, timeout=timeout_s)
     try:
         connection.request(method, parts._replace(scheme="", netloc="").geturl(), body, dict(headers))
         answer = connection.getresponse()

@@ -193,8 +193,8 @@ class ApiService:
     def url(self, site: Site, interface: str = "internal") -> str:
         """Its URL for one of the catalog's interfaces."""
         host = settings.public_host(site) if interface == "public" else settings.vip(site)
-        return f"http://{host}:{self.port}{self.endpoint.path if self.endpoint else ''}"
+        return f"{site.cluster.tls.scheme}://{host}:{self.port}{self.endpoint.path if self.endpoint else ''}"
 
     def member_url(self, site: Site, node: Node) -> str:
-        """Its URL on one node."""
+        """Its URL on one node, for clients on that node: TLS ends at HAProxy."""
         return f"http://{settings.listening(site, node)}:{self.port}"
