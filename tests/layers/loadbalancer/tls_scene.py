@@ -16,6 +16,7 @@ import sys
 import threading
 import time
 from collections import Counter
+from contextlib import suppress
 from pathlib import Path
 
 from stage import Player, listen
@@ -29,7 +30,8 @@ CONTEXT.verify_flags |= ssl.VERIFY_X509_STRICT
 
 class Api(Player):
     def do_GET(self) -> None:
-        self.say(200)
+        with suppress(ConnectionError):   # a health check leaves after the status line
+            self.say(200)
 
     def do_POST(self) -> None:
         seen = (self.connection.getsockname()[0], self.headers["X-Forwarded-Proto"],

@@ -47,6 +47,12 @@ class Tls:
         """The scheme of the API endpoints."""
         return "https" if self.apis >= Stage.USE else "http"
 
+    @property
+    def login_scheme(self) -> str:
+        """The scheme with which services log in. It changes a stage early, which restarts them: they read
+        the trust store only at their start, and must know the CA before the catalog changes."""
+        return "https" if self.apis else "http"
+
     def at(self, stage: Stage) -> Self:
         """The same settings, at most at ``stage``."""
         return replace(self, apis=min(self.apis, stage), backends=min(self.backends, stage))

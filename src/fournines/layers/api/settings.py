@@ -68,7 +68,7 @@ def listening(site: Site, node: Node) -> IPv4Address:
 
 def identity_url(site: Site) -> str:
     """Keystone through the VIP."""
-    return f"{site.cluster.tls.scheme}://{vip(site)}:{IDENTITY_PORT}/v3"
+    return f"{site.cluster.tls.login_scheme}://{vip(site)}:{IDENTITY_PORT}/v3"
 
 
 def database_address(site: Site) -> IPv4Address:
