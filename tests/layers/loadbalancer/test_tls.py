@@ -14,7 +14,9 @@ import real_haproxy
 
 from fournines.cluster.identity import IdentityFile
 from fournines.cluster.secrets import open_store
+from fournines.cluster.timers import derive
 from fournines.cluster.tls.settings import Stage, Tls
+from fournines.cluster.topology import Recovery
 from fournines.layers import tls
 from fournines.layers.layer import Site
 from fournines.layers.loadbalancer import artifacts, tls_config
@@ -39,14 +41,16 @@ def write(site: Site, folder: Path, stage: str) -> None:
 
 
 def prepare(site: Site, folder: Path) -> None:
-    cluster = replace(site.cluster, tls=Tls(Stage.REQUIRE, Stage.REQUIRE))
+    # A long recovery target, so that a busy host fails no health check.
+    cluster = replace(site.cluster, tls=Tls(Stage.REQUIRE, Stage.REQUIRE), recovery=Recovery(120.0))
+    timers = derive(cluster)
     store = open_store(folder / "secrets.age", IdentityFile(folder / "identity", may_create=True))
     exchange = replace(site.exchange, listeners=tuple(each for each in site.exchange.listeners
                                                       if each.name == "keystone"))
     for name, stage in (*Stage.__members__.items(), ("RENEWED", Stage.REQUIRE)):
         if name == "RENEWED":
             store.renew_certificates(tls.needs(cluster))
-        write(Site(replace(cluster, tls=cluster.tls.at(stage)), site.timers, store.ensure(tls.needs(cluster)),
+        write(Site(replace(cluster, tls=cluster.tls.at(stage)), timers, store.ensure(tls.needs(cluster)),
                    exchange), folder, name)
 
 
