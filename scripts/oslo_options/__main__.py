@@ -1,4 +1,4 @@
-"""Write src/fournines/audit/knowledge/options.json: the options of each OpenStack service, by release.
+"""Write src/fournines/distros/options.json: the options of each OpenStack service, by release.
 
     PYTHONPATH=src python scripts/oslo_options
 
@@ -19,7 +19,7 @@ from fournines.audit.formats import SERVICES
 from fournines.lab.image.apt_sources import access_settings, archives
 
 HERE = Path(__file__).parent
-KEPT = HERE.parents[1] / "src" / "fournines" / "audit" / "knowledge" / "options.json"
+KEPT = HERE.parents[1] / "src" / "fournines" / "distros" / "options.json"
 HOST = "bookworm"   # the host's release; the others come from the same mirror
 RELEASES = (("Victoria", "11", "bullseye"), ("Zed", "12", "bookworm"), ("Epoxy", "13", "trixie"))
 MISSING = {"bullseye": {"masakari", "trove"}, "trixie": {"sahara"}}

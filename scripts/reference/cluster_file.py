@@ -131,6 +131,8 @@ def _kind(field: Schema) -> str:
             return f"name: {_kind(value)}"
         case {"patternProperties": {notation.RULE_PATTERN: dict(value)}}:
             return f"rule: {_kind(value)}"
+        case {"additionalProperties": {"additionalProperties": {"additionalProperties": {"anyOf": _}}}}:
+            return "service: section: option: value"
         case {"additionalProperties": dict(value)}:
             return f"name: {_kind(value)}"
         case {"format": "ipv4"}:

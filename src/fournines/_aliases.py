@@ -8,6 +8,7 @@ MODULES = {
     # artifacts
     # audit
     "audit.judge": "audit.evaluate",
+    "audit.knowledge.options": "distros.options",
     "audit.looks": "audit.commands",
     "audit.sleeping": "audit.inactive",
     "audit.spof.plant": "audit.spof.model",

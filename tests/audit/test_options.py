@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fournines.audit.knowledge.options import listed_services, login, named, options_of, releases
+from fournines.distros.options import listed_services, login, named, options_of, releases
 
 
 def test_the_list_is_of_real_packages() -> None:

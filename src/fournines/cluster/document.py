@@ -264,10 +264,15 @@ class _Reading:
         if tag == f"{_TAG}bool":
             return text.lower() == "true"
         if tag in (f"{_TAG}int", f"{_TAG}float"):
-            return _number(text)
+            return text if _is_service_option(path) else _number(text)
         self._wrong(node, f"the tag {tag.replace(_TAG, '!!')} is not used in cluster files", "remove it",
                     path)
         return None
+
+
+def _is_service_option(path: Path) -> bool:
+    """These reach a service as they are written, so that version 6.10 does not become 6.1."""
+    return path[:1] == ("config",) or (path[:1] == ("nodes",) and path[2:3] == ("config",))
 
 
 def _number(text: str) -> Data:

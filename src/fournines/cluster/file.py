@@ -9,12 +9,16 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
+from dataclasses import replace
 from ipaddress import IPv4Address
 from pathlib import Path as FilePath
 from typing import cast
 
 from pydantic import ValidationError
 
+from fournines.cluster.config.policies import read_policies
+from fournines.cluster.config.rules import config_errors
+from fournines.cluster.config.values import options_from
 from fournines.cluster.document import MOST_BYTES, Data, Document, Problem, read_document
 from fournines.cluster.draft import Draft, draft_of
 from fournines.cluster.notation import Wrong, one_line, parse_override
@@ -65,6 +69,10 @@ def load(path: FilePath, specs: Mapping[str, type]) -> Cluster:
     cluster = _cluster(model, draft)
     if refused := [*usage_errors(cluster), *tls_errors(cluster)] or _wrong_certificates(cluster, path):
         raise _refusal(path, document, refused)
+    policies, unread = read_policies(cluster, model.policies, path.parent)
+    if refused := [*config_errors(cluster), *unread]:
+        raise _refusal(path, document, refused)
+    cluster = replace(cluster, policies=policies)
     try:
         derive(cluster)
     except ClusterFileError as impossible:
@@ -166,7 +174,7 @@ def _cluster(model: ClusterFile, draft: Draft) -> Cluster:
         networks=networks, vips=vips,
         nodes=tuple(_node(section, drafted.addresses)
                     for section, drafted in zip(model.nodes, draft.nodes, strict=True)),
-        layers=draft.layers, tls=_tls(model),
+        layers=draft.layers, config=options_from(model.config), tls=_tls(model),
         overrides={ALIASES.get(name, name): value for name, value in (model.overrides or {}).items()},
         drills=DrillRules(model.drills.allow) if model.drills is not None else DrillRules(),
         accepted=model.audit.accept if model.audit is not None else {})
@@ -188,7 +196,7 @@ def _node(section: NodeSection, addresses: Mapping[str, IPv4Address]) -> Node:
     usual = {kind: getattr(section, kind) for kind in USUAL_DOMAINS}
     domains = {kind: value for kind, value in usual.items() if value is not None} | section.domains
     return Node(section.name, addresses, domains, section.arbitrator, _reach(section.reach or ReachSection()),
-                tuple(role for role in ROLES if role in section.roles))
+                tuple(role for role in ROLES if role in section.roles), options_from(section.config))
 
 
 def _reach(section: ReachSection) -> Reach:

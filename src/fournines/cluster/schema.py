@@ -25,6 +25,7 @@ from pydantic.json_schema import GenerateJsonSchema, JsonSchemaValue
 from pydantic_core.core_schema import DictSchema
 
 from fournines.cluster import notation, platforms
+from fournines.cluster.config.values import Config
 from fournines.distros import DISTROS
 
 DIALECT = "https://json-schema.org/draft/2020-12/schema"
@@ -138,6 +139,9 @@ class NodeSection(Section):
         default=False, description="The node runs no service and keeps no data. With layer membership it "
                                    "breaks a tie between the members. It has no vote in Galera and RabbitMQ.")
     reach: ReachSection | None = None
+    config: Config = Field(
+        default={}, description="Options for this node only. They replace those of the top-level config.",
+        examples=[{"nova": {"DEFAULT": {"reserved_host_memory_mb": 8192}}}])
 
 
 class DrillsSection(Section):
@@ -242,6 +246,14 @@ class ClusterFile(Section):
         default=None, description="Your own values for timers, by name. fournines render --explain lists "
                                   "them.",
         examples=[{"vrrp.advert_int": "500ms"}])
+    config: Config = Field(
+        default={}, examples=[{"nova": {"DEFAULT": {"cpu_allocation_ratio": 4.0}}}],
+        description="Options of OpenStack services, by service and section. They replace what Fournines "
+                    "would write. A value may also be a list, {secret: NAME}, or {unchecked: VALUE} for an "
+                    "option of a plugin.")
+    policies: dict[str, str] = Field(
+        default={}, examples=[{"nova": "policy/nova.yaml"}],
+        description="An oslo.policy file for each service, relative to the cluster file.")
     drills: DrillsSection | None = None
     audit: AuditSection | None = None
 

@@ -56,6 +56,31 @@ class Reach:
 
 
 @dataclass(frozen=True, slots=True)
+class OptionValue:
+    """The value of a service's option."""
+
+    items: tuple[str, ...] = ()
+    """One text, or the items of a list."""
+    secret: str = ""
+    """Instead of items: the name of the value in the secret store."""
+    unchecked: bool = False
+    """The option belongs to a plugin, so it is in no option list."""
+
+
+@dataclass(frozen=True, slots=True)
+class ServiceOption:
+    """An oslo.config option that the operator sets, with its names as written."""
+
+    service: str
+    section: str
+    name: str
+    value: OptionValue
+
+    def __str__(self) -> str:
+        return f"[{self.section}] {self.name} of {self.service}"
+
+
+@dataclass(frozen=True, slots=True)
 class Node:
     """One machine."""
 
@@ -67,6 +92,8 @@ class Node:
     arbitrator: bool = False
     reach: Reach = Reach()
     roles: tuple[str, ...] = (CONTROLLER,)
+    config: tuple[ServiceOption, ...] = ()
+    """Options that replace the cluster's on this node."""
 
     def has(self, role: str) -> bool:
         """Whether the node has one of ``ROLES``. An arbitrator has none."""
@@ -117,6 +144,10 @@ class Cluster:
     accepted: Mapping[str, str] = field(default_factory=dict)
     """The reason for accepting an audit rule's findings, by rule id."""
     tls: Tls = field(default_factory=Tls)
+    config: tuple[ServiceOption, ...] = ()
+    """The operator's options for the services on every node."""
+    policies: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    """The operator's oslo.policy rules, by service and rule name."""
 
     def node(self, name: str) -> Node:
         """The node with that name. Raises KeyError if there is none."""

@@ -64,6 +64,11 @@ class Distro:
     """The stock fence agents, each with the packages of its helper programs."""
 
     @property
+    def release_name(self) -> str:
+        """The release's code name, as ``options.py`` has it: ``Epoxy``."""
+        return next(name for name in (self.release, *self.release_aliases) if name.isalpha()).capitalize()
+
+    @property
     def packages(self) -> tuple[str, ...]:
         """The packages of the base system and of all layers, sorted, without duplicates."""
         return tuple(sorted({*self.base, *(name for names in self.layers.values() for name in names)}))

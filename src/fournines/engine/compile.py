@@ -25,6 +25,7 @@ from fournines.engine.steps.service_steps import service_steps
 from fournines.engine.steps.step_order import ordered_steps, refuse_twice
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding
+from fournines.layers import config
 from fournines.layers.layer import Layer, Site
 
 Item = TypeVar("Item")
@@ -96,14 +97,14 @@ def exchange(cluster: Cluster, timers: Timers, layers: Sequence[Layer]) -> Excha
         rbd_clients=tuple(item for answer in answers for item in answer.rbd_clients))
     more = [need for layer in chosen(cluster, layers) if layer.secrets
             for need in layer.secrets(cluster, merged)]
-    return replace(merged, secrets=tuple(dict.fromkeys((*merged.secrets, *more))))
+    return replace(merged, secrets=tuple(dict.fromkeys((*merged.secrets, *more, *config.secrets(cluster)))))
 
 
 def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
             layers: Sequence[Layer]) -> Blueprint:
     """Phase two: merge the layers' contributions and order their steps."""
     site = Site(cluster, timers, secrets, exchange(cluster, timers, layers))
-    parts = {layer.name: layer.contribute(site) for layer in chosen(cluster, layers)}
+    parts = {layer.name: config.configured(site, layer.contribute(site)) for layer in chosen(cluster, layers)}
     nodes = tuple(node.name for node in cluster.nodes)
     services = {layer: [service_steps(layer, service, part.files, _gates(service, parts))
                         for service in part.services] for layer, part in parts.items()}

@@ -8,7 +8,9 @@ from dataclasses import dataclass
 from difflib import get_close_matches
 
 from fournines.audit.cloud import Cloud
-from fournines.audit.knowledge.options import (
+from fournines.audit.rule import Effect, Hit, Hits, rule
+from fournines.audit.systems.services import Daemon, Option, services
+from fournines.distros.options import (
     GONE,
     Options,
     listed_services,
@@ -19,8 +21,6 @@ from fournines.audit.knowledge.options import (
     releases,
     section_key,
 )
-from fournines.audit.rule import Effect, Hit, Hits, rule
-from fournines.audit.systems.services import Daemon, Option, services
 from fournines.findings import Severity
 
 _OTHER_FORMATS = re.compile(r".*/(?:property-protections|glance-swift)[^/]*")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from fournines.audit.change import Below, Change, Remove, new_value
 from fournines.audit.cloud import Cloud, Pipeline
-from fournines.audit.knowledge.options import GONE, NOTHING_LOST
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.haproxy import balanced
 from fournines.audit.systems.pacemaker import moving
@@ -18,6 +17,7 @@ from fournines.audit.systems.services import (
     services,
     url_endpoints,
 )
+from fournines.distros.options import GONE, NOTHING_LOST
 from fournines.findings import Severity
 
 RABBIT = "oslo_messaging_rabbit"

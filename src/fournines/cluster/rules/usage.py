@@ -11,6 +11,7 @@ from dataclasses import fields, is_dataclass
 from pathlib import PurePosixPath
 from typing import Any
 
+from fournines.cluster.config.recovery import config_warnings
 from fournines.cluster.document import Problem
 from fournines.cluster.rules.hardware import hardware_risks
 from fournines.cluster.rules.membership import BMC_AGENT
@@ -37,7 +38,7 @@ def usage_errors(cluster: Cluster) -> list[Problem]:
 def usage_warnings(cluster: Cluster) -> Iterator[Finding]:
     """The problems that are only reported."""
     for problem in (*_mistakes(cluster), *_unused_networks(cluster), *incomplete_services(cluster),
-                    *hardware_risks(cluster)):
+                    *hardware_risks(cluster), *config_warnings(cluster)):
         setting = "".join(f"[{part}]" if isinstance(part, int) else f".{part}" for part in problem.path)
         yield Finding(Severity.WARNING, problem.what, problem.instead, where=setting.removeprefix("."))
 

@@ -83,6 +83,11 @@ def named(bits: int) -> str:
     return " and ".join(name for number, name in enumerate(releases()) if bits >> number & 1)
 
 
+def release_bit(release: str) -> int:
+    """The bit of a release, such as ``Epoxy``."""
+    return 1 << releases().index(release)
+
+
 @cache
 def newest() -> int:
     """The bit of the newest release."""

@@ -1,0 +1,108 @@
+"""Merge the cluster file's ``config`` and ``policies`` into the files that the layers write."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from typing import TypeAlias
+
+from fournines.artifacts import ini
+from fournines.artifacts.document import notice
+from fournines.blueprint.contribution import Contribution, SecretKind, SecretNeed
+from fournines.blueprint.files import NodeDirectory, NodeFile
+from fournines.cluster.config.values import lines_of, section_of
+from fournines.cluster.topology import Cluster, Node
+from fournines.layers.layer import Site
+
+Options: TypeAlias = dict[tuple[str, str], tuple[str, ...]]
+"""The value of each line, by section and name."""
+
+# Each daemon reads one of these first. Its later files only have options replaced that they already set.
+_API_FILES = {"glance": "/etc/glance/glance-api.conf"}
+_COMPUTE_FILES = ("/etc/nova/nova-compute.conf", "/etc/neutron/neutron_ovn_metadata_agent.ini")
+_NOT_ON_COMPUTES = ("database", "api_database", "keystone_authtoken")
+_POLICY_DIRS = ("oslo_policy", "policy_dirs")
+
+
+def secrets(cluster: Cluster) -> tuple[SecretNeed, ...]:
+    """The secrets that options refer to."""
+    options = (*cluster.config, *(option for node in cluster.nodes for option in node.config))
+    return tuple(SecretNeed(each.value.secret, SecretKind.GIVEN) for each in options if each.value.secret)
+
+
+def configured(site: Site, part: Contribution) -> Contribution:
+    """A layer's contribution with the operator's options and policy files."""
+    cluster = site.cluster
+    if not (cluster.config or cluster.policies or any(node.config for node in cluster.nodes)):
+        return part
+    files, directories = {}, dict(part.directories)
+    for name, own in part.files.items():
+        options = _options(site, cluster.node(name))
+        files[name] = tuple(_with_options(cluster, file, options) for file in own)
+        for service in cluster.policies:
+            if any(file.path == _api_file(service) for file in own):
+                directories[name] = (*directories.get(name, ()), NodeDirectory(_policy_dir(service)))
+                files[name] += (_policy_file(service, cluster.policies[service]),)
+    return replace(part, files=files, directories=directories)
+
+
+def _options(site: Site, node: Node) -> dict[str, Options]:
+    """By service. A node's own value replaces the cluster's."""
+    found: dict[str, Options] = {}
+    for option in (*site.cluster.config, *node.config):
+        lines = (site.secret(option.value.secret),) if option.value.secret else lines_of(option)
+        found.setdefault(option.service, {})[section_of(option.section), option.name] = lines
+    return found
+
+
+def _api_file(service: str) -> str:
+    return _API_FILES.get(service, f"/etc/{service}/{service}.conf")
+
+
+def _policy_dir(service: str) -> str:
+    return f"/etc/{service}/fournines-policy.d"
+
+
+def _policy_file(service: str, rules: Mapping[str, str]) -> NodeFile:
+    """oslo.policy reads it again when it changes, so it belongs to no unit."""
+    lines = (f"{json.dumps(name, ensure_ascii=False)}: {json.dumps(rule, ensure_ascii=False)}\n"
+             for name, rule in rules.items())
+    return NodeFile(f"{_policy_dir(service)}/policy.yaml", (notice() + "".join(lines)).encode())
+
+
+def _with_options(cluster: Cluster, file: NodeFile, by_service: Mapping[str, Options]) -> NodeFile:
+    service = file.path.removeprefix("/etc/").partition("/")[0]
+    is_oslo = file.path.endswith((".conf", ".ini")) and "uwsgi" not in file.path
+    if not is_oslo or service not in {*by_service, *cluster.policies}:
+        return file
+    current, options = _parsed(file), by_service.get(service, {})
+    if file.path in _COMPUTE_FILES:
+        options = {key: lines for key, lines in options.items() if key[0] not in _NOT_ON_COMPUTES}
+    elif file.path != _api_file(service):
+        options = {key: lines for key, lines in options.items() if key in current}
+    elif service in cluster.policies:
+        # Debian ships the default rules in policy.d, which would override a policy_file.
+        before = {**current, **options}.get(_POLICY_DIRS, ("policy.d",))
+        options = {**options, _POLICY_DIRS: (*before, _policy_dir(service))}
+    if not options:
+        return file
+    return replace(file, content=_emitted({**current, **options}))
+
+
+def _parsed(file: NodeFile) -> Options:
+    found: Options = {}
+    for section, entry in _entries(ini.parse(file.content.decode(), ini.Dialect.OSLO)):
+        found[section, entry.key] = (*found.get((section, entry.key), ()), entry.value or "")
+    return found
+
+
+def _entries(document: ini.Document) -> Iterator[tuple[str, ini.Entry]]:
+    return ((section_of(section.name), entry) for section in document.sections for entry in section.entries)
+
+
+def _emitted(options: Options) -> bytes:
+    sections: dict[str, dict[str, tuple[str, ...]]] = {}
+    for (section, name), lines in options.items():
+        sections.setdefault(section, {})[name] = lines
+    return ini.emit(ini.oslo(sections)).encode()
