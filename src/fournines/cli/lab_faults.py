@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import json
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from enum import StrEnum
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
 from fournines.api.context import open_cluster
 from fournines.cli.lab import MachineName, open_lab, open_machine
-from fournines.cli.options import ClusterOption, Json
+from fournines.cli.options import ClusterOption, Json, duration
 from fournines.errors import FourninesError
+
+if TYPE_CHECKING:
+    from fournines.lab.bmc.behaviour import Behaviour
 
 
 class Power(StrEnum):
@@ -30,6 +33,11 @@ class Bmc(StrEnum):
 
     ON = "on"
     OFF = "off"
+    SLOW = "slow"
+    SILENT = "silent"
+    READ_ONLY = "read-only"
+    MISWIRED = "miswired"
+    NORMAL = "normal"
 
 
 class Cable(StrEnum):
@@ -115,19 +123,34 @@ def link(node: MachineName, network: Annotated[str, typer.Argument(metavar="NETW
     return 0
 
 
-def bmc(what: Annotated[Bmc | None, typer.Argument(help="Start it, or stop it to make fencing fail.")] = None,
+def bmc(what: Annotated[Bmc | None, typer.Argument(help="Start it, stop it, or set its behaviour.")] = None,
+        node: Annotated[str, typer.Option("--node", metavar="NODE",
+                                          help="Set the behaviour of this node's BMC only.")] = "",
+        delay: Annotated[str, typer.Option("--delay", metavar="TIME",
+                                           help="For slow: how long each power action takes.")] = "",
+        to: Annotated[str, typer.Option("--to", metavar="NODE",
+                                        help="For miswired: the machine that it controls instead.")] = "",
         cluster: ClusterOption = None, as_json: Json = False) -> int:
-    """Show the lab's Redfish BMC, which fence agents use, and its log of power actions.
+    """Show the lab's BMC, which fence agents use, and its log of power actions; or make it fail.
 
-    Examples: `fournines lab bmc` · `fournines lab bmc off`
+    An `off` BMC refuses connections, and a `silent` one never answers. Faults add up until `normal`.
+
+    Examples: `fournines lab bmc` · `fournines lab bmc off` · `fournines lab bmc slow --delay 5s` ·
+    `fournines lab bmc miswired --node node1 --to node2` · `fournines lab bmc normal`
     """
+    _check_options(what, node, delay, to)
+    delay_s = duration("--delay", delay, "5m") if delay else 0.0
     lab = open_lab(open_cluster(cluster))
-    state = lab.status()
+    names = tuple(machine.name for machine in lab.status().machines)
     if what is Bmc.ON:
         lab.bmc.start()
     elif what is Bmc.OFF:
         lab.bmc.stop()
-    status = lab.bmc.status(tuple(machine.name for machine in state.machines))
+    elif what is not None:
+        chosen, other = (lab.machine(node).name,) if node else names, to and lab.machine(to).name
+        now = lab.bmc.behaviours
+        lab.bmc.behave({name: _changed(now.get(name), what, delay_s, other) for name in chosen})
+    status = lab.bmc.status(names)
     actions = lab.bmc.actions()
     if as_json:
         print(json.dumps({**asdict(status), "actions": [{**asdict(action), "at": action.at.isoformat()}
@@ -138,3 +161,23 @@ def bmc(what: Annotated[Bmc | None, typer.Argument(help="Start it, or stop it to
 
     show_bmc(screen(), status, actions)
     return 0
+
+
+def _check_options(what: Bmc | None, node: str, delay: str, to: str) -> None:
+    if bool(delay) != (what is Bmc.SLOW):
+        raise FourninesError("slow and --delay go together", hint="fournines lab bmc slow --delay 5s")
+    if bool(to) != (what is Bmc.MISWIRED) or (to and node in ("", to)):
+        raise FourninesError("miswired goes with --node, and --to with another node",
+                             hint="fournines lab bmc miswired --node node1 --to node2")
+    if node and what in (None, Bmc.ON, Bmc.OFF):
+        raise FourninesError("--node needs a behaviour, because one process serves all nodes",
+                             hint=f"to disable one BMC: fournines lab bmc silent --node {node}")
+
+
+def _changed(before: Behaviour | None, what: Bmc, delay_s: float, to: str) -> Behaviour:
+    from fournines.lab.bmc.behaviour import NORMAL
+
+    before = before or NORMAL
+    return {Bmc.SLOW: replace(before, delay_s=delay_s), Bmc.SILENT: replace(before, silent=True),
+            Bmc.READ_ONLY: replace(before, read_only=True), Bmc.MISWIRED: replace(before, attached_to=to),
+            Bmc.NORMAL: NORMAL}[what]

@@ -13,8 +13,8 @@ DEBIAN12 = Distro(
         **debian.LAYERS,
         # For the lab's image. These layers choose among the packages themselves, by their settings.
         "membership": ("corosync", "corosync-qdevice", "corosync-qnetd", "crmsh", "fence-agents", "fping",
-                       "libnss3-tools", "libxml2-utils", "openssl", "pacemaker", "pacemaker-cli-utils",
-                       "resource-agents", "sbd"),
+                       "ipmitool", "libnss3-tools", "libxml2-utils", "openssl", "pacemaker",
+                       "pacemaker-cli-utils", "resource-agents", "sbd"),
         "storage": ("drbd-utils", "xfsprogs"),
         "san": ("xfsprogs",),
         "network": ("neutron-dhcp-agent", "neutron-l3-agent", "neutron-linuxbridge-agent",

@@ -31,6 +31,7 @@ from fournines.lab.layout import Driver, Layout, Made, machines_of, read_layout,
 from fournines.lab.network.bridges import Fabric, client_address
 from fournines.lab.paths import Places
 from fournines.lab.requirements import demand
+from fournines.layers.membership import fencing
 
 BOOT_TIMEOUT_S = 300.0   # a container takes about a second on an idle host
 
@@ -112,9 +113,11 @@ class Lab:
 
     @property
     def bmc(self) -> Bmc:
-        """The Redfish service through which fence agents power the machines."""
-        management = self._cluster.networks["management"]
-        return Bmc(self._roots, self._places, client_address(self._cluster, management))
+        """The service through which fence agents power the machines. It speaks IPMI if an agent does."""
+        address = client_address(self._cluster, self._cluster.networks["management"])
+        helpers = DISTROS[self._cluster.distro].fence_agents
+        return Bmc(self._roots, self._places, address, speaks_ipmi=any(
+            "ipmitool" in helpers.get(each.agent, ()) for each in fencing.entries(self._cluster)))
 
     def machine(self, name: str) -> Machine:
         """Raises ``LabError`` for a name that the cluster does not have."""

@@ -4,6 +4,7 @@
     /var/lib/fournines/labs/NAME/       one lab; lab down removes it
         lab.json  ssh_config  known_hosts  key  key.pub  hosts
         bmc/          password  authority.pem  certificate.pem  key.pem  process.json  actions.jsonl  log
+                      behaviour.json  ipmi/
         nodes/NODE/   machine.json  console.log  firmware
                       container:   upper/ work/ root/ (overlay) srv/ (its /srv) data-N.img
                       own kernel:  own.cow seed.tar data-N.img  start.json  memory/
@@ -103,6 +104,16 @@ class BmcPlaces:
     def actions(self) -> Path:
         """A line of JSON for each power action."""
         return self.directory / "actions.jsonl"
+
+    @property
+    def behaviour(self) -> Path:
+        """The faults of each machine's BMC."""
+        return self.directory / "behaviour.json"
+
+    @property
+    def ipmi(self) -> Path:
+        """The files of the IPMI simulators. Exists while the BMC speaks IPMI."""
+        return self.directory / "ipmi"
 
     @property
     def log(self) -> Path:

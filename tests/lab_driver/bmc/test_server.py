@@ -156,7 +156,7 @@ def test_secrets_are_private_and_unique_to_each_lab(bmc: Bmc, tmp_path: Path) ->
     for secret in (bmc.places.password, bmc.places.key):
         assert secret.stat().st_mode & 0o777 == 0o600
     before = bmc.password
-    assert len(before) >= 32
+    assert len(before) == 16   # the longest that IPMI 1.5 allows
 
     bmc.prepare()
 

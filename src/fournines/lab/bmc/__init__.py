@@ -1,1 +1,1 @@
-"""The lab's Redfish BMC, which fence agents use to power machines off and on."""
+"""The lab's BMC, which fence agents use to power machines off and on through Redfish or IPMI."""

@@ -1,4 +1,4 @@
-"""Starts, stops and inspects a lab's BMC: a Redfish service outside the machines, for real fence agents.
+"""Starts, stops and inspects a lab's BMC: Redfish and IPMI outside the machines, for real fence agents.
 
 It listens only on the lab's client address in the management network. Its TLS certificate comes from the
 lab's CA, which the nodes trust. The process lives as long as the lab and logs every power action.
@@ -8,17 +8,19 @@ from __future__ import annotations
 
 import json
 import secrets
+import shutil
 import sys
 import time
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from datetime import datetime
 from ipaddress import IPv4Address
 from pathlib import Path
 
 from fournines.durable import write_durably
 from fournines.errors import LabError
-from fournines.lab.bmc import redfish
+from fournines.lab.bmc import ipmi, redfish
+from fournines.lab.bmc.behaviour import Behaviour, read_behaviours, write_behaviours
 from fournines.lab.bmc.ca import make_authority
 from fournines.lab.drivers.pids import ProcessId
 from fournines.lab.paths import BmcPlaces, LabPlaces, Places
@@ -39,6 +41,8 @@ class Access:
     user: str
     systems: Mapping[str, str]
     """Each node's ``systems_uri``."""
+    ipmi_ports: Mapping[str, int] = field(default_factory=dict)
+    """Each node's ``ipport`` for IPMI. Empty unless the cluster is fenced through IPMI."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,7 +51,7 @@ class PowerAction:
 
     at: datetime
     by: str
-    """The client's address."""
+    """The client's address, or ``IPMI``, whose simulator does not pass it on."""
     node: str
     asked: str
     """The Redfish ``ResetType``."""
@@ -67,15 +71,19 @@ class BmcStatus:
     """The CA certificate that the nodes trust."""
     actions: int
     """The number of power actions so far."""
+    behaviours: Mapping[str, Behaviour] = field(default_factory=dict)
+    """The faults, by node."""
 
 
 class Bmc:
     """A handle on the BMC. Its state is on disk, so any process on the lab host may create one."""
 
-    def __init__(self, everywhere: Places, lab: LabPlaces, address: IPv4Address) -> None:
+    def __init__(self, everywhere: Places, lab: LabPlaces, address: IPv4Address, *,
+                 speaks_ipmi: bool = False) -> None:
         self._everywhere = everywhere
         self._lab = lab
         self._address = address
+        self._speaks_ipmi = speaks_ipmi
 
     @property
     def places(self) -> BmcPlaces:
@@ -98,11 +106,21 @@ class Bmc:
 
     def access(self, nodes: tuple[str, ...]) -> Access:
         """For fence agents on the nodes."""
-        return Access(str(self._address), PORT, USER, {node: redfish.system_uri(node) for node in nodes})
+        return Access(str(self._address), PORT, USER, {node: redfish.system_uri(node) for node in nodes},
+                      ipmi.ports(nodes) if self._speaks_ipmi else {})
 
     def status(self, nodes: tuple[str, ...]) -> BmcStatus:
         return BmcStatus(self.access(nodes), self.running, str(self.places.password),
-                         str(self.places.authority), len(self.actions()))
+                         str(self.places.authority), len(self.actions()), self.behaviours)
+
+    @property
+    def behaviours(self) -> Mapping[str, Behaviour]:
+        """The faults, by node."""
+        return read_behaviours(self.places)
+
+    def behave(self, behaviours: Mapping[str, Behaviour]) -> None:
+        """Replace the behaviour of these nodes' BMCs. It takes effect at once, and outlasts a restart."""
+        write_behaviours(self.places, {**self.behaviours, **behaviours})
 
     def actions(self) -> tuple[PowerAction, ...]:
         """All power actions since the lab was created, oldest first."""
@@ -116,7 +134,7 @@ class Bmc:
     def prepare(self) -> None:
         """Generate the password and the certificates. The CA's key is not stored."""
         self.places.directory.mkdir(mode=0o700, exist_ok=True)
-        write_durably(self.places.password, secrets.token_urlsafe(24).encode())
+        write_durably(self.places.password, secrets.token_urlsafe(24)[:ipmi.PASSWORD_LENGTH].encode())
         made = make_authority(f"Fournines lab {self._lab.directory.name}", self._address)
         write_durably(self.places.key, made.key)
         write_durably(self.places.certificate, made.certificate, 0o644)
@@ -124,12 +142,15 @@ class Bmc:
 
     def start(self) -> None:
         """Start it unless it runs, and wait until it listens. Raises ``LabError``."""
-        if self.running:
+        if self.running and (self.places.ipmi.exists() or not self._speaks_ipmi):
             return
-        self.places.process.unlink(missing_ok=True)
+        if self._speaks_ipmi:
+            ipmi.demand()
+        self.stop()
         self.places.log.write_text("")   # until it listens, it logs only startup errors
         start_detached([sys.executable, "-m", "fournines.lab.bmc.server", str(self._everywhere.images),
-                        str(self._lab.directory), str(self._address), str(PORT)], self.places.log, {})
+                        str(self._lab.directory), str(self._address), str(PORT),
+                        *(["ipmi"] if self._speaks_ipmi else [])], self.places.log, {})
         end = time.monotonic() + START_TIMEOUT_S
         while not self.running:
             last = self.places.log.read_text(errors="replace").strip().splitlines()[-1:]
@@ -160,6 +181,7 @@ def stop(places: BmcPlaces) -> None:
             raise LabError(f"the lab's BMC (process {process.pid}) did not exit after SIGKILL",
                            hint="a power action may be stuck: see dmesg")
     places.process.unlink(missing_ok=True)
+    shutil.rmtree(places.ipmi, ignore_errors=True)
 
 
 def _process(places: BmcPlaces) -> ProcessId | None:

@@ -49,6 +49,11 @@ def system_uri(node: str) -> str:
     return f"{SYSTEMS}/{node}"
 
 
+def system_of(path: str) -> str:
+    """The machine that a request is about, or empty."""
+    return path.removeprefix(f"{SYSTEMS}/").partition("/")[0] if path.startswith(f"{SYSTEMS}/") else ""
+
+
 def is_open(method: str, path: str) -> bool:
     """Whether a request needs no password. Only the service root does not."""
     return method == "GET" and path.rstrip("/") in ("/redfish", ROOT)

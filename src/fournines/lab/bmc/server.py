@@ -1,8 +1,8 @@
-"""The BMC process, started by ``control.Bmc``. It serves Redfish over TLS and powers the machines.
+"""The BMC process, started by ``control.Bmc``. It serves Redfish and IPMI, and powers the machines.
 
-    python -m fournines.lab.bmc.server IMAGES LAB_DIRECTORY ADDRESS PORT
+    python -m fournines.lab.bmc.server IMAGES LAB_DIRECTORY ADDRESS PORT [ipmi]
 
-Only its socket is in the lab's network. It acts on the machines like any other command on the lab host.
+Only its sockets are in the lab's network. It acts on the machines like any other command on the lab host.
 """
 
 from __future__ import annotations
@@ -17,12 +17,14 @@ import ssl
 import sys
 import threading
 import time
+from collections.abc import Sequence
 from datetime import UTC, datetime
 from http import HTTPStatus
 from pathlib import Path
 
 from fournines.errors import FourninesError
-from fournines.lab.bmc import redfish
+from fournines.lab.bmc import ipmi, redfish
+from fournines.lab.bmc.behaviour import NORMAL, Behaviour, read_behaviours
 from fournines.lab.bmc.control import USER, PowerAction, note_action, write_process
 from fournines.lab.bmc.redfish import Reset, ResetType, Response
 from fournines.lab.drivers.driver import Machine, Power
@@ -34,6 +36,7 @@ from fournines.lab.paths import LabPlaces
 SILENCE_S = 30.0   # an idle connection is closed after this
 BODY_LIMIT = 64 << 10
 BACKLOG = 32
+POLL_S = 0.2
 
 
 class BmcService:
@@ -55,23 +58,65 @@ class BmcService:
         wanted = base64.b64encode(f"{USER}:{self._places.bmc.password.read_text()}".encode())
         return hmac.compare_digest(authorization.encode(), b"Basic " + wanted)
 
-    def answer(self, method: str, path: str, body: bytes, by: str) -> Response:
-        """Handle a request. Returns when a power action has completed."""
-        power = {name: self._machine(name).power.value for name in self._layout.machines}
-        found = redfish.answer(method, path, body, power)
-        return self._act(found, by) if isinstance(found, Reset) else found
+    def ignores(self, node: str) -> bool:
+        """Whether a request gets no answer. If so, block until the silence ends. A request about no machine
+        is ignored if all are silent."""
+        nodes = [node] if node in self._layout.machines else list(self._layout.machines)
+        ignored = False
+        while all(self._behaviour(each).silent for each in nodes):
+            ignored = True
+            time.sleep(POLL_S)
+        return ignored
 
-    def _act(self, reset: Reset, by: str) -> Response:
-        at, begun = datetime.now(UTC), time.monotonic()
+    def answer(self, method: str, path: str, body: bytes, by: str) -> Response:
+        """Handle a Redfish request. Unless the BMC is slow, returns when a power action has completed."""
+        power = {name: self._machine(self._attached(name)).power.value for name in self._layout.machines}
+        found = redfish.answer(method, path, body, power)
+        return self._accept(found, by, wait=True) if isinstance(found, Reset) else found
+
+    def chassis(self, words: Sequence[str]) -> str:
+        """Handle a request of an IPMI simulator. It never waits for an action, because ipmitool would repeat
+        its request after a second."""
+        match words:
+            case [node, *_] if self.ignores(node):
+                pass
+            case [node, "get", "power"]:
+                return f"power:{int(self._machine(self._attached(node)).power is not Power.OFF)}"
+            case [node, "set", name, value] if kind := ipmi.ACTIONS.get((name, value)):
+                if self._accept(Reset(node, kind), "IPMI", wait=False) == redfish.DONE:
+                    return ""
+        return ipmi.FAILED
+
+    def _accept(self, asked: Reset, by: str, *, wait: bool) -> Response:
+        behaviour, at = self._behaviour(asked.node), datetime.now(UTC)
+        reset = Reset(self._attached(asked.node), asked.kind)
+        if behaviour.read_only:
+            note_action(self._places.bmc,
+                        PowerAction(at, by, reset.node, reset.kind, 0.0, "refused: read-only"))
+            return redfish.problem(403, "the account has no privilege to control the power")
+        if wait and not behaviour.delay_s:
+            return self._act(reset, by, at)
+        timer = threading.Timer(behaviour.delay_s, self._act, (reset, by, at))
+        timer.daemon = True
+        timer.start()
+        return redfish.DONE
+
+    def _act(self, reset: Reset, by: str, at: datetime) -> Response:
         machine = self._machine(reset.node)
         try:
             do(machine, reset.kind)
             outcome, said = machine.power.value, redfish.DONE
         except FourninesError as failed:
             outcome, said = failed.message, redfish.problem(500, failed.message)
-        took_s = round(time.monotonic() - begun, 3)
+        took_s = round((datetime.now(UTC) - at).total_seconds(), 3)
         note_action(self._places.bmc, PowerAction(at, by, reset.node, reset.kind, took_s, outcome))
         return said
+
+    def _behaviour(self, node: str) -> Behaviour:
+        return read_behaviours(self._places.bmc).get(node, NORMAL)
+
+    def _attached(self, node: str) -> str:
+        return self._behaviour(node).attached_to or node
 
     def _machine(self, name: str) -> Machine:
         return self._layout.machine(name, self._images, self._places)
@@ -115,7 +160,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     service: BmcService   # set on a subclass, because the server creates the handlers
 
     def do_GET(self) -> None:
-        self._respond(self._answer(b""))
+        self._handle(b"")
 
     def do_POST(self) -> None:
         length = self.headers.get("Content-Length", "")
@@ -123,7 +168,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.close_connection = True
             self._respond(redfish.problem(400, f"a body of at most {BODY_LIMIT} bytes is needed"))
             return
-        self._respond(self._answer(self.rfile.read(int(length))))
+        self._handle(self.rfile.read(int(length)))
+
+    def _handle(self, body: bytes) -> None:
+        if self.service.ignores(redfish.system_of(self.path)):
+            self.close_connection = True
+        else:
+            self._respond(self._answer(body))
 
     def _answer(self, body: bytes) -> Response:
         if not redfish.is_open(self.command, self.path) \
@@ -178,12 +229,16 @@ def main(words: list[str]) -> None:
         sys.exit("the lab is not up")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(places.bmc.certificate, places.bmc.key)
-    listening = fabric_socket(Cables(layout.lab, (), ()).path)
+    cables = Cables(layout.lab, (), ())
+    listening = fabric_socket(cables.path)
     listening.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
     listening.bind((words[2], int(words[3])))
     listening.listen(BACKLOG)
     service = BmcService(Path(words[0]), places, layout)
     handler = type("LabHandler", (Handler,), {"service": service})
+    if words[4:] == ["ipmi"]:
+        ipmi.Ipmi(places.bmc.ipmi, words[2], ipmi.ports(layout.machines),
+                  (USER, places.bmc.password.read_text()), service.chassis, cables.inside())
     process = ProcessId.of(os.getpid())
     assert process is not None
     write_process(places.bmc, process)

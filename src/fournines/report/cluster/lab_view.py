@@ -38,6 +38,8 @@ def show_bmc(console: Console, status: BmcStatus, actions: Sequence[PowerAction]
     for what, value in {"user": status.access.user, "password file": status.password_file,
                         "CA certificate": status.authority_file}.items():
         console.print(line((f"{what} ", QUIET), value), soft_wrap=True)
+    if ports := ", ".join(f"{node} {port}" for node, port in status.access.ipmi_ports.items()):
+        console.print(line(("IPMI ports ", QUIET), ports))
     table = Table(box=None, header_style=QUIET, padding=(0, 2, 0, 0))
     for column in ("at (UTC)", "by", "node", "request", "took", "result"):
         table.add_column(column, overflow="fold")
@@ -52,3 +54,5 @@ def _show_bmc(console: Console, status: BmcStatus) -> None:
     access = status.access
     console.print(line(("BMC ", STRONG), f"https://{access.address}:{access.port}/redfish/v1 ",
                        ("answers", GOOD) if status.running else ("is off", BAD)), soft_wrap=True)
+    for node, behaviour in status.behaviours.items():
+        console.print(line((f"BMC of {node} ", STRONG), (str(behaviour), BAD)))
