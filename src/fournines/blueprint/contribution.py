@@ -8,6 +8,7 @@ from enum import StrEnum
 
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.hardware import Hardware
+from fournines.blueprint.ports import Port
 from fournines.blueprint.predicate import Fact, Predicate
 from fournines.blueprint.resources import Resources
 from fournines.blueprint.snapshot import Probe
@@ -113,6 +114,8 @@ class Exchange:
     """Steps that must succeed before Pacemaker starts. On a new node it would at once use the disks of the
     resources that it already has."""
     rbd_clients: tuple[RbdClient, ...] = ()
+    ports: tuple[Port, ...] = ()
+    """The ports of all layers. The engine collects them from ``Layer.ports``."""
 
 
 @dataclass(frozen=True, slots=True)

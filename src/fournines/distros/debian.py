@@ -13,6 +13,7 @@ MESSAGING = ("rabbitmq-server", "erlang-base")
 IMAGES = ("glusterfs-server", "glusterfs-client", "glance-common")   # the last one creates the user
 LOADBALANCER = ("haproxy", "keepalived")
 LAYERS = {
+    "firewall": ("nftables",),
     "host": HOST,
     "database": DATABASE,
     "messaging": MESSAGING,

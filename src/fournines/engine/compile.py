@@ -97,7 +97,10 @@ def exchange(cluster: Cluster, timers: Timers, layers: Sequence[Layer]) -> Excha
         rbd_clients=tuple(item for answer in answers for item in answer.rbd_clients))
     more = [need for layer in chosen(cluster, layers) if layer.secrets
             for need in layer.secrets(cluster, merged)]
-    return replace(merged, secrets=tuple(dict.fromkeys((*merged.secrets, *more, *config.secrets(cluster)))))
+    ports = [port for layer in chosen(cluster, layers) if layer.ports
+             for port in layer.ports(cluster, merged)]
+    secrets = dict.fromkeys((*merged.secrets, *more, *config.secrets(cluster)))
+    return replace(merged, secrets=tuple(secrets), ports=tuple(ports))
 
 
 def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],

@@ -12,6 +12,7 @@ from fournines.layers import (
     compute,
     database,
     etcd,
+    firewall,
     host,
     images,
     loadbalancer,
@@ -26,9 +27,9 @@ from fournines.layers.layer import Layer
 
 # In start order, where `after` leaves a choice.
 LAYERS: Final[tuple[Layer, ...]] = (
-    host.LAYER, membership.LAYER, storage.LAYER, san.LAYER, database.LAYER, messaging.LAYER, cache.LAYER,
-    images.LAYER, ceph.LAYER, etcd.LAYER, ovn.LAYER, loadbalancer.LAYER, api.LAYER, network.LAYER,
-    compute.LAYER)
+    firewall.LAYER, host.LAYER, membership.LAYER, storage.LAYER, san.LAYER, database.LAYER, messaging.LAYER,
+    cache.LAYER, images.LAYER, ceph.LAYER, etcd.LAYER, ovn.LAYER, loadbalancer.LAYER, api.LAYER,
+    network.LAYER, compute.LAYER)
 
 # Each layer's settings in the cluster file.
 SPECS: Final[Mapping[str, type]] = {layer.name: layer.spec for layer in LAYERS}

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 
 from fournines.blueprint.contribution import Contribution, Exchange, SecretNeed
+from fournines.blueprint.ports import Port
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster, Vip
 from fournines.distros import DISTROS, Distro
@@ -62,3 +63,5 @@ class Layer:
     """Phase two: what it puts on the nodes. ``site.exchange`` has the requests of all layers."""
     secrets: Callable[[Cluster, Exchange], tuple[SecretNeed, ...]] | None = None
     """Between the phases: the secrets that depend on the requests of other layers."""
+    ports: Callable[[Cluster, Exchange], Iterable[Port]] | None = None
+    """Between the phases: every port that it listens on."""

@@ -16,6 +16,7 @@ from fournines.layers.api import (
     agent_check,
     cloud,
     health,
+    ports,
     procedures,
     records,
     rules,
@@ -83,4 +84,4 @@ def _contribute(site: Site) -> Contribution:
 
 LAYER = Layer("api", ApiSpec, after=("database", "messaging", "cache", "images", "ceph", "etcd", "ovn",
                                      "loadbalancer"),
-              exchange=_exchange, contribute=_contribute)
+              exchange=_exchange, contribute=_contribute, ports=ports.ports)

@@ -7,7 +7,7 @@ from fournines.blueprint.predicate import Answers, Fact, OnOthers
 from fournines.blueprint.steps import Gate, Service
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
-from fournines.layers.cache import artifacts, health
+from fournines.layers.cache import artifacts, health, ports
 from fournines.layers.cache.spec import CacheSpec
 from fournines.layers.layer import Layer, Site
 
@@ -40,4 +40,5 @@ def _contribute(site: Site) -> Contribution:
         members=(health.members(site),))
 
 
-LAYER = Layer("cache", CacheSpec, after=("host",), exchange=_exchange, contribute=_contribute)
+LAYER = Layer("cache", CacheSpec, after=("host",), exchange=_exchange, contribute=_contribute,
+              ports=ports.ports)

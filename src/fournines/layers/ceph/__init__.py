@@ -8,7 +8,16 @@ from fournines.blueprint.preconditions import precondition
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.errors import ClusterFileError
-from fournines.layers.ceph import artifacts, existing_data, external, health, procedures, topology, users
+from fournines.layers.ceph import (
+    artifacts,
+    existing_data,
+    external,
+    health,
+    ports,
+    procedures,
+    topology,
+    users,
+)
 from fournines.layers.ceph.spec import CephSpec
 from fournines.layers.layer import Layer, Site
 
@@ -82,4 +91,5 @@ def _client_keyrings(site: Site) -> dict[str, list[NodeFile]]:
     return by_node
 
 
-LAYER = Layer("ceph", CephSpec, after=("host",), exchange=exchange, contribute=contribute, secrets=secrets)
+LAYER = Layer("ceph", CephSpec, after=("host",), exchange=exchange, contribute=contribute, secrets=secrets,
+              ports=ports.ports)

@@ -11,7 +11,7 @@ from fournines.cluster.topology import COMPUTE, CONTROLLER, Cluster
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 from fournines.layers import backends
-from fournines.layers.compute import artifacts, health, migration
+from fournines.layers.compute import artifacts, health, migration, ports
 from fournines.layers.compute.spec import ComputeSpec
 from fournines.layers.layer import Layer, Site
 
@@ -72,4 +72,4 @@ def _contribute(site: Site) -> Contribution:
 
 
 LAYER = Layer("compute", ComputeSpec, after=("ceph", "ovn", "api"), exchange=_exchange,
-              contribute=_contribute)
+              contribute=_contribute, ports=ports.ports)

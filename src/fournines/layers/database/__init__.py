@@ -13,7 +13,7 @@ from fournines.blueprint.contribution import (
 )
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
-from fournines.layers.database import artifacts, foreign_data, health, procedures
+from fournines.layers.database import artifacts, foreign_data, health, ports, procedures
 from fournines.layers.database.spec import DatabaseSpec
 from fournines.layers.layer import Layer, Site
 
@@ -60,4 +60,4 @@ def contribute(site: Site) -> Contribution:
 
 
 LAYER = Layer("database", DatabaseSpec, after=("host", "storage", "san"), exchange=exchange,
-              contribute=contribute)
+              contribute=contribute, ports=ports.ports)

@@ -8,7 +8,7 @@ from fournines.blueprint.steps import Gate, Service
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import CONTROLLER, Cluster
 from fournines.layers import backends
-from fournines.layers.etcd import artifacts, health
+from fournines.layers.etcd import artifacts, health, ports
 from fournines.layers.etcd.spec import EtcdSpec
 from fournines.layers.layer import Layer, Site
 
@@ -40,4 +40,5 @@ def _contribute(site: Site) -> Contribution:
         members=(health.members(members),))
 
 
-LAYER = Layer("etcd", EtcdSpec, after=("host",), exchange=_exchange, contribute=_contribute)
+LAYER = Layer("etcd", EtcdSpec, after=("host",), exchange=_exchange, contribute=_contribute,
+              ports=ports.ports)

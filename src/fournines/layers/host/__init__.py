@@ -9,7 +9,7 @@ from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers import tls
-from fournines.layers.host import artifacts, health, trust
+from fournines.layers.host import artifacts, health, ports, trust
 from fournines.layers.host.spec import HostSpec
 from fournines.layers.layer import Layer, Site
 
@@ -40,4 +40,5 @@ def contribute(site: Site) -> Contribution:
         invariants=(*health.invariants(site.cluster, kernel), *secure.invariants))
 
 
-LAYER = Layer("host", HostSpec, after=(), exchange=exchange, contribute=contribute)
+LAYER = Layer("host", HostSpec, after=("firewall",), exchange=exchange, contribute=contribute,
+              ports=ports.ports)

@@ -6,7 +6,7 @@ from fournines.blueprint.contribution import Contribution, Exchange
 from fournines.blueprint.preconditions import first_entry
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
-from fournines.layers.images import artifacts, health, procedures
+from fournines.layers.images import artifacts, health, ports, procedures
 from fournines.layers.images.spec import ImagesSpec
 from fournines.layers.layer import Layer, Site
 
@@ -32,4 +32,5 @@ def contribute(site: Site) -> Contribution:
         members=(health.membership(members, len(members)),))
 
 
-LAYER = Layer("images", ImagesSpec, after=("host",), exchange=exchange, contribute=contribute)
+LAYER = Layer("images", ImagesSpec, after=("host",), exchange=exchange, contribute=contribute,
+              ports=ports.ports)

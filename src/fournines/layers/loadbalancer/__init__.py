@@ -6,7 +6,7 @@ from fournines.blueprint.contribution import Contribution, Exchange
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers.layer import Layer, Site
-from fournines.layers.loadbalancer import artifacts, health, procedures, tls_config, witness
+from fournines.layers.loadbalancer import artifacts, health, ports, procedures, tls_config, witness
 from fournines.layers.loadbalancer.spec import LoadbalancerSpec
 
 
@@ -32,4 +32,4 @@ def _contribute(site: Site) -> Contribution:
 
 
 LAYER = Layer("loadbalancer", LoadbalancerSpec, after=("host", "database", "messaging", "cache", "etcd"),
-              exchange=_exchange, contribute=_contribute)
+              exchange=_exchange, contribute=_contribute, ports=ports.ports)

@@ -10,6 +10,7 @@ from fournines.blueprint.hardware import Hardware
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers.layer import Layer, Site
+from fournines.layers.membership import ports
 from fournines.layers.membership.spec import MembershipSpec
 
 PACKAGES = ("corosync", "crmsh", "fence-agents", "pacemaker", "pacemaker-cli-utils", "resource-agents")
@@ -54,4 +55,5 @@ def _contribute(site: Site) -> Contribution:
         proofs=health.proofs(site))
 
 
-LAYER = Layer("membership", MembershipSpec, after=("host",), exchange=_exchange, contribute=_contribute)
+LAYER = Layer("membership", MembershipSpec, after=("host",), exchange=_exchange, contribute=_contribute,
+              ports=ports.ports)

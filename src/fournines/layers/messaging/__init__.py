@@ -10,7 +10,7 @@ from fournines.blueprint.contribution import Contribution, Exchange, Listener, S
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers.layer import Layer, Site
-from fournines.layers.messaging import artifacts, health, procedures
+from fournines.layers.messaging import artifacts, health, ports, procedures
 from fournines.layers.messaging.accounts import DRILL_ACCOUNT
 from fournines.layers.messaging.spec import MessagingSpec
 
@@ -46,4 +46,4 @@ def _contribute(site: Site) -> Contribution:
 
 
 LAYER = Layer("messaging", MessagingSpec, after=("host", "storage", "san"), exchange=_exchange,
-              contribute=_contribute)
+              contribute=_contribute, ports=ports.ports)

@@ -15,7 +15,7 @@ from fournines.cluster.topology import Cluster
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 from fournines.layers.layer import Layer, Site
-from fournines.layers.network import artifacts
+from fournines.layers.network import artifacts, ports
 from fournines.layers.network.artifacts import AGENTS, Agent
 from fournines.layers.network.spec import NetworkSpec
 from fournines.layers.resource_agents import shipped
@@ -73,4 +73,5 @@ def _contribute(site: Site) -> Contribution:
             left.invariant("the network agents are disabled at boot")))
 
 
-LAYER = Layer("network", NetworkSpec, after=("messaging",), exchange=_exchange, contribute=_contribute)
+LAYER = Layer("network", NetworkSpec, after=("messaging",), exchange=_exchange, contribute=_contribute,
+              ports=ports.ports)

@@ -9,6 +9,7 @@ from fournines.cluster.topology import Cluster
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 from fournines.layers.layer import Layer, Site
+from fournines.layers.storage import ports
 from fournines.layers.storage.spec import StorageSpec
 
 PACKAGES = ("drbd-utils", "kmod", "udev", "util-linux", "xfsprogs")
@@ -76,4 +77,5 @@ def _spec(cluster: Cluster) -> StorageSpec:
     return spec
 
 
-LAYER = Layer("storage", StorageSpec, after=("host",), exchange=_exchange, contribute=_contribute)
+LAYER = Layer("storage", StorageSpec, after=("host",), exchange=_exchange, contribute=_contribute,
+              ports=ports.ports)

@@ -1,0 +1,30 @@
+"""The ports of Ceph's daemons, which are Ceph's defaults."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from fournines.blueprint.contribution import Exchange
+from fournines.blueprint.ports import Port, Source
+from fournines.cluster.topology import STORAGE, Cluster
+from fournines.layers.ceph import topology
+from fournines.layers.ceph.spec import CephSpec
+
+_MONITOR_PORTS = {3300: "v2", 6789: "v1"}
+_FIRST, _LAST = 6800, 7568   # ms_bind_port_min and ms_bind_port_max
+
+
+def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
+    """None for an external cluster. Any node may be given a keyring, so all nodes are clients."""
+    spec = cluster.spec(CephSpec)
+    if spec is None or spec.external:
+        return
+    monitors, storage = tuple(map(cluster.node, topology.monitors(cluster))), cluster.with_role(STORAGE)
+    clients = (Source.NODES, Source.BACKEND_CLIENTS)
+    for number, protocol in _MONITOR_PORTS.items():
+        yield Port(number, f"Ceph monitor, protocol {protocol}", monitors, "management", clients, "cephx")
+    servers = (*monitors, *(node for node in storage if node not in monitors))
+    yield Port(_FIRST, "Ceph OSDs and manager", servers, "management", clients, "cephx", last=_LAST)
+    if "replication" in cluster.networks:
+        yield Port(_FIRST, "Ceph OSD replication", storage, "replication", (Source.STORAGE,), "cephx",
+                   last=_LAST)

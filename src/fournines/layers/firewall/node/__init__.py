@@ -1,0 +1,1 @@
+"""Scripts that the firewall layer installs on nodes."""

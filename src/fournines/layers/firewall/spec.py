@@ -1,0 +1,40 @@
+"""The settings of the firewall layer in the cluster file."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields
+from ipaddress import IPv4Network
+
+from fournines.cluster.notation import Wrong, shown
+
+
+@dataclass(frozen=True, slots=True)
+class FirewallSpec:
+    """An nftables table that admits to each of the cluster's ports only the nodes that need it. It does not
+    filter SSH or other software's ports.
+
+    Each setting is a list of further addresses or networks, such as 192.168.42.9 or 10.1.0.0/24.
+    backend_clients: may use SQL, AMQP, memcached, etcd and Ceph. Drills need the host that runs them here.
+    api_clients: may use the internal API endpoints, as the management network always may.
+    metrics_clients: may read the Prometheus endpoints of HAProxy and RabbitMQ."""
+
+    backend_clients: tuple[str, ...] = ()
+    api_clients: tuple[str, ...] = ()
+    metrics_clients: tuple[str, ...] = ()
+
+    def __post_init__(self) -> None:
+        for setting in fields(self):
+            for entry in getattr(self, setting.name):
+                _check(setting.name, entry)
+
+
+def _check(setting: str, entry: str) -> None:
+    try:
+        network = IPv4Network(entry, strict=False)
+    except ValueError:
+        raise Wrong(f"has {shown(entry)} under {setting}",
+                    "write an IPv4 address or network, such as 192.168.42.9 or 10.1.0.0/24") from None
+    address = entry.partition("/")[0]
+    if address != str(network.network_address):
+        raise Wrong(f"has {entry} under {setting}, which is not the network's canonical address",
+                    f"write {network} for the network, or {address} for one host")

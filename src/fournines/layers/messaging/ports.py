@@ -1,0 +1,28 @@
+"""The ports of RabbitMQ."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from fournines.blueprint.contribution import Exchange
+from fournines.blueprint.ports import Port, Source, replication, with_vip
+from fournines.cluster.topology import Cluster
+from fournines.layers.messaging import artifacts
+from fournines.layers.messaging.spec import MessagingSpec
+
+
+def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
+    """An active-passive broker has no peers, and its Erlang ports are on loopback."""
+    spec, members = cluster.spec(MessagingSpec) or MessagingSpec(), cluster.controllers
+    peers, network = (Source.CONTROLLERS,), replication(cluster)
+    amqp = Port(artifacts.PORT, "AMQP", members, "management",
+                (*peers, Source.COMPUTES, Source.BACKEND_CLIENTS), "password")
+    if spec.pattern == "active-passive":
+        from fournines.layers.messaging.active_passive.artifacts import vip_of
+
+        yield replace(amqp, at=vip_of(cluster, spec))
+        return
+    yield from with_vip(cluster, amqp)
+    yield Port(artifacts.EPMD_PORT, "Erlang port mapper", members, network, peers)
+    yield Port(artifacts.DISTRIBUTION_PORT, "Erlang distribution", members, network, peers, "Erlang cookie")
