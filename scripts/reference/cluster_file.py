@@ -22,6 +22,7 @@ Path: TypeAlias = tuple[str, ...]
 _IN_WORDS = {
     notation.LABEL_PATTERN: "name (lower-case letters, digits, hyphens)",
     notation.DURATION_PATTERN: "duration (`500ms`, `5s`, `1.5m`, `1h`)",
+    notation.MEAN_TIME_PATTERN: "duration (`30m`, `4h`, `90d`, `5y`)",
     notation.ADDRESS_PATTERN: "IPv4 address",
     notation.NETWORK_PATTERN: "IPv4 network",
     notation.DOMAIN_VALUE_PATTERN: "text",

@@ -1,4 +1,4 @@
-"""``fournines report``: drill results as HTML, JSON or JUnit XML, or a comparison of several runs."""
+"""``fournines report``: drill results as HTML, JSON or JUnit XML, a comparison, or expected downtime."""
 
 from __future__ import annotations
 
@@ -29,6 +29,12 @@ def report(
     junit: Annotated[Path | None, typer.Option(
         "--junit", metavar="FILE", dir_okay=False,
         help="Also write JUnit XML, a test case per verdict. False is a failure, unknown an error.")] = None,
+    availability: Annotated[bool, typer.Option(
+        "--availability", help="Print each service's expected downtime a year, and its causes.")] = False,
+    cluster: Annotated[Path | None, typer.Option(
+        "--cluster", metavar="FILE",
+        help="With `--availability`: take the topology and the failure rates from this cluster file. "
+             "Default: the cluster that the runs recorded.")] = None,
     as_json: Json = False,
 ) -> int:
     """Write the HTML report of a drill run or series, or compare several runs.
@@ -37,9 +43,19 @@ def report(
     folder too. Several runs: prints a comparison, and writes it as HTML with `--out`.
     With `--json`, only the files named by `--out` and `--junit` are written.
 
+    `--availability` writes no file. It combines the runs' gaps with the cut sets of `audit --spof` and with
+    failure and repair rates. A gap that no run measured is reported as unknown.
+
     Examples: `fournines report runs/TIME-power-off-vip-holder` ·
-    `fournines report runs/one runs/two --out comparison.html`
+    `fournines report runs/one runs/two --out comparison.html` · `fournines report --availability runs/*`
     """
+    if availability:
+        if out is not None or junit is not None:
+            raise typer.BadParameter("it writes no file; leave out --out and --junit, or redirect --json",
+                                     param_hint="--availability")
+        return _availability(runs, cluster, as_json)
+    if cluster is not None:
+        raise typer.BadParameter("it applies only with --availability", param_hint="--cluster")
     from fournines.drills.run.series import is_series
     from fournines.drills.store.reader import read_run
     from fournines.report.drill.junit import junit as as_junit
@@ -56,6 +72,19 @@ def report(
         return 0
     written = None if as_json and out is None else write_report(recorded[0], out)
     print(json.dumps(views[0].as_data(), indent=1) if as_json else written)
+    return 0
+
+
+def _availability(runs: Sequence[Path], cluster: Path | None, as_json: bool) -> int:
+    from fournines.api.availability import availability
+    from fournines.report.availability.view import show_estimate
+    from fournines.report.console import screen
+
+    estimate = availability(runs, cluster)
+    if as_json:
+        print(json.dumps(estimate.as_data(), indent=1))
+    else:
+        show_estimate(screen(), estimate)
     return 0
 
 

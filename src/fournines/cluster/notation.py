@@ -10,6 +10,7 @@ from ipaddress import AddressValueError, IPv4Address, IPv4Network, IPv6Network, 
 
 LABEL_PATTERN = r"^[a-z]([a-z0-9-]{0,61}[a-z0-9])?$"
 DURATION_PATTERN = r"^[0-9]{1,9}(\.[0-9]{1,6})?(ms|s|m|h)$"
+MEAN_TIME_PATTERN = r"^[0-9]{1,9}(\.[0-9]{1,6})?(s|m|h|d|y)$"
 ADDRESS_PATTERN = r"^[0-9]{1,3}(\.[0-9]{1,3}){3}$"
 NETWORK_PATTERN = r"^[0-9]{1,3}(\.[0-9]{1,3}){3}/[0-9]{1,2}$"
 _LETTER = r"A-Za-z0-9\u00c0-\u1fff\u3040-\ud7a3"   # of any script; JSON Schema's \w would be ASCII only
@@ -22,6 +23,7 @@ REASON_PATTERN = r"\S"
 OVERRIDE_PATTERN = r"^(-?[0-9]{1,9}|[0-9]{1,9}(\.[0-9]{1,6})?(ms|s|m|h))$"
 
 _UNIT_S = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0}
+_LONG_UNIT_S = {**_UNIT_S, "d": 86400.0, "y": 365.25 * 86400}
 _LEADING_ZERO = re.compile(r"(?<![0-9])0+(?=[0-9])")
 _THIS_NETWORK = IPv4Network("0.0.0.0/8")
 SMALLEST_PREFIX, LARGEST_PREFIX = 8, 29     # /29 has room for three nodes and a VIP
@@ -179,6 +181,18 @@ def parse_recovery_target(value: object) -> float:
     if seconds > 600:
         raise Wrong(f"is {value}, which is longer than a manual recovery "
                     "takes", "write at most 10m; 5s is usual")
+    return seconds
+
+
+def parse_mean_time(value: object) -> float:
+    """A mean time to failure or to repair, in seconds. It may also be in days or years."""
+    text = _spelled_unit(value) if isinstance(value, str) else ""
+    if not re.fullmatch(MEAN_TIME_PATTERN, text):
+        raise Wrong(f"is {shown(value)}, which is not a duration",
+                    "write a number and its unit, such as 30m, 4h, 90d or 5y")
+    seconds = float(text[:-1]) * _LONG_UNIT_S[text[-1]]
+    if seconds < 1:
+        raise Wrong(f"is {value}, which is too short for a mean time", "write at least 1s")
     return seconds
 
 

@@ -46,6 +46,7 @@ DomainValue = Annotated[str, PlainValidator(notation.parse_domain_value),
                         _written(notation.DOMAIN_VALUE_PATTERN)]
 RecoveryTarget = Annotated[float, PlainValidator(notation.parse_recovery_target),
                            _written(notation.DURATION_PATTERN)]
+MeanTime = Annotated[float, PlainValidator(notation.parse_mean_time), _written(notation.MEAN_TIME_PATTERN)]
 LoginHost = Annotated[str, PlainValidator(notation.parse_login_host), _written(notation.HOST_PATTERN)]
 Fqdn = Annotated[str, PlainValidator(notation.parse_fqdn), _written(notation.FQDN_PATTERN)]
 LoginUser = Annotated[str, PlainValidator(notation.parse_login_user), _written(notation.USER_PATTERN)]
@@ -205,6 +206,43 @@ class TlsSection(Section):
         default="refuse", description="accept: servers also answer clients that do not use TLS yet.")
 
 
+class FailureRateSection(Section):
+    """How often one daemon of a service crashes or hangs on one node."""
+
+    mttf: MeanTime | None = Field(default=None, description="Mean time to failure.", examples=["2000h", "5y"])
+
+
+class RepairRateSection(FailureRateSection):
+    """How often one component fails, and for how long."""
+
+    mttr: MeanTime | None = Field(default=None, description="Mean time to repair.", examples=["4h"])
+
+
+class AvailabilitySection(Section):
+    """Your own failure and repair rates for fournines report --availability, which prints the defaults."""
+
+    node: RepairRateSection | None = Field(default=None, description="A node's hardware and kernel.")
+    supply: RepairRateSection | None = Field(
+        default=None, description="The only power supply of a fenced node, which also feeds its BMC.")
+    link: RepairRateSection | None = Field(default=None, description="A node's link to one network.")
+    switch: RepairRateSection | None = Field(default=None, description="A switch.")
+    connection: RepairRateSection | None = Field(default=None, description="The link between the switches.")
+    gateway: RepairRateSection | None = Field(default=None, description="The management network's router.")
+    power: RepairRateSection | None = Field(default=None, description="A power feed.")
+    rack: RepairRateSection | None = Field(default=None, description="A whole rack.")
+    domain: RepairRateSection | None = Field(default=None, description="Any other failure domain.")
+    process: FailureRateSection | None = None
+    manual_recovery: MeanTime | None = Field(
+        default=None, description="How long an operator needs when the cluster does not recover by itself.",
+        examples=["30m"])
+
+    def seconds(self) -> dict[str, float]:
+        """The given values by setting, such as ``node.mttf``."""
+        found = {f"{kind}.{name}": value for kind, rate in self if isinstance(rate, Section)
+                 for name, value in rate if value is not None}
+        return found if self.manual_recovery is None else {**found, "manual_recovery": self.manual_recovery}
+
+
 class Layers(Section):
     """The layers to deploy. A layer that is not listed is not deployed, and {} selects its defaults."""
 
@@ -256,6 +294,7 @@ class ClusterFile(Section):
         description="An oslo.policy file for each service, relative to the cluster file.")
     drills: DrillsSection | None = None
     audit: AuditSection | None = None
+    availability: AvailabilitySection | None = None
 
 
 class _Generator(GenerateJsonSchema):

@@ -143,6 +143,8 @@ class Cluster:
     drills: DrillRules = DrillRules()
     accepted: Mapping[str, str] = field(default_factory=dict)
     """The reason for accepting an audit rule's findings, by rule id."""
+    availability: Mapping[str, float] = field(default_factory=dict)
+    """The operator's failure and repair times in seconds, by setting, such as ``node.mttf``."""
     tls: Tls = field(default_factory=Tls)
     config: tuple[ServiceOption, ...] = ()
     """The operator's options for the services on every node."""

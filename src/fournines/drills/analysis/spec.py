@@ -122,6 +122,7 @@ def _broken(fault: Data) -> str:
 
 def _cluster(data: Data) -> Cluster:
     recovery = object_(data, "recovery")
+    rates = object_(data, "availability") if "availability" in data else {}
     vips = named_objects(data, "vips")
     if not vips:
         raise ValueError("the cluster has no vips")
@@ -134,6 +135,7 @@ def _cluster(data: Data) -> Cluster:
         vips={name: _vip(name, item) for name, item in vips.items()},
         nodes=tuple(_node(item) for item in objects(data, "nodes")),
         layers=object_(data, "layers"),
+        availability={name: number(rates, name) for name in rates},
         overrides={name: str(value) for name, value in object_(data, "overrides").items()})
 
 
