@@ -51,6 +51,11 @@ class Listener:
     """The most concurrent requests per member, or 0 for no limit. Others queue for the first free member."""
     public: bool = False
     """Whether HAProxy also serves it on ``Cluster.public_vip``."""
+    member_tls: bool = False
+    """The members of a TCP listener speak TLS. HAProxy passes it through, and uses it for health checks."""
+    tunnel: tuple[str, ...] = ()
+    """For clients without TLS: ``ADDRESS:PORT`` where each HAProxy accepts plain text, which it sends to this
+    listener over TLS with the node's certificate."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -61,6 +61,18 @@ class OnChange(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
+class JointRestart:
+    """A change that members cannot take in turn, because those with it cannot talk to those without it."""
+
+    unless: Predicate
+    """The member already has the change."""
+    why: str
+    """The reason and the outage, for plans."""
+    needs: tuple[str, ...] = ()
+    """The steps that must run first, such as a precondition."""
+
+
+@dataclass(frozen=True, slots=True)
 class Service:
     """A systemd unit that is kept enabled and running with its current files.
 
@@ -90,3 +102,5 @@ class Service:
     """The steps that must run before it is started."""
     before_change: tuple[str, ...] = ()
     """The steps that must run before a running member is changed."""
+    joint_restart: JointRestart | None = None
+    """Restart all members at once with their new files, before any other step acts on the unit."""

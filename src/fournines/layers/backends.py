@@ -5,13 +5,17 @@ from __future__ import annotations
 import uuid
 from collections.abc import Iterable
 
-from fournines.cluster.topology import Cluster, Node
+from fournines.cluster.topology import Cluster, Node, Stage
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 
 ETCD_PORT = 2379
 NORTHBOUND_PORT, SOUTHBOUND_PORT = 6641, 6642
 OVSDB_LOCAL_PORT = 6640
+BROKER_PORT, BROKER_TLS_PORT = 5672, 5671
+CACHE_PORT, CACHE_TLS_PORT = 11211, 11212
+CACHE_TUNNEL = "127.0.0.2"
+"""Where a controller's HAProxy takes plain memcached connections, which it sends to the VIP over TLS."""
 PHYSICAL_NETWORK = "external"
 """Neutron's and OVN's name for the network that has the floating IPs."""
 METADATA_PORT, CONSOLE_PORT = 8775, 6080
@@ -20,6 +24,32 @@ IMAGES_POOL, VOLUMES_POOL, DISKS_POOL = "images", "volumes", "vms"
 CEPH_CONFIG = "/etc/ceph/ceph.conf"
 
 _MOST_RAFT_MEMBERS = 5
+_OVN_TLS_OFFSET = 10000
+
+
+def uses_tls(cluster: Cluster) -> bool:
+    """Whether the clients of the back ends connect with TLS."""
+    return cluster.tls.backends >= Stage.USE
+
+
+def accepts_plain_text(cluster: Cluster) -> bool:
+    """Whether the back ends accept connections without TLS."""
+    return cluster.tls.backends < Stage.REQUIRE
+
+
+def broker_port(cluster: Cluster) -> int:
+    """The port that AMQP clients connect to."""
+    return BROKER_TLS_PORT if uses_tls(cluster) else BROKER_PORT
+
+
+def cache_address(cluster: Cluster) -> str:
+    """Where a controller's services reach the active memcached, at ``CACHE_PORT`` and in plain text."""
+    return CACHE_TUNNEL if uses_tls(cluster) else str(cluster.service_vip.address)
+
+
+def ovn_tls_port(port: int) -> int:
+    """The TLS counterpart of one of OVN's ports. ovsdb-server cannot serve both protocols on one."""
+    return port + _OVN_TLS_OFFSET
 
 
 def raft_members(cluster: Cluster) -> tuple[Node, ...]:
@@ -29,7 +59,8 @@ def raft_members(cluster: Cluster) -> tuple[Node, ...]:
 
 def ovn_remotes(cluster: Cluster, port: int) -> str:
     """All members of one OVN database, as its clients take them."""
-    return ",".join(f"tcp:{node.management}:{port}" for node in raft_members(cluster))
+    protocol, port = ("ssl", ovn_tls_port(port)) if uses_tls(cluster) else ("tcp", port)
+    return ",".join(f"{protocol}:{node.management}:{port}" for node in raft_members(cluster))
 
 
 def ovn_probe_ms(cluster: Cluster) -> int:

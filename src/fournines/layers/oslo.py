@@ -10,11 +10,13 @@ from urllib.parse import quote
 from fournines.artifacts.document import Scalar
 from fournines.blueprint.contribution import BrokerAccount
 from fournines.cluster.topology import Cluster
+from fournines.layers import backends, tls
+from fournines.layers.backends import BROKER_PORT as BROKER_PORT
 from fournines.layers.layer import Site
 
 Section: TypeAlias = Mapping[str, Scalar]
 
-BROKER_PORT, IDENTITY_PORT = 5672, 5000
+IDENTITY_PORT = 5000
 SERVICE_PROJECT, DOMAIN = "service", "Default"
 ACTIVE_PASSIVE = "active-passive"
 _TRANSIENT_QUORUM_SINCE = (14, 7)   # the oslo.messaging version that added the option
@@ -42,7 +44,7 @@ def messaging(site: Site, account: BrokerAccount) -> Mapping[str, Section]:
     login = f"{account.user}:{quote(site.secret(account.secret), safe='')}"
     one = one_address(site.cluster, "messaging")
     addresses = [one] if one else _several_brokers(site.cluster)
-    brokers = ",".join(f"{login}@{address}:{BROKER_PORT}" for address in addresses)
+    brokers = ",".join(f"{login}@{address}:{backends.broker_port(site.cluster)}" for address in addresses)
     return {
         "DEFAULT": {
             "transport_url": f"rabbit://{brokers}/",
@@ -62,8 +64,16 @@ def messaging(site: Site, account: BrokerAccount) -> Mapping[str, Section]:
             "rabbit_retry_interval": round(timers.seconds("oslo.messaging.retry_interval")),
             "rabbit_retry_backoff": round(timers.seconds("oslo.messaging.retry_backoff")),
             "kombu_reconnect_delay": timers.seconds("oslo.messaging.kombu_reconnect_delay"),
+            **({"ssl": True, "ssl_ca_file": tls.CA} if backends.uses_tls(site.cluster) else {}),
         },
     }
+
+
+def ovn_tls(cluster: Cluster, identity: tls.Identity, *databases: str) -> Section:
+    """The options in Neutron's ``[ovn]`` that identify it to the databases ``nb`` or ``sb``."""
+    paths = {"private_key": identity.key, "certificate": identity.certificate, "ca_cert": identity.ca}
+    return {f"ovn_{database}_{name}": path for database in databases for name, path in paths.items()
+            if backends.uses_tls(cluster)}
 
 
 def notifications(cluster: Cluster) -> Section:

@@ -51,11 +51,13 @@ class ServiceSteps:
     """Restart or reload a member that runs with outdated files."""
     stamps: Mapping[str, Mapping[str, NodeFile]]
     """For each step in ``changes``: the stamp that it writes after its gate, by node."""
+    joint: tuple[Step, ...] = ()
+    """The restart of all members at once, if the service has one."""
 
     @property
     def all(self) -> tuple[Step, ...]:
         """The steps that act on the unit."""
-        return (self.correct, self.start, *self.changes)
+        return (self.correct, *self.joint, self.start, *self.changes)
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,13 +125,15 @@ def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[Nod
                 for node in service.nodes}
     correct = _reconfigure_starting(layer, service, every, install)
     ready = replace(service.ready, holds=All((service.ready.holds, *gates))) if gates else service.ready
+    joint = _restart_jointly(layer, service, install, ready, correct.name)
     start = Step(
         f"{layer}: start {service.unit}", On.ROLLING if service.start_rolling else On.EACH,
         dict.fromkeys(service.nodes, _start(service)),
         why="it must be running, enabled at boot and ready",
         # A member with outdated files is left to the restart step: they may be why it is not ready.
         unless=All((UnitUp(service.unit), When(every.stamped, service.ready.holds))),
-        only_if=service.may_start, refusal=service.refusal, until=ready, needs=(correct.name, *service.needs))
+        only_if=service.may_start, refusal=service.refusal, until=ready,
+        needs=(correct.name, *service.needs, *(step.name for step in joint)))
     changes: list[Step] = []
     for each in wanted:
         changes.append(_change(layer, service, each, owned, ready, (changes or [start])[-1].name))
@@ -138,7 +142,7 @@ def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[Nod
             f"{layer}: configure {service.unit}", On.EACH, install,
             why="it is not running, so its files can be written on all nodes at once",
             unless=When(UnitIn(service.unit, Phase.STOPPED), All(tuple(each.current for each in wanted)))),
-        correct=correct, start=start, changes=tuple(changes),
+        correct=correct, start=start, changes=tuple(changes), joint=joint,
         stamps={step.name: each.stamps for step, each in zip(changes, wanted, strict=True)})
 
 
@@ -153,6 +157,20 @@ def _reconfigure_starting(layer: str, service: Service, wanted: _StartFiles,
          for node, requests in install.items()},
         why="it is starting with outdated files, which may be why it does not finish",
         unless=Not(Surely(older)), needs=service.needs)
+
+
+def _restart_jointly(layer: str, service: Service, install: Mapping[str, Sequence[Request]], ready: Gate,
+                     after: str) -> tuple[Step, ...]:
+    """Each member stops before its files change, so an interrupted step leaves a stopped member that the next
+    apply configures and starts."""
+    joint, timeout_s = service.joint_restart, _systemctl_timeout_s(service)
+    if joint is None:
+        return ()
+    return (Step(f"{layer}: restart {service.unit} on all nodes at once", On.EACH,
+                 {node: (Unit("stop", service.unit, timeout_s), *requests,
+                         Unit("start", service.unit, timeout_s)) for node, requests in install.items()},
+                 why=joint.why, unless=joint.unless, until=ready,
+                 needs=(after, *service.needs, *joint.needs), alone=True),)
 
 
 def _change(layer: str, service: Service, wanted: _StartFiles, owned: Mapping[str, Sequence[NodeFile]],

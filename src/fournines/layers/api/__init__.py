@@ -73,7 +73,10 @@ def _contribute(site: Site) -> Contribution:
                            *keys, *agents,
                            *(() if is_active_passive else agent_check.files(site, node)),
                            *(item for service in services
-                             for item in (*service.files(site, node), *service.manage_files(site))))
+                             for item in (*service.files(site, node), *service.manage_files(site))),
+                           *(item for service in services
+                             if service.client_certificate and site.cluster.tls.backends
+                             for item in settings.client_identity(service.name).files(site, node)))
                for node in site.cluster.controllers},
         services=procedures.services(site),
         steps=(stray_keys.step(site), *procedures.steps(site), *cloud.steps(site)),

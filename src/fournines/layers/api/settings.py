@@ -9,7 +9,8 @@ from urllib.parse import quote, urlencode
 
 from fournines.blueprint.contribution import BrokerAccount, SqlAccount
 from fournines.cluster.topology import Cluster, Node, Vip
-from fournines.layers import oslo
+from fournines.layers import backends, oslo, tls
+from fournines.layers.backends import CACHE_PORT as CACHE_PORT
 from fournines.layers.layer import Site
 from fournines.layers.oslo import DOMAIN as DOMAIN
 from fournines.layers.oslo import IDENTITY_PORT as IDENTITY_PORT
@@ -19,7 +20,7 @@ from fournines.layers.oslo import Section
 if TYPE_CHECKING:
     from fournines.layers.api.spec import ApiSpec
 
-CACHE_PORT, SQL_PORT = 11211, 3306
+SQL_PORT = 3306
 
 
 def spec_of(cluster: Cluster) -> ApiSpec:
@@ -71,6 +72,11 @@ def identity_url(site: Site) -> str:
     return f"{site.cluster.tls.login_scheme}://{vip(site)}:{IDENTITY_PORT}/v3"
 
 
+def client_identity(service: str) -> tls.Identity:
+    """A service's copy of the node's certificate. Its libraries read the file for each new connection."""
+    return tls.Identity(f"/etc/{service}/tls", group=service, combined=True)
+
+
 def database_address(site: Site) -> IPv4Address:
     """The VIP that leads to the database writer."""
     return oslo.one_address(site.cluster, "database") or site.cluster.service_vip.address
@@ -98,7 +104,7 @@ def database_url(site: Site, account: SqlAccount, address: IPv4Address, **limits
     migrations assume utf8."""
     options = urlencode({
         "charset": "utf8", "connect_timeout": round(site.timers.seconds("oslo.db.connect_timeout")),
-        **limits})
+        **limits, **({"ssl_ca": tls.CA} if backends.uses_tls(site.cluster) else {})}, safe="/")
     login = f"{account.user}:{quote(site.secret(account.secret), safe='')}"
     return f"mysql+pymysql://{login}@{address}:{SQL_PORT}/{account.database}?{options}"
 
@@ -172,4 +178,4 @@ def authtoken(site: Site, user: str, secret: str) -> Section:
 
 
 def _cache_server(site: Site) -> str:
-    return f"{site.cluster.service_vip.address}:{CACHE_PORT}"
+    return f"{backends.cache_address(site.cluster)}:{CACHE_PORT}"

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from fournines.blueprint.contribution import Contribution, Exchange, Listener, Spread
 from fournines.blueprint.predicate import Answers, Fact, OnOthers
 from fournines.blueprint.steps import Gate, Service
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
+from fournines.layers import backends
 from fournines.layers.cache import artifacts, health, ports
 from fournines.layers.cache.spec import CacheSpec
 from fournines.layers.layer import Layer, Site
@@ -21,21 +24,33 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
     of these roles at once would refill the cache while requests are queued."""
     first, *others = (node.name for node in cluster.controllers)
     members = (*reversed(others[:-1]), *others[-1:], first)
-    return Exchange(listeners=(Listener("cache", cluster.service_vip.name, artifacts.PORT, "cache", members,
-                                        Spread.ONE_ACTIVE, "tcp", unit=artifacts.UNIT),)
-                    if cluster.vips else ())
+    if not cluster.vips:
+        return Exchange()
+    listener = Listener("cache", cluster.service_vip.name, artifacts.PORT, "cache", members,
+                        Spread.ONE_ACTIVE, "tcp", unit=artifacts.UNIT)
+    return Exchange(listeners=(_encrypted(cluster, listener) if backends.uses_tls(cluster) else listener,))
+
+
+def _encrypted(cluster: Cluster, listener: Listener) -> Listener:
+    """python-memcached has no TLS, so each controller's HAProxy adds it. Clients that still use the VIP's plain
+    port take the same tunnel, so that all reach the same memcached."""
+    vip = (cluster.service_vip.address,) if backends.accepts_plain_text(cluster) else ()
+    return replace(listener, port=backends.CACHE_TLS_PORT, member_tls=True,
+                   tunnel=tuple(f"{address}:{artifacts.PORT}" for address in (backends.CACHE_TUNNEL, *vip)))
 
 
 def _contribute(site: Site) -> Contribution:
     names, answers = site.controllers, Answers(health.MEMCACHED)
     guard = Service(artifacts.GUARD_UNIT, names, artifacts.GUARD_FILES, Gate(Fact(health.GUARD), _READY_S))
+    reloads = artifacts.reloads(site)
     return Contribution(
         packages=dict.fromkeys(names, site.distro.layers["cache"]),
         files={node.name: artifacts.files(site, node) for node in site.cluster.controllers},
         services=(Service(artifacts.UNIT, names, (artifacts.DROP_IN,), Gate(answers, _READY_S),
                           others_ok=OnOthers(names, answers)),
                   *((guard,) if artifacts.guarded(site) else ())),
-        probes=health.probes(site),
+        steps=tuple(each.step(site) for each in reloads),
+        probes=(*health.probes(site), *(each.probe() for each in reloads)),
         invariants=health.invariants(site),
         members=(health.members(site),))
 

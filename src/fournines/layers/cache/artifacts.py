@@ -4,17 +4,22 @@ from __future__ import annotations
 
 from fournines.artifacts import systemd
 from fournines.blueprint.files import NodeFile
-from fournines.cluster.topology import Node
+from fournines.blueprint.requests import Run
+from fournines.cluster.topology import Cluster, Node
+from fournines.layers import backends, tls
 from fournines.layers.cache.spec import CacheSpec
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
 
-PORT = 11211
+PORT = backends.CACHE_PORT
 UNIT = "memcached.service"
 DROP_IN = f"/etc/systemd/system/{UNIT}.d/fournines.conf"
 STATS_SCRIPT = "/usr/lib/fournines/cache_stats"
 GUARD_UNIT, GUARD = "fournines-cache-guard.service", "/usr/lib/fournines/cache_guard.py"
 GUARD_FILES = (f"/etc/systemd/system/{GUARD_UNIT}", GUARD)
+_LOOPBACK = "127.0.0.1"
+_REFRESH = ('exec 3<>"/dev/tcp/$1/$2" && printf "refresh_certs\\r\\n" >&3 && read -r -t 5 reply <&3 '
+            '&& echo "$reply" >&2 && [[ $reply = OK* ]]')
 
 
 def guarded(site: Site) -> tuple[str, ...]:
@@ -22,11 +27,31 @@ def guarded(site: Site) -> tuple[str, ...]:
     return site.controllers if "loadbalancer" in site.cluster.layers else ()
 
 
+def local_address(cluster: Cluster, node: Node) -> str:
+    """Where the node's own scripts reach its memcached, in plain text."""
+    return str(node.management) if backends.accepts_plain_text(cluster) else _LOOPBACK
+
+
+def reloads(site: Site) -> tuple[tls.Reload, ...]:
+    """``refresh_certs`` keeps the cache's content and open connections."""
+    if not site.cluster.tls.backends:
+        return ()
+    refresh = {node.name: (Run(("bash", "-c", _REFRESH, "bash", local_address(site.cluster, node), str(PORT))),)
+               for node in site.cluster.controllers}
+    return (tls.Reload("cache", "memcached", _identity(site), site.controllers, refresh,
+                       needs=(f"cache: restart {UNIT}",)),)
+
+
+def _identity(site: Site) -> tls.Identity:
+    return tls.Identity("/etc/fournines/memcached", group=site.distro.layout.memcached_user, combined=True)
+
+
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """A drop-in that replaces Debian's wrapper for /etc/memcached.conf, the probe's script, and the cache
     flusher."""
     return (NodeFile(DROP_IN, systemd.emit(_drop_in(site, node)).encode()),
             script("cache", STATS_SCRIPT),
+            *(_identity(site).files(site, node) if site.cluster.tls.backends else ()),
             *((NodeFile(GUARD_FILES[0], systemd.emit(_guard_unit(site, node)).encode()),
                script("cache", GUARD)) if guarded(site) else ()))
 
@@ -34,7 +59,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 def _drop_in(site: Site, node: Node) -> systemd.Document:
     """Listen only on the management address and only on TCP. UDP allows amplification attacks."""
     spec = site.cluster.spec(CacheSpec) or CacheSpec()
-    command = ("/usr/bin/memcached", "-u", site.distro.layout.memcached_user, "-l", node.management,
+    command = ("/usr/bin/memcached", "-u", site.distro.layout.memcached_user, *_listening(site, node),
                "-p", PORT, "-U", 0, "-m", spec.memory_mb, "-c", spec.connections)
     return systemd.document({
         "Unit": {"After": "network-online.target", "Wants": "network-online.target",
@@ -44,9 +69,19 @@ def _drop_in(site: Site, node: Node) -> systemd.Document:
     })
 
 
+def _listening(site: Site, node: Node) -> tuple[str, ...]:
+    """memcached has no accounts, so a TLS client must present a certificate of the cluster's CA."""
+    if not site.cluster.tls.backends:
+        return ("-l", str(node.management))
+    identity = _identity(site)
+    return ("-l", f"notls:{local_address(site.cluster, node)}:{PORT},{node.management}:{backends.CACHE_TLS_PORT}",
+            "--enable-ssl", "-o", f"ssl_chain_cert={identity.certificate},ssl_key={identity.key},"
+                                  f"ssl_ca_cert={identity.ca},ssl_verify_mode=2")
+
+
 def _guard_unit(site: Site, node: Node) -> systemd.Document:
     """The cache flusher needs no privileges."""
-    command = (GUARD, node.management, site.cluster.service_vip.address, PORT)
+    command = (GUARD, local_address(site.cluster, node), backends.cache_address(site.cluster), PORT)
     return systemd.document({
         "Unit": {"Description": "Empties this node's memcached when another is in use",
                  "StartLimitIntervalSec": 0},

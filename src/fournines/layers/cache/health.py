@@ -9,7 +9,7 @@ from fournines.blueprint.predicate import Answers, Fact, OnEvery
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.unit_active import active
-from fournines.layers.cache.artifacts import GUARD_UNIT, PORT, STATS_SCRIPT, guarded
+from fournines.layers.cache.artifacts import GUARD_UNIT, PORT, STATS_SCRIPT, guarded, local_address
 from fournines.layers.layer import Site
 
 MEMCACHED, GUARD = "cache.memcached", "cache.guard"
@@ -36,8 +36,8 @@ def parse_memcached(reply: JsonValue) -> Memcached:
 
 
 def probes(site: Site) -> tuple[Probe, ...]:
-    """Each node queries its memcached on the address that clients use."""
-    stats = {node.name: Run((STATS_SCRIPT, str(node.management), str(PORT)), timeout_s=3.0)
+    """Each node queries its own memcached."""
+    stats = {node.name: Run((STATS_SCRIPT, local_address(site.cluster, node), str(PORT)), timeout_s=3.0)
              for node in site.cluster.controllers}
     return (Probe(MEMCACHED, stats, parse_memcached),
             *((active(GUARD, GUARD_UNIT, guarded(site)),) if guarded(site) else ()))

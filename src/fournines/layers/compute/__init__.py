@@ -11,7 +11,7 @@ from fournines.cluster.topology import COMPUTE, CONTROLLER, Cluster
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 from fournines.layers import backends
-from fournines.layers.compute import artifacts, health, migration, ports
+from fournines.layers.compute import artifacts, encryption, health, migration, ports
 from fournines.layers.compute.spec import ComputeSpec
 from fournines.layers.layer import Layer, Site
 
@@ -39,11 +39,11 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
                      RbdClient("cinder", (backends.VOLUMES_POOL,), others, "root", (backends.IMAGES_POOL,))))
 
 
-def _services(site: Site, checks: tuple[Step, ...]) -> tuple[Service, ...]:
+def _services(site: Site, steps: tuple[Step, ...]) -> tuple[Service, ...]:
     """Restarting any of these leaves running instances alone."""
     nodes = _nodes(site.cluster)
     before_nova = (f"compute: start {artifacts.LIBVIRT_UNIT}", f"compute: start {migration.UNIT}",
-                   *(step.name for step in checks))
+                   *(step.name for step in steps))
     return (
         Service(artifacts.LIBVIRT_UNIT, nodes, artifacts.LIBVIRT_FILES,
                 Gate(health.LIBVIRT_ANSWERS, _READY_S)),
@@ -61,12 +61,13 @@ def _contribute(site: Site) -> Contribution:
                            why="Nova would schedule instances to a host that cannot start them",
                            refusal="enable virtualization in the node's firmware, or write hypervisor: qemu"),
               ) if spec.hypervisor == "kvm" else ()
+    steps = (*checks, *encryption.steps(site, nodes, artifacts.LIBVIRT_UNIT))
     return Contribution(
         packages=dict.fromkeys(nodes, site.distro.cloud_layers["compute"]),
         files={node.name: artifacts.files(site, spec, node) for node in site.cluster.with_role(COMPUTE)},
-        services=_services(site, checks),
-        steps=checks,
-        probes=health.probes(nodes),
+        services=_services(site, steps),
+        steps=steps,
+        probes=(*health.probes(nodes), *encryption.probes(site, nodes)),
         invariants=health.invariants(site, nodes),
         members=(health.members(site, nodes),))
 

@@ -9,8 +9,8 @@ from fournines.artifacts.document import notice
 from fournines.blueprint.contribution import BrokerAccount
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.topology import Node
-from fournines.layers import backends, oslo
-from fournines.layers.compute import migration
+from fournines.layers import backends, oslo, tls
+from fournines.layers.compute import encryption, migration
 from fournines.layers.compute.spec import ComputeSpec
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
@@ -29,7 +29,8 @@ _LOCAL_OVSDB = f"tcp:127.0.0.1:{backends.OVSDB_LOCAL_PORT}"
 
 def files(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
     """Everything that the layer writes on one compute."""
-    return (*_libvirt(), *_nova(site, spec, node), *_metadata(site, node), *migration.files(site, node))
+    return (*_libvirt(), *_nova(site, spec, node), *_metadata(site, node), *migration.files(site, node),
+            *encryption.files(site, node))
 
 
 def _libvirt() -> tuple[NodeFile, ...]:
@@ -80,6 +81,7 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             "live_migration_uri": migration.URI,
             "live_migration_inbound_addr": node.management,
             "migration_inbound_addr": node.management,
+            **({"live_migration_with_native_tls": True} if backends.uses_tls(cluster) else {}),
         },
         "os_vif_ovs": {"ovsdb_connection": _LOCAL_OVSDB},
         "oslo_concurrency": {"lock_path": "/var/lib/nova/locks"},
@@ -112,7 +114,8 @@ def _metadata(site: Site, node: Node) -> tuple[NodeFile, ...]:
         "agent": {"root_helper": "env"},
         "oslo_concurrency": {"lock_path": "/var/lib/neutron/lock"},
         "ovn": {"ovn_sb_connection": backends.ovn_remotes(cluster, backends.SOUTHBOUND_PORT),
-                "ovsdb_probe_interval": backends.ovn_probe_ms(cluster)},
+                "ovsdb_probe_interval": backends.ovn_probe_ms(cluster),
+                **oslo.ovn_tls(cluster, tls.NODE, "sb")},
         "ovs": {"ovsdb_connection": _LOCAL_OVSDB},
     })
     command = ("/usr/bin/neutron-ovn-metadata-agent", f"--config-file={config}")

@@ -16,16 +16,17 @@ METADATA, SSH = "compute.metadata", "compute.ssh"
 LIBVIRT_ANSWERS = Answers(LIBVIRT)
 
 
-def _succeeded(reply: JsonValue) -> bool:
+def succeeded(reply: JsonValue) -> bool:
+    """Whether a command exited with 0."""
     return isinstance(reply, dict) and reply.get("rc") == 0
 
 
 def probes(nodes: tuple[str, ...]) -> tuple[Probe, ...]:
     """What each compute is asked."""
     return (
-        Probe(KVM, dict.fromkeys(nodes, Run(("test", "-c", "/dev/kvm"), check=False)), _succeeded),
+        Probe(KVM, dict.fromkeys(nodes, Run(("test", "-c", "/dev/kvm"), check=False)), succeeded),
         Probe(LIBVIRT, dict.fromkeys(nodes, Run(("virsh", "--connect=qemu:///system", "hostname"))),
-              _succeeded),
+              succeeded),
         active(NOVA, artifacts.NOVA_UNIT, nodes),
         active(METADATA, artifacts.METADATA_UNIT, nodes),
         active(SSH, migration.UNIT, nodes),

@@ -13,7 +13,7 @@ from fournines.blueprint.contribution import (
 )
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
-from fournines.layers.database import artifacts, foreign_data, health, ports, procedures
+from fournines.layers.database import artifacts, encryption, foreign_data, health, ports, procedures
 from fournines.layers.database.spec import DatabaseSpec
 from fournines.layers.layer import Layer, Site
 
@@ -48,13 +48,14 @@ def contribute(site: Site) -> Contribution:
         from fournines.layers.database import active_passive
 
         return active_passive.contribute(site, spec)
-    members = site.controllers
+    members, reloads = site.controllers, encryption.reloads(site, artifacts.MARIADB_UNIT)
     return Contribution(
         packages=dict.fromkeys(members, site.distro.layers["database"]),
         files={node.name: artifacts.files(site, spec, node) for node in site.cluster.controllers},
         services=procedures.services(members),
-        steps=procedures.steps(site),
-        probes=(*health.probes(site.cluster), foreign_data.probe(site.controllers)),
+        steps=(*procedures.steps(site), *(each.step(site) for each in reloads)),
+        probes=(*health.probes(site.cluster), foreign_data.probe(site.controllers),
+                *(each.probe() for each in reloads)),
         invariants=health.invariants(members),
         members=(health.membership(members),))
 

@@ -8,6 +8,7 @@ from fournines.artifacts import ini, systemd
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.timers.waits import health_poll_s
 from fournines.cluster.topology import Node
+from fournines.layers.database import encryption
 from fournines.layers.database.spec import DatabaseSpec
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
@@ -44,6 +45,7 @@ def files(site: Site, spec: DatabaseSpec, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(DROP_IN, systemd.emit(drop_in(site)).encode()),
         NodeFile(f"/etc/systemd/system/{HEALTH_UNIT}", systemd.emit(health_unit(site)).encode()),
         NodeFile(f"/etc/systemd/system/{GUARD_UNIT}", systemd.emit(guard_unit(site)).encode()),
+        *encryption.files(site, node),
         *(script("database", f"{SCRIPTS}/{name}") for name in SCRIPT_NAMES))
 
 
@@ -76,6 +78,7 @@ def server(site: Site, spec: DatabaseSpec, node: Node) -> ini.Document:
         "wsrep_sst_method": "mariabackup",
         # In file order, because the last member is most likely the writer. The final comma allows any.
         "wsrep_sst_donor": ",".join([each.name for each in members if each != node] + [""]),
+        **encryption.server_options(site.cluster),
     }})
 
 
@@ -99,6 +102,7 @@ def provider_options(site: Site, spec: DatabaseSpec, node: Node) -> str:
         # Real-time priority, like Corosync, so that a busy member is not evicted. galera_priority.py removes
         # it where the host refuses it.
         "gcomm.thread_prio": "rr:1",
+        **encryption.provider_options(site.cluster),
     }
     return ";".join(f"{name}={value}" for name, value in options.items())
 

@@ -8,7 +8,7 @@ from fournines.blueprint.steps import Gate, Service
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import CONTROLLER, Cluster
 from fournines.layers import backends
-from fournines.layers.etcd import artifacts, health, ports
+from fournines.layers.etcd import artifacts, encryption, health, ports
 from fournines.layers.etcd.spec import EtcdSpec
 from fournines.layers.layer import Layer, Site
 
@@ -20,11 +20,14 @@ def _members(cluster: Cluster) -> tuple[str, ...]:
 
 
 def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
-    """tooz takes one address, so clients use the VIP."""
+    """tooz takes one address, so clients use the VIP. TLS passes through, because etcd checks the client's
+    certificate."""
     backends.require_layers(cluster, "the layer etcd", "layers.etcd", ("loadbalancer",))
     backends.require_nodes(cluster, "etcd", CONTROLLER, 3)
     return Exchange(listeners=(Listener("etcd", cluster.service_vip.name, backends.ETCD_PORT, "api",
-                                        _members(cluster), check_path="/health", unit=artifacts.UNIT),))
+                                        _members(cluster), check_path="/health", unit=artifacts.UNIT,
+                                        mode="tcp" if cluster.tls.backends else "http",
+                                        member_tls=backends.uses_tls(cluster)),))
 
 
 def _contribute(site: Site) -> Contribution:
@@ -34,7 +37,8 @@ def _contribute(site: Site) -> Contribution:
         files={node.name: artifacts.files(site, node) for node in backends.raft_members(site.cluster)},
         services=(Service(artifacts.UNIT, members, artifacts.FILES, Gate(health.HEALTHY, _READY_S),
                           others_ok=OnOthers(members, health.HEALTHY)),),
-        probes=health.probes(site),
+        steps=encryption.steps(site),
+        probes=(*health.probes(site), *encryption.probes(site)),
         invariants=health.invariants(members),
         seats=(health.leader(members),),
         members=(health.members(members),))

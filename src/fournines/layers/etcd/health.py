@@ -10,7 +10,7 @@ from fournines.blueprint.predicate import Agree, All, Fact, OnEvery, OnExactly
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.layers import backends
-from fournines.layers.etcd.artifacts import UNIT, client_url
+from fournines.layers.etcd.artifacts import UNIT, etcdctl
 from fournines.layers.layer import Site
 
 STATUS = "etcd.status"
@@ -42,8 +42,8 @@ def parse_status(reply: JsonValue) -> EtcdStatus:
 
 def probes(site: Site) -> tuple[Probe, ...]:
     """Each member is asked on its own node."""
-    requests = {node.name: Run(("etcdctl", f"--endpoints={client_url(node)}", "--write-out=json",
-                                "endpoint", "status"), timeout_s=10.0)
+    requests = {node.name: Run((*etcdctl(site.cluster, node), "--write-out=json", "endpoint", "status"),
+                               timeout_s=10.0)
                 for node in backends.raft_members(site.cluster)}
     return (Probe(STATUS, requests, parse_status),)
 

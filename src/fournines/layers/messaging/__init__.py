@@ -6,11 +6,14 @@ Cluster traffic uses the replication network. Clients connect over the managemen
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from fournines.blueprint.contribution import Contribution, Exchange, Listener, SecretKind, SecretNeed
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
+from fournines.layers import backends
 from fournines.layers.layer import Layer, Site
-from fournines.layers.messaging import artifacts, health, ports, procedures
+from fournines.layers.messaging import artifacts, encryption, health, ports, procedures
 from fournines.layers.messaging.accounts import DRILL_ACCOUNT
 from fournines.layers.messaging.spec import MessagingSpec
 
@@ -21,12 +24,20 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
         from fournines.layers.messaging import active_passive
 
         return active_passive.exchange(cluster, timers, spec)
-    members = tuple(node.name for node in cluster.controllers)
     return Exchange(
-        listeners=(Listener("messaging", cluster.service_vip.name, artifacts.PORT, "messaging", members,
-                            mode="tcp", unit=artifacts.BROKER_UNIT),) if cluster.vips else (),
+        listeners=_listeners(cluster) if cluster.vips else (),
         secrets=(SecretNeed(artifacts.COOKIE_SECRET, SecretKind.ERLANG_COOKIE),
                  SecretNeed(DRILL_ACCOUNT.secret, SecretKind.PASSWORD)))
+
+
+def _listeners(cluster: Cluster) -> tuple[Listener, ...]:
+    """While clients move to TLS, a second listener serves those that have not."""
+    members = tuple(node.name for node in cluster.controllers)
+    used = Listener("messaging", cluster.service_vip.name, backends.broker_port(cluster), "messaging", members,
+                    mode="tcp", unit=artifacts.BROKER_UNIT, member_tls=backends.uses_tls(cluster))
+    if used.member_tls and backends.accepts_plain_text(cluster):
+        return used, replace(used, name="messaging-plain", port=artifacts.PORT, unit="", member_tls=False)
+    return (used,)
 
 
 def _contribute(site: Site) -> Contribution:
@@ -35,7 +46,7 @@ def _contribute(site: Site) -> Contribution:
         from fournines.layers.messaging import active_passive
 
         return active_passive.contribute(site, spec)
-    return Contribution(
+    plain = Contribution(
         packages=dict.fromkeys(site.controllers, site.distro.layers["messaging"]),
         files={node.name: artifacts.files(site, node) for node in site.cluster.controllers},
         services=procedures.services(site),
@@ -43,6 +54,7 @@ def _contribute(site: Site) -> Contribution:
         probes=health.probes(site),
         invariants=health.invariants(site),
         members=(health.members(site),))
+    return encryption.added_to(plain, site) if site.cluster.tls.backends else plain
 
 
 LAYER = Layer("messaging", MessagingSpec, after=("host", "storage", "san"), exchange=_exchange,

@@ -9,15 +9,17 @@ from __future__ import annotations
 from ipaddress import IPv4Address
 
 from fournines.artifacts import environment, erlang, rabbitmq, systemd
+from fournines.artifacts.document import Scalar
 from fournines.blueprint.files import NodeFile
-from fournines.cluster.topology import Node
+from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Patch
+from fournines.layers import backends, tls
 from fournines.layers.layer import Site
 from fournines.layers.messaging.accounts import definitions
 from fournines.layers.messaging.spec import MessagingSpec
 from fournines.layers.shipped_library import script
 
-PORT, DISTRIBUTION_PORT, EPMD_PORT = 5672, 25672, 4369
+PORT, DISTRIBUTION_PORT, EPMD_PORT = backends.BROKER_PORT, 25672, 4369
 COOKIE_SECRET = "messaging.cookie"  # noqa: S105 - its name in the secret store
 BROKER_UNIT, EPMD_UNIT = "rabbitmq-server.service", "epmd.socket"
 COOKIE = "/var/lib/rabbitmq/.erlang.cookie"
@@ -34,6 +36,11 @@ GUARD_UNIT, GUARD = "fournines-broker-guard.service", "/usr/lib/fournines/broker
 GUARD_UNIT_FILE = f"/etc/systemd/system/{GUARD_UNIT}"
 GUARD_QUESTION = "/usr/lib/fournines/broker_guard.erl"
 GUARD_FILES = (GUARD_UNIT_FILE, GUARD, GUARD_QUESTION)
+IDENTITY = tls.Identity("/etc/rabbitmq/tls", group="rabbitmq", combined=True)
+DISTRIBUTION_TLS = "/etc/rabbitmq/inter_node_tls.config"
+RELAY_UNIT, RELAY_PORT = "fournines-erl-call-relay.service", 25671
+RELAY = "/usr/lib/fournines/erl_call_relay.py"
+RELAY_FILES = (f"/etc/systemd/system/{RELAY_UNIT}", RELAY)
 
 _IPPROTO_TCP, _TCP_USER_TIMEOUT = 6, 18     # netinet/in.h, linux/tcp.h
 LOAD_TABLES_ATTEMPTS, LOAD_TABLES_S = 10, 30.0
@@ -47,6 +54,11 @@ WRITTEN = systemd.command(["/bin/sync", "--file-system", DATADIR])
 def member(node: str) -> str:
     """The Erlang node name of the broker on that node."""
     return f"rabbit@{node}"
+
+
+def query_address(cluster: Cluster, node: Node) -> str:
+    """Where erl_call on that node reaches its broker, as ``ADDRESS:PORT``."""
+    return f"127.0.0.1:{RELAY_PORT}" if cluster.tls.backends else f"{node.replication}:{DISTRIBUTION_PORT}"
 
 
 def replicas(members: int) -> int:
@@ -71,7 +83,20 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(GUARD_UNIT_FILE, systemd.emit(_guard_unit(site, node)).encode()),
         script("messaging", GUARD),
         script("messaging", GUARD_QUESTION, 0o644),
+        *(_tls_files(site, node) if site.cluster.tls.backends else ()),
     )
+
+
+def _tls_files(site: Site, node: Node) -> tuple[NodeFile, ...]:
+    """Brokers and rabbitmqctl present the node's certificate to each other."""
+    both: dict[str, erlang.Term] = {"cacertfile": IDENTITY.ca, "certfile": IDENTITY.certificate,
+                                    "keyfile": IDENTITY.key, "verify": erlang.Atom("verify_peer")}
+    options = erlang.proplist({
+        "server": erlang.proplist({**both, "fail_if_no_peer_cert": erlang.boolean(True)}),
+        "client": erlang.proplist(both)})
+    return (*IDENTITY.files(site, node), NodeFile(DISTRIBUTION_TLS, erlang.emit(options).encode()),
+            NodeFile(RELAY_FILES[0], systemd.emit(_relay_unit(site, node)).encode()),
+            script("messaging", RELAY))
 
 
 def patches(site: Site) -> tuple[str, ...]:
@@ -95,7 +120,7 @@ def _config(site: Site, node: Node, spec: MessagingSpec) -> rabbitmq.Document:
         "cluster_formation.peer_discovery_backend": "classic_config",
         **peers,
         "cluster_partition_handling": "pause_minority",
-        "listeners.tcp.management": f"{node.management}:{PORT}",
+        **_listeners(site.cluster, node),
         # HAProxy's checks open and close several AMQP connections a second. Each would log a warning.
         "log.connection.level": "error",
         "loopback_users.guest": True,
@@ -108,6 +133,17 @@ def _config(site: Site, node: Node, spec: MessagingSpec) -> rabbitmq.Document:
         "mnesia_table_loading_retry_limit": LOAD_TABLES_ATTEMPTS,
         "mnesia_table_loading_retry_timeout": round(LOAD_TABLES_S * 1000),
     })
+
+
+def _listeners(cluster: Cluster, node: Node) -> dict[str, Scalar]:
+    """Clients log in with a password, so they need no certificate."""
+    plain: dict[str, Scalar] = ({"listeners.tcp.management": f"{node.management}:{PORT}"}
+                                if backends.accepts_plain_text(cluster) else {"listeners.tcp": "none"})
+    if not cluster.tls.backends:
+        return plain
+    return {**plain, "listeners.ssl.management": f"{node.management}:{backends.BROKER_TLS_PORT}",
+            "ssl_options.cacertfile": IDENTITY.ca, "ssl_options.certfile": IDENTITY.certificate,
+            "ssl_options.keyfile": IDENTITY.key, "ssl_options.verify": "verify_none"}
 
 
 def _advanced(site: Site, node: Node) -> erlang.Term:
@@ -132,6 +168,8 @@ def _user_timeout(site: Site) -> erlang.Term:
 def _environment(site: Site, node: Node, spec: MessagingSpec) -> environment.Document:
     """Read by the server and by rabbitmqctl, which must resolve node names the same way."""
     resolver = f'-kernel inetrc "{INETRC}"'
+    if site.cluster.tls.backends:
+        resolver += f" -proto_dist inet_tls -ssl_dist_optfile {DISTRIBUTION_TLS}"
     schedulers = f" +S {spec.schedulers}:{spec.schedulers}" if spec.schedulers else ""
     return environment.document({
         "NODENAME": member(node.name),
@@ -183,12 +221,23 @@ def _epmd_drop_in(node: Node) -> systemd.Document:
     }})
 
 
+def _relay_unit(site: Site, node: Node) -> systemd.Document:
+    command = (RELAY, RELAY_PORT, f"{node.replication}:{DISTRIBUTION_PORT}", IDENTITY.key, IDENTITY.ca)
+    return systemd.document({
+        "Unit": {"Description": "TLS relay from erl_call to the local RabbitMQ", "StartLimitIntervalSec": 0},
+        "Service": {"User": "rabbitmq", "ExecStart": systemd.command(command), "Restart": "always",
+                    "RestartSec": site.timers.seconds("systemd.restart_delay"), "NoNewPrivileges": True,
+                    "CapabilityBoundingSet": ""},
+        "Install": {"WantedBy": "multi-user.target"},
+    })
+
+
 def _guard_unit(site: Site, node: Node) -> systemd.Document:
     poll_s = site.timers.seconds("rabbitmq.net_ticktime")
     return systemd.document({
         "Unit": {"Description": "RabbitMQ watchdog: restarts a partitioned or stuck broker",
                  "After": BROKER_UNIT, "StartLimitIntervalSec": 0},
-        "Service": {"ExecStart": systemd.command((GUARD, f"{node.replication}:{DISTRIBUTION_PORT}", poll_s,
+        "Service": {"ExecStart": systemd.command((GUARD, query_address(site.cluster, node), poll_s,
                                                   member(node.name), *map(member, site.controllers))),
                     "Restart": "always", "RestartSec": site.timers.seconds("systemd.restart_delay")},
         "Install": {"WantedBy": "multi-user.target"},

@@ -28,7 +28,7 @@ from fournines.blueprint.requests import JsonValue, Run, TcpConnect
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.unit_active import active
 from fournines.layers.layer import Site
-from fournines.layers.messaging.artifacts import DISTRIBUTION_PORT, EPMD_PORT, GUARD_UNIT, member
+from fournines.layers.messaging.artifacts import DISTRIBUTION_PORT, EPMD_PORT, GUARD_UNIT, member, query_address
 
 BROKER, PORT_MAPPER, GUARD = "messaging.broker", "messaging.port_mapper", "messaging.guard"
 _QUESTION = (package_files("fournines.layers.messaging") / "node" / "status.erl").read_text(encoding="utf-8")
@@ -97,12 +97,14 @@ def parse_port_mapper(reply: JsonValue) -> bool:
 
 def asking(address: str) -> Run:
     """The request that queries a broker over its distribution port, as the user that owns the cookie.
+    ``address`` may name another port, as ``ADDRESS:PORT``.
 
     A lock serializes queries. The broker refuses a second connection with erl_call's node name, and unique
     names would fill its atom table.
     """
+    endpoint = address if ":" in address else f"{address}:{DISTRIBUTION_PORT}"
     return Run(("flock", "--timeout", f"{_ASK_S:g}", _ONE_AT_A_TIME,
-                "erl_call", "-address", f"{address}:{DISTRIBUTION_PORT}", "-timeout", f"{_ASK_S:g}",
+                "erl_call", "-address", endpoint, "-timeout", f"{_ASK_S:g}",
                 "-fetch_stdout", "-no_result_term", "-e"),
                stdin=_QUESTION, user="rabbitmq", timeout_s=2 * _ASK_S + 1)
 
@@ -111,7 +113,8 @@ def probes(site: Site) -> tuple[Probe, ...]:
     """The probes of every controller."""
     addresses = {node.name: str(node.replication) for node in site.cluster.controllers}
     return (
-        Probe(BROKER, {name: asking(address) for name, address in addresses.items()}, parse_broker),
+        Probe(BROKER, {node.name: asking(query_address(site.cluster, node))
+                       for node in site.cluster.controllers}, parse_broker),
         Probe(PORT_MAPPER, {name: TcpConnect(address, EPMD_PORT) for name, address in addresses.items()},
               parse_port_mapper),
         active(GUARD, GUARD_UNIT, addresses),

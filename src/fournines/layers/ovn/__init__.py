@@ -31,7 +31,8 @@ def _contribute(site: Site) -> Contribution:
         node.name: central.files(site, node) for node in backends.raft_members(site.cluster)}
     packages = dict.fromkeys(files, site.distro.cloud_layers["ovn"])
     for node in chassis.nodes(site.cluster):
-        files[node.name] = (*files.get(node.name, ()), *chassis.files(site, _spec(site.cluster), node))
+        files[node.name] = tuple(dict.fromkeys((*files.get(node.name, ()),
+                                                *chassis.files(site, _spec(site.cluster), node))))
         packages[node.name] = (*packages.get(node.name, ()), *site.distro.cloud_layers["ovn.chassis"])
     return Contribution(
         packages=packages, files=files,

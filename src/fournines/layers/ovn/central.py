@@ -7,12 +7,16 @@ from dataclasses import dataclass
 
 from fournines.artifacts import systemd
 from fournines.blueprint.files import NodeFile
-from fournines.cluster.topology import Node
-from fournines.layers import backends
+from fournines.cluster.topology import Cluster, Node
+from fournines.layers import backends, tls
 from fournines.layers.layer import Site
+from fournines.layers.shipped_library import script
 
 OVN_CTL = "/usr/share/ovn/scripts/ovn-ctl"
 NORTHD_UNIT = "ovn-northd.service"
+REJOIN = "/usr/lib/fournines/ovn_rejoin.py"
+IDENTITY = tls.Identity("/etc/ovn/tls", combined=True)
+"""OVN's daemons load it again when it changes. They accept only peers with a certificate of the same CA."""
 ELECTION_MS = 5000
 """OVSDB's default of 1 s elects a new leader whenever a large transaction or a compaction takes longer."""
 # Neutron's workers and ovn-controller may compute for a long time without answering a probe.
@@ -42,9 +46,14 @@ class OvnDatabase:
     def config(self) -> str:
         return f"/etc/ovn/fournines-{self.short}.json"
 
-    def raft_address(self, node: Node) -> str:
+    @property
+    def control(self) -> str:
+        return f"/var/run/ovn/ovn{self.short}_db.ctl"
+
+    def raft_address(self, node: Node, *, encrypted: bool = False) -> str:
         """Where the other members reach it."""
-        return f"tcp:{node.replication}:{self.raft_port}"
+        return (f"ssl:{node.replication}:{backends.ovn_tls_port(self.raft_port)}" if encrypted
+                else f"tcp:{node.replication}:{self.raft_port}")
 
 
 NORTHBOUND = OvnDatabase("nb", "northbound", "OVN_Northbound", backends.NORTHBOUND_PORT, 6643)
@@ -73,28 +82,42 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Everything that a member reads."""
     northd = (OVN_CTL, "start_northd", "--ovn-manage-ovsdb=no", "--no-monitor",
               *(f"--ovn-northd-{each.short}-db={backends.ovn_remotes(site.cluster, each.port)}"
-                for each in DATABASES))
-    return (*(NodeFile(each.config, _config(each, node)) for each in DATABASES),
+                for each in DATABASES),
+              *(_certificate_options("northd") if backends.uses_tls(site.cluster) else ()))
+    return (*(NodeFile(each.config, _config(site.cluster, each, node)) for each in DATABASES),
             *(drop_in(site, each.unit, _command(site, each, node)) for each in DATABASES),
-            drop_in(site, NORTHD_UNIT, northd))
+            drop_in(site, NORTHD_UNIT, northd),
+            *((*IDENTITY.files(site, node), script("ovn", REJOIN)) if site.cluster.tls.backends else ()))
+
+
+def _certificate_options(daemon: str) -> tuple[str, ...]:
+    return (f"--ovn-{daemon}-ssl-key={IDENTITY.key}", f"--ovn-{daemon}-ssl-cert={IDENTITY.certificate}",
+            f"--ovn-{daemon}-ssl-ca-cert={IDENTITY.ca}")
 
 
 def _command(site: Site, database: OvnDatabase, node: Node) -> tuple[str, ...]:
     """Every member is told to join a peer. Without one, ovn-ctl would create a second, empty cluster on a
     member that has lost its file. Only a step of ``apply`` creates a cluster."""
     peer = next(each for each in backends.raft_members(site.cluster) if each.name != node.name)
+    encrypted = bool(site.cluster.tls.backends)
+    port = backends.ovn_tls_port(database.raft_port) if encrypted else database.raft_port
     options = {"config-file": database.config,
-               "cluster-local-addr": node.replication, "cluster-local-port": database.raft_port,
-               "cluster-remote-addr": peer.replication, "cluster-remote-port": database.raft_port}
+               "cluster-local-addr": node.replication, "cluster-local-port": port,
+               "cluster-remote-addr": peer.replication, "cluster-remote-port": port,
+               **({"cluster-local-proto": "ssl", "cluster-remote-proto": "ssl"} if encrypted else {})}
     return (OVN_CTL, f"run_{database.short}_ovsdb",
-            *(f"--db-{database.short}-{name}={value}" for name, value in options.items()))
+            *(f"--db-{database.short}-{name}={value}" for name, value in options.items()),
+            *(_certificate_options(f"{database.short}-db") if encrypted else ()))
 
 
-def _config(database: OvnDatabase, node: Node) -> bytes:
+def _config(cluster: Cluster, database: OvnDatabase, node: Node) -> bytes:
     """ovsdb-server's configuration file. Unlike the Connection table, it can name one member's address."""
+    listeners = [*([f"ptcp:{database.port}"] if backends.accepts_plain_text(cluster) else ()),
+                 *([f"pssl:{backends.ovn_tls_port(database.port)}"] if cluster.tls.backends else ())]
     config = {
         "remotes": {f"punix:/var/run/ovn/ovn{database.short}_db.sock": {},
-                    f"ptcp:{database.port}:{node.management}": {"inactivity-probe": _CLIENT_PROBE_MS}},
+                    **{f"{listener}:{node.management}": {"inactivity-probe": _CLIENT_PROBE_MS}
+                       for listener in listeners}},
         "databases": {database.path: {}},
     }
     return (json.dumps(config, indent=1) + "\n").encode()

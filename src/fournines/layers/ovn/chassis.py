@@ -9,7 +9,7 @@ from fournines.blueprint.files import NodeFile
 from fournines.cluster.topology import COMPUTE, GATEWAY, Cluster, Node
 from fournines.layers import backends
 from fournines.layers.layer import Site
-from fournines.layers.ovn.central import drop_in
+from fournines.layers.ovn.central import IDENTITY, drop_in
 from fournines.layers.ovn.spec import OvnSpec
 from fournines.layers.shipped_library import script
 
@@ -33,8 +33,9 @@ def files(site: Site, spec: OvnSpec, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(SYSTEM_ID, f"{node.name}\n".encode()),
         script("ovn", program),
         NodeFile(settings, (json.dumps(_settings(site.cluster, spec, node), indent=1) + "\n").encode()),
-        NodeFile(unit, systemd.emit(_setup_unit((program, settings))).encode()),
+        NodeFile(unit, systemd.emit(_setup_unit(site.cluster, (program, settings))).encode()),
         drop_in(site, CONTROLLER_UNIT, after=SETUP_UNIT),
+        *(IDENTITY.files(site, node) if site.cluster.tls.backends else ()),
     )
 
 
@@ -65,13 +66,17 @@ def _settings(cluster: Cluster, spec: OvnSpec, node: Node) -> dict[str, object]:
     }
 
 
-def _setup_unit(command: tuple[str, ...]) -> systemd.Document:
-    """It runs at every boot, because the host's network configuration puts addresses back on interfaces."""
+def _setup_unit(cluster: Cluster, command: tuple[str, ...]) -> systemd.Document:
+    """It runs at every boot, because the host's network configuration puts addresses back on interfaces.
+
+    ovn-controller takes its certificate from Open vSwitch's SSL table, which needs no restart."""
+    set_ssl = ("/usr/bin/ovs-vsctl", "--timeout=60", "set-ssl", IDENTITY.key, IDENTITY.certificate, IDENTITY.ca)
     return systemd.document({
         "Unit": {"Description": "Configure Open vSwitch as an OVN chassis",
                  "After": f"network-online.target {SWITCH_UNIT}", "Wants": "network-online.target",
                  "Requires": SWITCH_UNIT, "StartLimitIntervalSec": 0},
         "Service": {"Type": "oneshot", "RemainAfterExit": True, "ExecStart": systemd.command(command),
+                    **({"ExecStartPre": systemd.command(set_ssl)} if backends.uses_tls(cluster) else {}),
                     "Restart": "on-failure", "RestartSec": 5},
         "Install": {"WantedBy": "multi-user.target"},
     })

@@ -16,7 +16,7 @@ from fournines.cluster.topology import GATEWAY, Cluster
 from fournines.layers import backends
 from fournines.layers.layer import Site
 from fournines.layers.ovn import chassis
-from fournines.layers.ovn.central import DATABASES, NORTHD_UNIT, OvnDatabase
+from fournines.layers.ovn.central import DATABASES, IDENTITY, NORTHD_UNIT, OvnDatabase
 
 NORTHD, CONTROLLER, SETUP, SWITCH = "ovn.northd", "ovn.controller", "ovn.chassis", "ovn.switch"
 GATEWAY_PORTS = "ovn.gateway"
@@ -38,6 +38,8 @@ class RaftStatus:
     role: str
     has_leader: bool
     servers: int
+    encrypted: bool = False
+    """Whether its own Raft address uses TLS."""
 
 
 def _stdout(reply: JsonValue) -> str:
@@ -53,7 +55,9 @@ def parse_raft(reply: JsonValue) -> RaftStatus:
     fields = dict(re.findall(r"^([A-Z][\w ]*): (.*)$", text, re.MULTILINE))
     try:
         return RaftStatus(fields["Cluster ID"], fields["Status"], fields["Role"],
-                          fields["Leader"] != "unknown", text.partition("\nServers:")[2].count(" at tcp:"))
+                          fields["Leader"] != "unknown",
+                          len(re.findall(" at (?:tcp|ssl):", text.partition("\nServers:")[2])),
+                          fields.get("Address", "").startswith("ssl:"))
     except KeyError as missing:
         raise Unreadable(f"cluster/status has no {missing}") from None
 
@@ -94,6 +98,16 @@ def is_member(database: OvnDatabase) -> Predicate:
                 Fact(_raft(database), "has_leader")))
 
 
+def is_complete(database: OvnDatabase, nodes: tuple[str, ...]) -> Predicate:
+    """This node is a member of a cluster that has all of ``nodes``."""
+    return All((is_member(database), Fact(_raft(database), "servers", wanted=len(nodes))))
+
+
+def is_encrypted(database: OvnDatabase) -> Predicate:
+    """The other members reach this one over TLS."""
+    return Fact(_raft(database), "encrypted")
+
+
 def has_file(database: OvnDatabase, kind: str) -> Predicate:
     """The database's file on this node is ``none``, ``clustered`` or ``standalone``."""
     return Fact(_file(database), wanted=kind)
@@ -110,7 +124,9 @@ def _appctl(target: str, *words: str, program: str = "ovn-appctl") -> Run:
 def _gateway_ports(cluster: Cluster, node: str) -> Run:
     southbound = ("unix:/var/run/ovn/ovnsb_db.sock" if node in raft_nodes(cluster)
                   else backends.ovn_remotes(cluster, backends.SOUTHBOUND_PORT))
-    return Run(("ovn-sbctl", f"--db={southbound}", "--no-leader-only", "--timeout=5", "--bare",
+    identity = (f"--private-key={IDENTITY.key}", f"--certificate={IDENTITY.certificate}",
+                f"--ca-cert={IDENTITY.ca}") if southbound.startswith("ssl:") else ()
+    return Run(("ovn-sbctl", f"--db={southbound}", *identity, "--no-leader-only", "--timeout=5", "--bare",
                 "get", "Chassis", node, "_uuid", "--",
                 "--columns=chassis", "find", "Port_Binding", "type=chassisredirect"), timeout_s=_TIMEOUT_S)
 
@@ -119,9 +135,8 @@ def probes(site: Site) -> tuple[Probe, ...]:
     """Each daemon is asked through its own control socket."""
     members, every_chassis = raft_nodes(site.cluster), chassis_nodes(site.cluster)
     return (
-        *(Probe(_raft(each), dict.fromkeys(members, _appctl(f"/var/run/ovn/ovn{each.short}_db.ctl",
-                                                            "cluster/status", each.schema)), parse_raft)
-          for each in DATABASES),
+        *(Probe(_raft(each), dict.fromkeys(members, _appctl(each.control, "cluster/status", each.schema)),
+                parse_raft) for each in DATABASES),
         *(Probe(_file(each), dict.fromkeys(members, Run(("sh", "-c", _FILE_KIND, "sh", each.path))), _stdout)
           for each in DATABASES),
         Probe(NORTHD, dict.fromkeys(members, _appctl("ovn-northd", "status")), _stdout),
@@ -166,9 +181,8 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
 
 
 def _of_database(database: OvnDatabase, nodes: tuple[str, ...]) -> Iterator[Invariant]:
-    joined = All((is_member(database), Fact(_raft(database), "servers", wanted=len(nodes))))
     yield Invariant(f"the OVN {database.title} database has all {len(nodes)} members",
-                    OnEvery(nodes, joined), _journal(database.unit))
+                    OnEvery(nodes, is_complete(database, nodes)), _journal(database.unit))
     yield Invariant(f"the OVN {database.title} database is one cluster with one leader",
                     All((Agree(nodes, _raft(database), "cluster_id"), OnExactly(1, nodes, _leads(database)))),
                     _journal(database.unit))

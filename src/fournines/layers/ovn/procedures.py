@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from fournines.blueprint.predicate import Fact, Not, OnAny, OnEvery, OnOthers
-from fournines.blueprint.requests import MakeDirectory, Run
+from fournines.blueprint.predicate import All, Fact, Not, OnAny, OnEvery, OnOthers
+from fournines.blueprint.requests import MakeDirectory, Run, RunInUnit
 from fournines.blueprint.steps import Gate, On, Service, Step
+from fournines.cluster.topology import Stage
 from fournines.layers import backends
 from fournines.layers.layer import Site
 from fournines.layers.ovn import central, chassis, health
@@ -22,14 +23,38 @@ def _started(unit: str) -> str:
 
 
 def steps(site: Site) -> tuple[Step, ...]:
+    """Create the databases. Their members move to TLS when all of them have a certificate."""
+    moving = site.cluster.tls.backends is Stage.ACCEPT
+    return (*_creations(site), *(_rejoin(site, each) for each in DATABASES if moving))
+
+
+def _rejoin(site: Site, database: OvnDatabase) -> Step:
+    """A peer may or may not have moved yet, so the member is given both addresses of each."""
+    nodes, members = backends.raft_members(site.cluster), health.raft_nodes(site.cluster)
+    complete = OnEvery(members, health.is_complete(database, members))
+    return Step(
+        f"ovn: move the members of the {database.title} database to TLS", On.ROLLING,
+        {node.name: (RunInUnit(f"fournines-ovn-rejoin-{database.short}.service", (
+            central.REJOIN, database.unit, database.control, database.schema, database.path,
+            database.raft_address(node, encrypted=True),
+            *(database.raft_address(peer, encrypted=encrypted) for peer in nodes if peer != node
+              for encrypted in (True, False))), timeout_s=3 * _READY_S),) for node in nodes},
+        why="a member's Raft address is fixed, so it leaves and joins again; the others keep serving",
+        unless=health.is_encrypted(database), only_if=complete,
+        refusal="bring every member of the database back first (fournines status)",
+        until=Gate(All((health.is_encrypted(database), complete)), _READY_S),
+        needs=(f"ovn: restart {database.unit}",))
+
+
+def _creations(site: Site) -> tuple[Step, ...]:
     """A new cluster is created only if every member is known to have no database."""
     members, first = health.raft_nodes(site.cluster), backends.raft_members(site.cluster)[0]
     return tuple(Step(
         _create(each), On.FIRST,
         {first.name: (MakeDirectory("/var/lib/ovn"),
                       Run(("ovsdb-tool", f"--election-timer={central.ELECTION_MS}", "create-cluster",
-                           each.path,
-                           f"/usr/share/ovn/ovn-{each.short}.ovsschema", each.raft_address(first))))},
+                           each.path, f"/usr/share/ovn/ovn-{each.short}.ovsschema",
+                           each.raft_address(first, encrypted=bool(site.cluster.tls.backends)))))},
         why="one member creates the cluster, and the others join it",
         unless=OnAny(members, health.has_file(each, "clustered")),
         only_if=OnEvery(members, health.has_file(each, "none")),

@@ -74,10 +74,12 @@ def connect(config: str, section: str = "database", name: str = "") -> Any:
     settings = configparser.RawConfigParser(strict=False)
     settings.read(config, encoding="utf-8")
     url = urllib.parse.urlsplit(settings.get(section, "connection").replace("\\$", "$"))
+    authority = dict(urllib.parse.parse_qsl(url.query)).get("ssl_ca")
     return pymysql.connect(
         host=url.hostname, port=url.port or 3306, user=url.username,
         password=urllib.parse.unquote(url.password or ""), database=name or url.path.lstrip("/"),
-        connect_timeout=SQL_TIMEOUT_S, read_timeout=SQL_TIMEOUT_S, write_timeout=SQL_TIMEOUT_S)
+        connect_timeout=SQL_TIMEOUT_S, read_timeout=SQL_TIMEOUT_S, write_timeout=SQL_TIMEOUT_S,
+        ssl={"ca": authority} if authority else None)
 
 
 def rows(connection: Any, query: str) -> list[list[str]]:

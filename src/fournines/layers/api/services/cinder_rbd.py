@@ -57,18 +57,25 @@ def _config(site: Site, node: Node) -> ini.Document:
             "rbd_secret_uuid": backends.libvirt_secret(cluster, "cinder"),
             "report_discard_supported": True,
         },
-        "coordination": {
-            "backend_url": f"etcd3+http://{settings.vip(site)}:{backends.ETCD_PORT}?api_version=v3"},
+        "coordination": {"backend_url": _etcd_url(site)},
         "nova": {**login, "region_name": oslo.region(cluster), "interface": "internal"},
         "oslo_concurrency": {"lock_path": "/var/lib/cinder/lock"},
         "service_user": {**login, "send_service_user_token": True},
     })
 
 
+def _etcd_url(site: Site) -> str:
+    address, identity = f"{settings.vip(site)}:{backends.ETCD_PORT}", settings.client_identity("cinder")
+    if not backends.uses_tls(site.cluster):
+        return f"etcd3+http://{address}?api_version=v3"
+    return (f"etcd3+https://{address}?api_version=v3&ca_cert={identity.ca}"
+            f"&cert_cert={identity.certificate}&cert_key={identity.key}")
+
+
 SERVICE = replace(
     cinder.SERVICE, releases=("2025.1",), needs_layers=("ceph", "etcd", "messaging"), agent="", files=files,
     packages=("cinder-api", "cinder-scheduler", "cinder-volume", "python3-etcd3gw"), administrator=True,
-    companions=(SCHEDULER_UNIT, VOLUME_UNIT),
+    companions=(SCHEDULER_UNIT, VOLUME_UNIT), client_certificate=True,
     rbd=RbdClient("cinder", (backends.VOLUMES_POOL,), (), "cinder", (backends.IMAGES_POOL,)),
     registries=(Registry("api.cinder_services", "/v3/{project}/os-services", "services",
                          ("binary", "host", "state"), programs=("cinder-scheduler", "cinder-volume")),))

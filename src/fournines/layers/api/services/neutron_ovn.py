@@ -82,6 +82,7 @@ def _ml2(site: Site) -> ini.Document:
             "ovn_sb_connection": backends.ovn_remotes(cluster, backends.SOUTHBOUND_PORT),
             "ovsdb_probe_interval": backends.ovn_probe_ms(cluster),
             "ovn_metadata_enabled": True,
+            **oslo.ovn_tls(cluster, settings.client_identity("neutron"), "nb", "sb"),
         },
     })
 
@@ -90,6 +91,6 @@ SERVICE = replace(
     neutron.SERVICE, releases=("2025.1",), needs_layers=("ovn",), agent="", files=files, administrator=True,
     packages=("neutron-api", "neutron-ovn-maintenance-worker", "neutron-periodic-workers",
               "python3-ovsdbapp"),
-    companions=(PERIODIC_UNIT, MAINTENANCE_UNIT),
+    companions=(PERIODIC_UNIT, MAINTENANCE_UNIT), client_certificate=True,
     registries=(Registry(service_registry.NETWORK_AGENTS, "/v2.0/agents", "agents",
                          ("binary", "host", "alive")),))

@@ -85,9 +85,18 @@ def _config(site: Site, node: Node) -> ini.Document:
         # The schedulers elect one of themselves to map new computes to the cell.
         "scheduler": {"workers": workers, "discover_hosts_in_cells_interval": _DISCOVER_HOSTS_S},
         "upgrade_levels": {"compute": "auto"},
-        "vnc": {"novncproxy_host": node.management, "novncproxy_port": backends.CONSOLE_PORT},
+        "vnc": {"novncproxy_host": node.management, "novncproxy_port": backends.CONSOLE_PORT,
+                **_vencrypt(site)},
         **{name: section for name, section in messaging.items() if name != "DEFAULT"},
     })
+
+
+def _vencrypt(site: Site) -> oslo.Section:
+    """TLS from the console proxy to QEMU. An instance that was started before TLS offers only ``none``."""
+    identity = settings.client_identity("nova")
+    return {"auth_schemes": "vencrypt,none", "vencrypt_ca_certs": identity.ca,
+            "vencrypt_client_cert": identity.certificate,
+            "vencrypt_client_key": identity.key} if backends.uses_tls(site.cluster) else {}
 
 
 _SYNC, _CELL_REVISIONS = _as_nova("nova-manage", "db", "sync"), "db/main/migrations/versions"
@@ -110,7 +119,7 @@ SERVICE = ApiService(
         Database("nova", (_SYNC,), _CELL_REVISIONS)),
     endpoint=Endpoint("compute", "OpenStack Compute", "/v2.1"), identity_secret=IDENTITY_SECRET,
     administrator=True, secrets=(SecretNeed(backends.METADATA_SECRET, SecretKind.PASSWORD),),
-    check_path="/", errand="/v2.1/flavors?limit=1", listing="/v2.1/servers?limit=1",
+    client_certificate=True, check_path="/", errand="/v2.1/flavors?limit=1", listing="/v2.1/servers?limit=1",
     registries=(
         Registry("api.nova_services", "/v2.1/os-services", "services", ("binary", "host", "state"),
                  programs=("nova-conductor", "nova-scheduler"), headers=_MICROVERSION),

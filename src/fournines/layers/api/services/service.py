@@ -138,6 +138,8 @@ class ApiService:
     registries: tuple[Registry, ...] = ()
     rbd: RbdClient | None = None
     """Its Ceph user. The keyring goes to the controllers."""
+    client_certificate: bool = False
+    """Whether it connects to a back end that demands a certificate; see ``settings.client_identity``."""
 
     def __post_init__(self) -> None:
         if self.migrate and not self.databases:

@@ -55,7 +55,7 @@ class Guard:
         if reads_before not in (None, self._reads):
             return ""
         in_use = ask(self._vip, self._port, "stats settings")["inter"]
-        if in_use == self._address:
+        if in_use == ask(self._address, self._port, "stats settings")["inter"]:
             return ""
         ask(self._address, self._port, "flush_all")
         self._emptied_at = written

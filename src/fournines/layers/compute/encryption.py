@@ -1,0 +1,65 @@
+"""TLS for what QEMU sends itself: a migrating instance's memory, and its VNC console.
+
+libvirt's own connection between computes runs over SSH; see ``migration``.
+"""
+
+from __future__ import annotations
+
+from fournines.blueprint.files import NodeFile
+from fournines.blueprint.predicate import Fact
+from fournines.blueprint.requests import Run, Unit
+from fournines.blueprint.snapshot import Probe
+from fournines.blueprint.steps import Gate, On, Step
+from fournines.cluster.topology import Node
+from fournines.layers import backends, tls
+from fournines.layers.compute import health
+from fournines.layers.layer import Site
+
+_CONSOLES = "compute: turn on TLS for consoles"
+_CONSOLE_TLS = "compute.console_tls"
+_QEMU_CONFIG = "/etc/libvirt/qemu.conf"
+# libvirt's default directory, and the names that QEMU expects in it.
+_SERVER, _CLIENT = (tls.Identity("/etc/pki/qemu", owner="libvirt-qemu", certificate_name=f"{end}-cert.pem",
+                                 key_name=f"{end}-key.pem", ca_name="ca-cert.pem")
+                    for end in ("server", "client"))
+# The rest of qemu.conf is the operator's.
+_SET = ('sed -i -E "/^\\s*vnc_tls(_x509_verify)?\\s*=/d" "$0" && '
+        'printf "\\nvnc_tls = 1\\nvnc_tls_x509_verify = 1\\n" >> "$0"')
+_IS_SET = 'grep -qx "vnc_tls = 1" "$0" && grep -qx "vnc_tls_x509_verify = 1" "$0"'
+# It fails for an instance that was started before TLS, or has just stopped.
+_RELOAD_CONSOLES = ('domains=$(virsh --connect=qemu:///system list --uuid) || exit; for each in $domains; do '
+                    'virsh --connect=qemu:///system domdisplay-reload "$each" || :; done')
+_READY_S = 120.0
+
+
+def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
+    """Every compute has its certificates one stage before any compute migrates with them."""
+    if not site.cluster.tls.backends:
+        return ()
+    return tuple(dict.fromkeys((*_SERVER.files(site, node), *_CLIENT.files(site, node))))
+
+
+def _reload(nodes: tuple[str, ...]) -> tls.Reload:
+    """QEMU reads the files for each migration, but for its console only when it starts."""
+    request = Run(("sh", "-c", _RELOAD_CONSOLES), timeout_s=600.0)
+    return tls.Reload("compute", "qemu", _SERVER, nodes, dict.fromkeys(nodes, (request,)), needs=(_CONSOLES,))
+
+
+def steps(site: Site, nodes: tuple[str, ...], unit: str) -> tuple[Step, ...]:
+    """``unit`` is libvirtd's. Restarting it leaves running instances alone."""
+    if not backends.uses_tls(site.cluster):
+        return ()
+    requests = (Run(("sh", "-c", _SET, _QEMU_CONFIG)), Unit("restart", unit))
+    return (Step(_CONSOLES, On.ROLLING, dict.fromkeys(nodes, requests),
+                 why="VNC has no password here; instances get TLS when they next start or migrate",
+                 unless=Fact(_CONSOLE_TLS), until=Gate(health.LIBVIRT_ANSWERS, _READY_S),
+                 needs=(f"compute: restart {unit}",)),
+            _reload(nodes).step(site))
+
+
+def probes(site: Site, nodes: tuple[str, ...]) -> tuple[Probe, ...]:
+    """What the steps need to know."""
+    if not backends.uses_tls(site.cluster):
+        return ()
+    is_set = Run(("sh", "-c", _IS_SET, _QEMU_CONFIG), check=False)
+    return Probe(_CONSOLE_TLS, dict.fromkeys(nodes, is_set), health.succeeded), _reload(nodes).probe()
