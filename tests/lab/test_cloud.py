@@ -3,17 +3,27 @@
 from __future__ import annotations
 
 import json
+import re
 import subprocess
 import time
 from collections.abc import Iterator
 
 import pytest
 
+from lab.capture import FRAMES, captured
 from lab.conftest import on
 from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
 
 COMPUTES = {"cmp1", "cmp2"}
 MARK = "written-before-the-outage"
+PLAIN_TEXT = {
+    "a token": r"gAAAAA[\w-]{40}|(?i:x-(auth|subject)-token)",
+    "SQL": r"SELECT \w+\.\w+|INSERT INTO \w|UPDATE \w+ SET",
+    "an RPC message": r"oslo\.message",
+    "OVSDB": r'"method":"(transact|update3|echo)"|"leader_commit"',
+    "a lock": r"/v3/(kv|lease)/",
+    "the name of a new resource": "seen-on-the-wire",
+}
 
 
 @pytest.fixture(scope="module")
@@ -86,6 +96,21 @@ def test_an_instance_keeps_running_through_a_live_migration(plane: ControlPlane,
     openstack(plane, "server", "migrate", "--live-migration", "--wait", "test")
     assert {source, host_of(plane)} == COMPUTES
     assert in_guest(plane, address, "cat /proc/sys/kernel/random/boot_id") == boot
+
+
+def test_no_password_token_or_sql_crosses_the_network_in_plain_text(plane: ControlPlane, address: str) -> None:
+    """Covers logins, replication, RPC, locks, a live migration and a full state transfer."""
+    passwords = {name: re.escape(value) for name, value in plane.secrets().items() if "\n" not in value}
+    with captured(plane.lab.inside(), {**PLAIN_TEXT, **passwords, "the control": "sent-in-plain-text"}) as found:
+        on(plane.lab, "cmp1", "bash", "-c", "echo sent-in-plain-text > /dev/udp/192.168.52.11/9")
+        for command in ("network create seen-on-the-wire", "volume create --size 1 seen-on-the-wire",
+                        "server migrate --live-migration --wait test", "volume delete seen-on-the-wire"):
+            openstack(plane, *command.split())
+        on(plane.lab, "ctl1", "sh", "-c", "systemctl stop mariadb && rm /var/lib/mysql/grastate.dat && "
+                                          "systemctl start --no-block mariadb")
+        plane.wait_healthy()
+    assert found.pop(FRAMES) > 1000
+    assert set(found) == {"the control on not TCP"}
 
 
 def test_a_volume_survives_the_loss_of_all_power(plane: ControlPlane, address: str) -> None:
