@@ -20,7 +20,8 @@ def speaking(protocol: bytes) -> Blueprint:
     def contribute(site: Site) -> Contribution:
         whole, config = front(site), NodeFile(CONFIG, protocol)
         (service,) = whole.services
-        joint = JointRestart(FilesAsWanted(dict.fromkeys(NODES, (PathState.wanted(config),))), "no mixed mode")
+        written = FilesAsWanted(dict.fromkeys(NODES, (PathState.wanted(config),)))
+        joint = JointRestart(written, "no mixed mode")
         return replace(whole, files=dict.fromkeys(NODES, (config,)),
                        services=(replace(service, files=(CONFIG,), joint_restart=joint),))
 

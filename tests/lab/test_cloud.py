@@ -98,10 +98,11 @@ def test_an_instance_keeps_running_through_a_live_migration(plane: ControlPlane,
     assert in_guest(plane, address, "cat /proc/sys/kernel/random/boot_id") == boot
 
 
-def test_no_password_token_or_sql_crosses_the_network_in_plain_text(plane: ControlPlane, address: str) -> None:
+def test_no_password_token_or_sql_travels_in_plain_text(plane: ControlPlane, address: str) -> None:
     """Covers logins, replication, RPC, locks, a live migration and a full state transfer."""
     passwords = {name: re.escape(value) for name, value in plane.secrets().items() if "\n" not in value}
-    with captured(plane.lab.inside(), {**PLAIN_TEXT, **passwords, "the control": "sent-in-plain-text"}) as found:
+    patterns = {**PLAIN_TEXT, **passwords, "the control": "sent-in-plain-text"}
+    with captured(plane.lab.inside(), patterns) as found:
         on(plane.lab, "cmp1", "bash", "-c", "echo sent-in-plain-text > /dev/udp/192.168.52.11/9")
         for command in ("network create seen-on-the-wire", "volume create --size 1 seen-on-the-wire",
                         "server migrate --live-migration --wait test", "volume delete seen-on-the-wire"):

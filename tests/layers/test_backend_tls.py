@@ -96,7 +96,7 @@ def test_a_renewed_certificate_restarts_no_back_end(stages: Stages) -> None:
     for step in stages[Stage.REQUIRE].steps:
         if ": restart " in step.name:
             written = [getattr(request, "path", "") for requests in step.do.values() for request in requests]
-            assert not [path for path in written if re.search(r"(node|-cert|-key)\.(pem|key)$", path)], step.name
+            assert not [path for path in written if re.search(r"(node|-cert|-key)\.(pem|key)$", path)]
 
 
 def test_etcd_s_peer_urls_are_read_from_the_member_list() -> None:

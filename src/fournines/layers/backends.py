@@ -42,6 +42,11 @@ def broker_port(cluster: Cluster) -> int:
     return BROKER_TLS_PORT if uses_tls(cluster) else BROKER_PORT
 
 
+def cache_port(cluster: Cluster) -> int:
+    """The port of memcached on the VIP."""
+    return CACHE_TLS_PORT if uses_tls(cluster) else CACHE_PORT
+
+
 def cache_address(cluster: Cluster) -> str:
     """Where a controller's services reach the active memcached, at ``CACHE_PORT`` and in plain text."""
     return CACHE_TUNNEL if uses_tls(cluster) else str(cluster.service_vip.address)

@@ -76,6 +76,12 @@ def authority(secrets: Mapping[str, str]) -> str:
     return pem.certificates(secrets[TLS_AUTHORITY])
 
 
+def node_pem(secrets: Mapping[str, str], node: Node) -> str:
+    """A node's certificate and key, for a client that the operator runs."""
+    issued = secrets[_node_secret(node)]
+    return _combined(issued, issued).decode()
+
+
 def trusted(cluster: Cluster, secrets: Mapping[str, str]) -> dict[str, str]:
     """The roots that a client of the APIs needs besides its system's, as PEM by name."""
     if not cluster.tls.apis:

@@ -18,17 +18,15 @@ from fournines.drills.model.settings import (
     SqlSettings,
     listing_path,
 )
-from fournines.layers import tls
+from fournines.layers import backends, tls
 from fournines.layers.api.records import DRILL_PROJECT, DRILL_SECRET, DRILL_USER
 from fournines.layers.api.services import chosen
 from fournines.layers.api.settings import DOMAIN, IDENTITY_PORT, SQL_PORT, api_vip, is_active_passive
 from fournines.layers.api.spec import ApiSpec
-from fournines.layers.cache.artifacts import PORT as CACHE_PORT
 from fournines.layers.database import DRILL as SQL_ACCOUNT
 from fournines.layers.database.spec import DatabaseSpec
 from fournines.layers.messaging.accounts import DRILL_ACCOUNT, DRILL_VHOST
 from fournines.layers.messaging.spec import MessagingSpec
-from fournines.layers.oslo import BROKER_PORT
 
 
 def is_one(cluster: Cluster, layer: str) -> bool:
@@ -63,24 +61,27 @@ def clients_of(cluster: Cluster, timers: Timers,
     cloud.
     """
     host, ca = str(cluster.service_vip.address), "".join(tls.trusted(cluster, secrets).values())
+    encrypted = backends.uses_tls(cluster)
+    backend_ca = tls.authority(secrets) if encrypted else ""
+    cache_identity = tls.node_pem(secrets, cluster.controllers[0]) if encrypted else ""
 
     def settings(run: str) -> ClientSettings:
         sql = amqp = keystone = None
         if "database" in cluster.layers:
             sql = SqlSettings(address_of(cluster, "database"), SQL_PORT, SQL_ACCOUNT.user,
-                              secrets[SQL_ACCOUNT.secret], SQL_ACCOUNT.database, table=run)
+                              secrets[SQL_ACCOUNT.secret], SQL_ACCOUNT.database, table=run, ca=backend_ca)
         if "messaging" in cluster.layers:
-            amqp = AmqpSettings(address_of(cluster, "messaging"), BROKER_PORT, DRILL_ACCOUNT.user,
-                                secrets[DRILL_ACCOUNT.secret], DRILL_VHOST, queue=run,
+            amqp = AmqpSettings(address_of(cluster, "messaging"), backends.broker_port(cluster),
+                                DRILL_ACCOUNT.user, secrets[DRILL_ACCOUNT.secret], DRILL_VHOST, queue=run,
                                 queue_type="classic" if is_one(cluster, "messaging") else "quorum",
                                 heartbeat_s=round(timers.seconds("oslo.messaging.heartbeat_timeout")),
-                                confirm_timeout_s=timers.seconds("amqp.confirm_timeout"))
+                                confirm_timeout_s=timers.seconds("amqp.confirm_timeout"), ca=backend_ca)
         api = cluster.spec(ApiSpec)
         urls = _urls(cluster) if api is not None else {}
         if api is not None:
             keystone = KeystoneSettings(urls["keystone"], DRILL_USER, secrets[DRILL_SECRET], DRILL_PROJECT,
                                         DOMAIN, ca)
-        cache_port = CACHE_PORT if "cache" in cluster.layers else 0
+        cache_port = backends.cache_port(cluster) if "cache" in cluster.layers else 0
         # Active-passive APIs have their own VIP, so the service VIP is probed at the cache's port.
         tcp_port = IDENTITY_PORT if api is not None and not is_active_passive(cluster) else cache_port
         # The clients derive Glance's listing from its URL, which they also need for uploads.
@@ -93,6 +94,7 @@ def clients_of(cluster: Cluster, timers: Timers,
         return ClientSettings(host, tcp_port, sql, amqp, keystone, urls.get("glance", ""),
                               {path: urls[each.name] + each.listing for path, each in listed.items()},
                               cache_port, run, arp, periods_s=periods_s, ca=ca,
+                              cache_identity=cache_identity,
                               listing_headers={path: dict(each.headers) for path, each in listed.items()})
 
     return settings

@@ -13,6 +13,7 @@ from fournines.errors import Refused
 from fournines.layers.images.spec import ImagesSpec
 from fournines.layers.membership.fencing import SECRETS, devices, secrets
 from fournines.layers.membership.spec import MembershipSpec
+from fournines.layers.messaging.artifacts import query_address
 
 _WORDS = {Act.SWALLOW: "blackhole", Act.HURRY: "remove delay", Act.UNREACH: "block route to",
           Act.REACH: "restore route to", Act.FALSIFY: "set wrong passwords in",
@@ -116,7 +117,7 @@ def injection(fault: Fault, cluster: Cluster, target: str) -> Intervention:
         return Intervention(fault.inject, target, setting=SECRETS)
     if fault.inject is Act.RAISE_ALARM:
         return Intervention(fault.inject, target, fault.unit,
-                            addresses=(str(cluster.node(target).replication),))
+                            addresses=(query_address(cluster, cluster.node(target)),))
     setting = fault.setting.replace("{vip}", str(cluster.service_vip.address))
     setting = setting.replace("{brick}", (cluster.spec(ImagesSpec) or ImagesSpec()).brick)
     return Intervention(fault.inject, target, fault.unit, amount=fault.amount, setting=setting,

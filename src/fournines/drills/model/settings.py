@@ -78,6 +78,8 @@ class SqlSettings:
     database: str = ""
     table: str = ""
     """This run's table."""
+    ca: str = ""
+    """The cluster's CA, as PEM. Empty without TLS."""
 
     def __post_init__(self) -> None:
         if not self.table.replace("_", "").isalnum() or len(self.table) > NAME_LIMIT:
@@ -100,6 +102,8 @@ class AmqpSettings:
     """How long the publisher waits for a confirm before it reconnects."""
     queue_type: str = "quorum"
     """quorum or classic."""
+    ca: str = ""
+    """The cluster's CA, as PEM. Empty without TLS."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,6 +146,8 @@ class ClientSettings:
     tenant: TenantSettings | None = None
     ca: str = ""
     """The roots to trust besides the system's, as PEM. Empty without TLS."""
+    cache_identity: str = field(default="", repr=False)
+    """The certificate and key that memcached demands, as PEM. Empty without TLS."""
 
     def to_line(self) -> bytes:
         """One line of JSON. It contains passwords, so write it only to a pipe."""

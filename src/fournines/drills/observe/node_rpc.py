@@ -12,6 +12,7 @@ import contextlib
 import json
 import os
 import site
+import ssl
 import sys
 import threading
 from importlib import import_module
@@ -49,9 +50,11 @@ def connect(messaging: Any, wanted: dict[str, Any]) -> tuple[Any, Any]:
 
 def delete_queues(url: Any) -> None:
     """The server's queues are durable. If they stay, the next drill uses them again."""
-    host = url.hosts[0]
+    host, options = url.hosts[0], url.conf.oslo_messaging_rabbit
+    tls = {"ca_certs": options.ssl_ca_file, "cert_reqs": ssl.CERT_REQUIRED} if options.ssl else False
     with import_module("kombu").Connection(hostname=host.hostname, port=host.port, userid=host.username,
-                                           password=host.password, virtual_host=url.virtual_host) as broker:
+                                           password=host.password, virtual_host=url.virtual_host,
+                                           ssl=tls) as broker:
         for queue in (TOPIC, f"{TOPIC}.{SERVER}"):
             broker.channel().queue_delete(queue)
 

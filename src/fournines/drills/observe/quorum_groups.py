@@ -10,7 +10,7 @@ from fournines.drills.clients.endpoints import is_one
 from fournines.drills.model.groups import BROKERS, COROSYNC, DATABASE
 from fournines.engine.compile import Blueprint
 from fournines.layers.database.health import STATE
-from fournines.layers.messaging.artifacts import DISTRIBUTION_PORT
+from fournines.layers.messaging.artifacts import query_address
 
 Majorities = Mapping[str, Mapping[str, str]]
 """For each group and node, the address to query."""
@@ -22,7 +22,7 @@ def majorities_of(cluster: Cluster, blueprint: Blueprint) -> Majorities:
     found = {DATABASE: {node: request.url for probe in blueprint.probes if probe.name == STATE
                         for node, request in probe.requests.items() if isinstance(request, HttpGet)}}
     if "messaging" in cluster.layers and not is_one(cluster, "messaging"):
-        found[BROKERS] = {node.name: f"{node.replication}:{DISTRIBUTION_PORT}" for node in controllers}
+        found[BROKERS] = {node.name: query_address(cluster, node) for node in controllers}
     if "membership" in cluster.layers and (len(controllers) > 2 or cluster.arbitrated):
         found[COROSYNC] = {node.name: "" for node in controllers}
     return {group: nodes for group, nodes in found.items() if nodes}

@@ -32,10 +32,10 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 
 
 def _encrypted(cluster: Cluster, listener: Listener) -> Listener:
-    """python-memcached has no TLS, so each controller's HAProxy adds it. Clients that still use the VIP's plain
-    port take the same tunnel, so that all reach the same memcached."""
+    """python-memcached has no TLS, so each controller's HAProxy adds it. Clients that still use the VIP's
+    plain port take the same tunnel, so that all reach the same memcached."""
     vip = (cluster.service_vip.address,) if backends.accepts_plain_text(cluster) else ()
-    return replace(listener, port=backends.CACHE_TLS_PORT, member_tls=True,
+    return replace(listener, port=backends.cache_port(cluster), member_tls=True,
                    tunnel=tuple(f"{address}:{artifacts.PORT}" for address in (backends.CACHE_TUNNEL, *vip)))
 
 

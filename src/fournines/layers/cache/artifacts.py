@@ -18,7 +18,7 @@ STATS_SCRIPT = "/usr/lib/fournines/cache_stats"
 GUARD_UNIT, GUARD = "fournines-cache-guard.service", "/usr/lib/fournines/cache_guard.py"
 GUARD_FILES = (f"/etc/systemd/system/{GUARD_UNIT}", GUARD)
 _LOOPBACK = "127.0.0.1"
-_REFRESH = ('exec 3<>"/dev/tcp/$1/$2" && printf "refresh_certs\\r\\n" >&3 && read -r -t 5 reply <&3 '
+_REFRESH = ('exec 3<>"/dev/tcp/$0/$1" && printf "refresh_certs\\r\\n" >&3 && read -r -t 5 reply <&3 '
             '&& echo "$reply" >&2 && [[ $reply = OK* ]]')
 
 
@@ -36,7 +36,7 @@ def reloads(site: Site) -> tuple[tls.Reload, ...]:
     """``refresh_certs`` keeps the cache's content and open connections."""
     if not site.cluster.tls.backends:
         return ()
-    refresh = {node.name: (Run(("bash", "-c", _REFRESH, "bash", local_address(site.cluster, node), str(PORT))),)
+    refresh = {node.name: (Run(("bash", "-c", _REFRESH, local_address(site.cluster, node), str(PORT))),)
                for node in site.cluster.controllers}
     return (tls.Reload("cache", "memcached", _identity(site), site.controllers, refresh,
                        needs=(f"cache: restart {UNIT}",)),)
@@ -73,8 +73,8 @@ def _listening(site: Site, node: Node) -> tuple[str, ...]:
     """memcached has no accounts, so a TLS client must present a certificate of the cluster's CA."""
     if not site.cluster.tls.backends:
         return ("-l", str(node.management))
-    identity = _identity(site)
-    return ("-l", f"notls:{local_address(site.cluster, node)}:{PORT},{node.management}:{backends.CACHE_TLS_PORT}",
+    identity, local = _identity(site), local_address(site.cluster, node)
+    return ("-l", f"notls:{local}:{PORT},{node.management}:{backends.CACHE_TLS_PORT}",
             "--enable-ssl", "-o", f"ssl_chain_cert={identity.certificate},ssl_key={identity.key},"
                                   f"ssl_ca_cert={identity.ca},ssl_verify_mode=2")
 

@@ -16,7 +16,7 @@ from fournines.blueprint.contribution import Listener, Spread
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Node
 from fournines.layers.layer import Site
-from fournines.layers.loadbalancer import alive, tls_config
+from fournines.layers.loadbalancer import alive, member_tls, tls_config
 from fournines.layers.loadbalancer.source_address import checked_by, connects_from_vip
 from fournines.layers.loadbalancer.spec import LoadbalancerSpec
 from fournines.layers.shipped_library import script
@@ -80,7 +80,8 @@ def _global(site: Site, node: Node) -> Iterator[Line]:
     # Two descriptors per connection, with every frontend full. A full process would not accept Keepalived's
     # check either, so the VIP would move to the next node and fill that too. A global maxconn would keep
     # HAProxy from starting where the host's limit is lower.
-    frontends = len(site.exchange.listeners) + alive.FRONTENDS + tls_config.extra_frontends(site)
+    frontends = sum(1 + bool(each.tunnel) for each in site.exchange.listeners)
+    frontends += alive.FRONTENDS + tls_config.extra_frontends(site)
     yield ("fd-hard-limit", 2 * spec.connections * frontends)
     # An old worker runs no health checks after a reload, so its connections must not last for days.
     yield ("hard-stop-after", f"{_OLD_WORKERS_END_S}s")
@@ -116,6 +117,7 @@ def _sections(site: Site, listener: Listener, node: Node) -> Iterator[haproxy.Se
         yield haproxy.section("backend", checked_by(site, listener), _checking_backend(site, listener, node))
     if listener.errand_port:
         yield haproxy.section("backend", _running(listener), _members_running(site, listener, node))
+    yield from member_tls.tunnels(site, listener, _user_timeout(site.timers))
     yield from tls_config.sections(site, listener, node, _user_timeout(site.timers))
 
 
@@ -205,12 +207,12 @@ def _check(timers: Timers, listener: Listener) -> Iterator[Line]:
         yield from alive.http_check(listener.check_path, listener.name, accept)
     elif listener.kind == "messaging":
         yield ("option", "tcp-check")
-        yield ("tcp-check", "connect")
+        yield member_tls.check_connect(listener)
         yield ("tcp-check", "send-binary", _AMQP_HEADER)
         yield ("tcp-check", "expect", "rbinary", _AMQP_ANSWER)
     elif listener.kind == "cache":
         yield ("option", "tcp-check")
-        yield ("tcp-check", "connect")
+        yield member_tls.check_connect(listener)
         yield ("tcp-check", "send-binary", _CACHE_REQUEST)
         yield ("tcp-check", "expect", "rstring", _CACHE_RESPONSE)
 
@@ -230,7 +232,7 @@ def _spread(listener: Listener, spec: LoadbalancerSpec) -> Iterator[Line]:
 def _check_options(timers: Timers, listener: Listener) -> Line:
     kind = f"haproxy.{listener.kind}"
     port: Line = ("port", listener.check_port) if listener.check_port else ()
-    return ("check", *port,
+    return ("check", *port, *member_tls.check_options(listener),
             "inter", _ms(timers, f"{kind}.inter"), "fastinter", _ms(timers, f"{kind}.fastinter"),
             "downinter", _ms(timers, f"{kind}.downinter"), "fall", timers.count(f"{kind}.fall"),
             "rise", timers.count(f"{kind}.rise"), *_agent_check(timers, listener))

@@ -33,8 +33,8 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 def _listeners(cluster: Cluster) -> tuple[Listener, ...]:
     """While clients move to TLS, a second listener serves those that have not."""
     members = tuple(node.name for node in cluster.controllers)
-    used = Listener("messaging", cluster.service_vip.name, backends.broker_port(cluster), "messaging", members,
-                    mode="tcp", unit=artifacts.BROKER_UNIT, member_tls=backends.uses_tls(cluster))
+    used = Listener("messaging", cluster.service_vip.name, backends.broker_port(cluster), "messaging",
+                    members, mode="tcp", unit=artifacts.BROKER_UNIT, member_tls=backends.uses_tls(cluster))
     if used.member_tls and backends.accepts_plain_text(cluster):
         return used, replace(used, name="messaging-plain", port=artifacts.PORT, unit="", member_tls=False)
     return (used,)

@@ -1,7 +1,7 @@
 """The steps and checks that TLS adds to the brokers.
 
-AMQP gets a second listener, so clients move at their own pace. Erlang distribution has no mixed mode: a broker
-with TLS cannot talk to one without. A running cluster therefore restarts all its brokers at once, one time.
+AMQP gets a second listener, so clients move at their own pace. Erlang distribution has no mixed mode: a
+broker with TLS cannot talk to one without. A running cluster therefore restarts all its brokers at once.
 """
 
 from __future__ import annotations
@@ -23,16 +23,18 @@ from fournines.layers.messaging import artifacts, health
 _RELAY, _CONFIGURED, _PLAIN_BROKER = "messaging.relay", "messaging.inter_node_tls", "messaging.plain_broker"
 _CHECK = "messaging: check that every broker is ready before all restart"
 # Erlang would notice the new file by itself within two minutes. Distribution has a cache of its own.
-_CLEAR_CACHES = "ssl:clear_pem_cache(), gen_server:call(ssl_pem_cache_dist, {unconditionally_clear_pem_cache, self()}).\n"
+_CLEAR_CACHES = ("ssl:clear_pem_cache(), "
+                 "gen_server:call(ssl_pem_cache_dist, {unconditionally_clear_pem_cache, self()}).\n")
 
 
 def added_to(plain: Contribution, site: Site) -> Contribution:
-    """The layer's contribution with the relay, the reload of certificates and, at first, the joint restart."""
+    """The layer's contribution with the relay, certificate reloads and, at first, the joint restart."""
     nodes = site.cluster.controllers
     reload = tls.Reload(
         "messaging", "rabbitmq", artifacts.IDENTITY, site.controllers,
-        {node.name: (replace(health.asking(artifacts.query_address(site.cluster, node)), stdin=_CLEAR_CACHES),)
-         for node in nodes}, needs=(f"messaging: restart {artifacts.BROKER_UNIT}",))
+        {node.name: (replace(health.asking(artifacts.query_address(site.cluster, node)),
+                             stdin=_CLEAR_CACHES),) for node in nodes},
+        needs=(f"messaging: restart {artifacts.BROKER_UNIT}",))
     relay = Service(artifacts.RELAY_UNIT, site.controllers, artifacts.RELAY_FILES, Gate(Fact(_RELAY), 10.0))
     switching = site.cluster.tls.backends is Stage.ACCEPT
     encrypted = replace(
@@ -63,7 +65,8 @@ def _with_check(part: Contribution, site: Site) -> Contribution:
     configured = Run(("grep", "--quiet", "inet_tls", artifacts.ENVIRONMENT), check=False)
     check = precondition(
         _CHECK, names,
-        Either((OnAny(names, Fact(_CONFIGURED)), OnEvery(names, Fact(_PLAIN_BROKER, "state", wanted="ready")))),
+        Either((OnAny(names, Fact(_CONFIGURED)),
+                OnEvery(names, Fact(_PLAIN_BROKER, "state", wanted="ready")))),
         why="a broker that does not come back would prolong the outage",
         refusal="bring every broker back first (rabbitmqctl cluster_status), then apply again")
     return replace(part, steps=(*part.steps, check), probes=(

@@ -28,7 +28,13 @@ from fournines.blueprint.requests import JsonValue, Run, TcpConnect
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.unit_active import active
 from fournines.layers.layer import Site
-from fournines.layers.messaging.artifacts import DISTRIBUTION_PORT, EPMD_PORT, GUARD_UNIT, member, query_address
+from fournines.layers.messaging.artifacts import (
+    DISTRIBUTION_PORT,
+    EPMD_PORT,
+    GUARD_UNIT,
+    member,
+    query_address,
+)
 
 BROKER, PORT_MAPPER, GUARD = "messaging.broker", "messaging.port_mapper", "messaging.guard"
 _QUESTION = (package_files("fournines.layers.messaging") / "node" / "status.erl").read_text(encoding="utf-8")

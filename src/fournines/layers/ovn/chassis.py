@@ -70,7 +70,8 @@ def _setup_unit(cluster: Cluster, command: tuple[str, ...]) -> systemd.Document:
     """It runs at every boot, because the host's network configuration puts addresses back on interfaces.
 
     ovn-controller takes its certificate from Open vSwitch's SSL table, which needs no restart."""
-    set_ssl = ("/usr/bin/ovs-vsctl", "--timeout=60", "set-ssl", IDENTITY.key, IDENTITY.certificate, IDENTITY.ca)
+    set_ssl = ("/usr/bin/ovs-vsctl", "--timeout=60", "set-ssl",
+               IDENTITY.key, IDENTITY.certificate, IDENTITY.ca)
     return systemd.document({
         "Unit": {"Description": "Configure Open vSwitch as an OVN chassis",
                  "After": f"network-online.target {SWITCH_UNIT}", "Wants": "network-online.target",

@@ -17,6 +17,7 @@ import aio_pika
 import aiormq.exceptions
 from aio_pika.abc import AbstractChannel, AbstractConnection
 
+from fournines.drills.clients import trust
 from fournines.drills.clients.outcomes import AmqpError, of_amqp
 from fournines.drills.clients.workloads.workload import CONNECT_TIMEOUT_S, Emit, Reply
 from fournines.drills.model.operation import Outcome
@@ -31,14 +32,18 @@ _BROKEN = (aiormq.exceptions.AMQPError, OSError, RuntimeError, EOFError)
 """aiormq raises RuntimeError or its InvalidStateError for a channel that has just closed."""
 
 
+async def _connect(settings: AmqpSettings) -> AbstractConnection:
+    return await aio_pika.connect(
+        host=settings.host, port=settings.port, login=settings.user, password=settings.password,
+        virtualhost=settings.vhost, timeout=CONNECT_TIMEOUT_S, heartbeat=settings.heartbeat_s,
+        ssl=bool(settings.ca), ssl_context=trust.context(settings.ca) if settings.ca else None)
+
+
 @asynccontextmanager
 async def connected(settings: AmqpSettings) -> AsyncIterator[AbstractConnection]:
     """A connection that is always closed afterwards, without waiting for a dead peer."""
     async with asyncio.timeout(HANDSHAKE_TIMEOUT_S):
-        connection = await aio_pika.connect(
-            host=settings.host, port=settings.port, login=settings.user, password=settings.password,
-            virtualhost=settings.vhost, timeout=CONNECT_TIMEOUT_S,
-            heartbeat=settings.heartbeat_s)
+        connection = await _connect(settings)
     try:
         yield connection
     finally:
@@ -69,11 +74,8 @@ class _Publisher:
             return self._current[1]
 
     async def _open(self) -> tuple[AbstractConnection, AbstractChannel]:
-        settings = self._settings
         async with asyncio.timeout(HANDSHAKE_TIMEOUT_S):
-            connection = await aio_pika.connect(
-                host=settings.host, port=settings.port, login=settings.user, password=settings.password,
-                virtualhost=settings.vhost, timeout=CONNECT_TIMEOUT_S, heartbeat=settings.heartbeat_s)
+            connection = await _connect(self._settings)
             try:
                 return connection, await connection.channel(publisher_confirms=True, on_return_raises=True)
             except BaseException:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import ssl
 import time
 from dataclasses import dataclass, field
 
@@ -29,6 +30,7 @@ class MemcachedWorkload:
     path: str
     period_s: float
     op: str = "exchange"
+    tls: ssl.SSLContext | None = None
     _streams: tuple[asyncio.StreamReader, asyncio.StreamWriter] | None = None
     _busy: asyncio.Lock = field(default_factory=asyncio.Lock)
     """The protocol has no request IDs, so probes take turns."""
@@ -53,7 +55,8 @@ class MemcachedWorkload:
 
     async def _connected(self) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
         if self._streams is None:
-            self._streams = await asyncio.open_connection(self.host, self.port, limit=LINE_LIMIT)
+            self._streams = await asyncio.open_connection(self.host, self.port, limit=LINE_LIMIT,
+                                                          ssl=self.tls)
         return self._streams
 
     async def _exchange(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, value: str,
@@ -75,7 +78,7 @@ class MemcachedWorkload:
         """Close the connection."""
         if self._streams is not None:
             writer, self._streams = self._streams[1], None
-            writer.close()
+            writer.transport.abort()   # closing TLS would wait for the peer, which may be dead
             with contextlib.suppress(OSError, TimeoutError):
                 async with asyncio.timeout(CONNECT_TIMEOUT_S):
                     await writer.wait_closed()

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from fournines.drills.clients import trust
 from fournines.drills.clients.workloads.arp import ArpWorkload
 from fournines.drills.clients.workloads.memcached import MemcachedWorkload
 from fournines.drills.clients.workloads.tcp import TcpWorkload
@@ -52,8 +53,9 @@ def workloads(settings: ClientSettings, emit: Emit) -> list[Workload]:
     if settings.tcp_port:
         found.append(TcpWorkload(settings.host, settings.tcp_port, TCP, periods_s[TCP]))
     if settings.cache_port:
+        tls = trust.identified(settings.ca, settings.cache_identity) if settings.cache_identity else None
         found.append(MemcachedWorkload(settings.host, settings.cache_port, f"fournines-drill-{settings.run}",
-                                       CACHE, periods_s[CACHE]))
+                                       CACHE, periods_s[CACHE], tls=tls))
     if settings.arp:
         found.append(ArpWorkload(settings.host, ARP, periods_s[ARP]))
     if settings.tenant is not None:

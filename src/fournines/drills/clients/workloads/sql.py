@@ -16,6 +16,7 @@ from dataclasses import dataclass, field
 import pymysql
 from pymysql.connections import Connection
 
+from fournines.drills.clients import trust
 from fournines.drills.clients.outcomes import SqlPhase, of_sql
 from fournines.drills.clients.workloads.transactions import Insert, Transaction
 from fournines.drills.clients.workloads.workload import CONNECT_TIMEOUT_S, REPLY_TIMEOUT_S, Emit, Reply
@@ -26,16 +27,16 @@ THREADS = 96   # enough for a period of 0.1 s and probes of at most 7 s
 
 
 def connect(settings: SqlSettings) -> Connection[pymysql.cursors.Cursor]:
-    """Without TLS, like the services.
+    """With TLS only if the services use it.
 
-    Otherwise PyMySQL loads the host's CA certificates for every connection, which takes 40 ms of CPU that the
-    cluster may need to recover.
+    Left to itself, PyMySQL loads the host's CA certificates for every connection, which takes 40 ms of CPU
+    that the cluster may need to recover.
     """
     return pymysql.connect(
         host=settings.host, port=settings.port, user=settings.user, password=settings.password,
         database=settings.database, connect_timeout=max(1, round(CONNECT_TIMEOUT_S)),
         read_timeout=REPLY_TIMEOUT_S, write_timeout=REPLY_TIMEOUT_S, autocommit=False, charset="utf8mb4",
-        ssl_disabled=True)
+        ssl=trust.context(settings.ca) if settings.ca else None, ssl_disabled=not settings.ca)
 
 
 class Pool:

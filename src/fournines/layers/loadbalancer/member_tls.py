@@ -1,0 +1,38 @@
+"""TCP listeners whose members speak TLS: their health checks, and tunnels for clients without TLS."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from fournines.artifacts import haproxy
+from fournines.blueprint.contribution import Listener
+from fournines.layers.layer import Site
+from fournines.layers.loadbalancer.tls_config import NODE, Line
+
+_MUTUAL: Line = ("verify", "required", "ca-file", NODE.ca, "crt", NODE.certificate)
+
+
+def check_options(listener: Listener) -> Line:
+    """The server options for a health check over TLS."""
+    return ("check-ssl", *_MUTUAL) if listener.member_tls else ()
+
+
+def check_connect(listener: Listener) -> Line:
+    """The first rule of a ``tcp-check``, which ignores ``check-ssl``."""
+    return ("tcp-check", "connect", *(("ssl",) if listener.member_tls else ()))
+
+
+def tunnels(site: Site, listener: Listener, options: Line) -> Iterator[haproxy.Section]:
+    """A tunnel leads to the VIP, so that its holder alone chooses the member. ``options`` apply to the TCP
+    sockets."""
+    if not listener.tunnel:
+        return
+    vip = site.cluster.vips[listener.vip].address
+    yield haproxy.section("listen", f"{listener.name}_tunnel", (
+        *(("bind", address) for address in listener.tunnel),
+        ("mode", "tcp"),
+        ("no", "log"),
+        ("retries", 0),   # a write that arrives after its client has given up could undo a newer one
+        *(("timeout", side, f"{site.timers.ms(f'haproxy.tunnel.{side}')}ms")
+          for side in ("client", "server")),
+        ("server", "vip", f"{vip}:{listener.port}", "ssl", *_MUTUAL, *options)))
