@@ -39,7 +39,7 @@ async def test_each_member_is_stopped_and_started_once(world: World) -> None:
     wanted = speaking(b"new")
     first = (await world.plan(wanted)).steps[0]
     assert (first.name, first.why) == (f"front: restart {FRONT_UNIT} on all nodes at once", "no mixed mode")
+    assert {action.does[0] for action in first.actions} == {f"systemctl stop {FRONT_UNIT}"}
     await applied(world, wanted)
-    assert sorted(world.events) == [f"{node} {verb} {FRONT_UNIT}" for node in NODES
-                                    for verb in ("start", "stop")]
+    assert sorted(world.events) == [f"{node} start {FRONT_UNIT}" for node in NODES]
     assert (await world.plan(wanted)).exit_code == 0
