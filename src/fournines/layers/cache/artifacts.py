@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from fournines.artifacts import systemd
+from fournines.artifacts.document import Scalar
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Cluster, Node
@@ -29,7 +30,7 @@ def guarded(site: Site) -> tuple[str, ...]:
 
 def local_address(cluster: Cluster, node: Node) -> str:
     """Where the node's own scripts reach its memcached, in plain text."""
-    return str(node.management) if backends.accepts_plain_text(cluster) else _LOOPBACK
+    return _LOOPBACK if backends.uses_tls(cluster) else str(node.management)
 
 
 def reloads(site: Site) -> tuple[tls.Reload, ...]:
@@ -59,8 +60,9 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 def _drop_in(site: Site, node: Node) -> systemd.Document:
     """Listen only on the management address and only on TCP. UDP allows amplification attacks."""
     spec = site.cluster.spec(CacheSpec) or CacheSpec()
-    command = ("/usr/bin/memcached", "-u", site.distro.layout.memcached_user, *_listening(site, node),
-               "-p", PORT, "-U", 0, "-m", spec.memory_mb, "-c", spec.connections)
+    command: tuple[Scalar, ...] = (
+        "/usr/bin/memcached", "-u", site.distro.layout.memcached_user, *_listening(site, node),
+        "-p", PORT, "-U", 0, "-m", spec.memory_mb, "-c", spec.connections)
     return systemd.document({
         "Unit": {"After": "network-online.target", "Wants": "network-online.target",
                  "StartLimitIntervalSec": 0},
@@ -73,8 +75,10 @@ def _listening(site: Site, node: Node) -> tuple[str, ...]:
     """memcached has no accounts, so a TLS client must present a certificate of the cluster's CA."""
     if not site.cluster.tls.backends:
         return ("-l", str(node.management))
-    identity, local = _identity(site), local_address(site.cluster, node)
-    return ("-l", f"notls:{local}:{PORT},{node.management}:{backends.CACHE_TLS_PORT}",
+    identity = _identity(site)
+    plain = (_LOOPBACK, *((node.management,) if backends.accepts_plain_text(site.cluster) else ()))
+    addresses = (*(f"notls:{each}:{PORT}" for each in plain), f"{node.management}:{backends.CACHE_TLS_PORT}")
+    return ("-l", ",".join(addresses),
             "--enable-ssl", "-o", f"ssl_chain_cert={identity.certificate},ssl_key={identity.key},"
                                   f"ssl_ca_cert={identity.ca},ssl_verify_mode=2")
 

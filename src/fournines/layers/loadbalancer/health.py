@@ -56,7 +56,8 @@ def parse_haproxy(reply: JsonValue, listeners: Sequence[Listener]) -> Balancer:
     if not found:
         raise Unreadable("not HAProxy's statistics")
     statistics, *tables = rest.split("# table: ")
-    rows = tuple(csv.DictReader(io.StringIO(f"pxname,{statistics.strip()}")))
+    # For a listener that it does not have yet, HAProxy adds the line "No such table".
+    rows = [row for row in csv.DictReader(io.StringIO(f"pxname,{statistics.strip()}")) if row["status"]]
     up = {(row["pxname"], row["svname"]): row["status"].startswith("UP") for row in rows}
     useless = {(row["pxname"], row["svname"]) for row in rows if row["weight"] == "0"}
     chosen = {table.partition(",")[0]: _entry(table) for table in tables}
