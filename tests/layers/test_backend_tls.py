@@ -46,7 +46,8 @@ def served(blueprint: Blueprint) -> set[str]:
         "sql plain": not re.search(r"require_secure_transport\s*=\s*ON", sql), "sql tls": "ssl_cert" in sql,
         "galera plain": "socket.ssl" not in sql or "socket.dynamic" in sql, "galera tls": "socket.ssl" in sql,
         "amqp plain": ":5672" in broker, "amqp tls": ":5671" in broker,
-        "cache plain": "--enable-ssl" not in cache or "notls:192." in cache, "cache tls": "ssl_verify_mode=2" in cache,
+        "cache plain": "--enable-ssl" not in cache or "notls:192." in cache,
+        "cache tls": "ssl_verify_mode=2" in cache,
         "etcd plain": "http://" in etcd, "etcd tls": "https://" in etcd,
         "ovn plain": "ptcp:" in ovn, "ovn tls": "pssl:" in ovn}.items() if accepted}
 
