@@ -20,6 +20,7 @@ from fournines.cli import (
     credentials,
     drill,
     drill_judge,
+    init,
     lab,
     lab_faults,
     recover,
@@ -33,7 +34,7 @@ app = typer.Typer(
     context_settings={"help_option_names": ["-h", "--help"]},
     help="Deploy a highly available OpenStack cloud from one file, verify it, measure its failover with "
          "fault injection, and audit its configuration.")
-for part in (check, audit, apply, credentials, status):
+for part in (init, check, audit, apply, credentials, status):
     part.add_to(app)
 app.add_typer(lab.app, name="lab")
 lab_faults.add_to(lab.app)

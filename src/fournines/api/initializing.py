@@ -1,0 +1,165 @@
+"""Write a first cluster file, from an example or from another tool's inventory."""
+
+from __future__ import annotations
+
+import os
+import re
+import socket
+import tempfile
+from dataclasses import dataclass, replace
+from difflib import get_close_matches
+from ipaddress import IPv4Address
+from itertools import takewhile
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from fournines.api.context import open_cluster
+from fournines.cluster.notation import shown
+from fournines.errors import ClusterFileError, FourninesError
+from fournines.findings import Finding, Place, Severity
+
+if TYPE_CHECKING:
+    from fournines.inventory.writer import Outline
+
+DEFAULT_EXAMPLE = "three-controllers"
+_PACKAGE = Path(__file__).resolve().parents[1]
+
+
+@dataclass(frozen=True, slots=True)
+class Written:
+    """A new cluster file."""
+
+    file: Path
+    errors: tuple[Finding, ...] = ()
+    """Why ``check`` refuses it, if it does."""
+    todo: tuple[Finding, ...] = ()
+    """Its values that were guessed or left open."""
+    skipped: tuple[Finding, ...] = ()
+    """The parts of the inventory that it does not have."""
+
+
+def examples() -> dict[str, Path]:
+    """The examples by name. A wheel has them in the package, and a checkout at its top."""
+    directory = (_PACKAGE if (_PACKAGE / "examples").is_dir() else _PACKAGE.parents[1]) / "examples"
+    return {path.stem: path for path in sorted(directory.glob("*.yaml"), key=lambda path: path.stem)}
+
+
+def summary(example: Path) -> str:
+    """The first sentence of an example's opening comment."""
+    lines = takewhile(lambda line: line.startswith("#"), example.read_text(encoding="utf-8").splitlines())
+    return re.split(r"(?<=\.) ", " ".join(line.lstrip("# ") for line in lines))[0]
+
+
+def from_example(name: str, file: Path) -> Written:
+    """Copy an example. Raises ``FourninesError`` if there is no such example, or if the file exists."""
+    known = examples()
+    name = name.removesuffix(".yaml")
+    if name not in known:
+        close = "".join(f"did you mean {each}? " for each in get_close_matches(name, known, n=1))
+        raise FourninesError(f"there is no example {shown(name)}",
+                             hint=f"{close}choose from {', '.join(known)}")
+    _refuse_existing(file)
+    text = known[name].read_text(encoding="utf-8")
+    if re.fullmatch(r"[\w./-]+", str(file)):   # for the commands in its comments
+        text = text.replace(f"examples/{name}.yaml", str(file))
+    errors = _errors(text, file)
+    _create(file, text)
+    return Written(file, errors)
+
+
+def from_inventory(inventory: Path, file: Path, globals_file: Path | None = None) -> Written:
+    """Translate a kolla-ansible inventory or an openstack_user_config.yml. No host is contacted.
+
+    Raises ``FourninesError`` if the input cannot be read, or if the file exists.
+    """
+    from fournines.inventory.kolla import read_kolla
+    from fournines.inventory.osa import is_user_config, read_osa
+    from fournines.inventory.translate import translate
+
+    _refuse_existing(file)
+    if inventory.is_dir() and (inventory / "openstack_user_config.yml").is_file():
+        inventory /= "openstack_user_config.yml"
+    if not is_user_config(inventory):
+        deployment = read_kolla(inventory, globals_file)
+    elif globals_file is None:
+        deployment = read_osa(inventory)
+    else:
+        raise FourninesError(f"{inventory} is for OpenStack-Ansible, which has no globals.yml",
+                             hint="remove --globals")
+    outline = translate(deployment, resolve)
+    errors = _drop_refused(outline, file)
+    _create(file, _text(outline))
+    todo = tuple(Finding(Severity.WARNING, outline.todo[key], where=Place(str(file), number))
+                 for number, (key, _) in enumerate(outline.lines(), 1) if key in outline.todo)
+    return Written(file, errors, todo, tuple(outline.skipped))
+
+
+def resolve(name: str) -> IPv4Address | None:
+    """A host's address from the system's resolver. Debian maps a host's own name to a loopback address."""
+    try:
+        address = IPv4Address(socket.gethostbyname(name))
+    except (OSError, ValueError, TypeError):
+        return None
+    return None if address.is_loopback else address
+
+
+def _text(outline: Outline) -> str:
+    return "".join(f"{line}\n" for _, line in outline.lines())
+
+
+def _drop_refused(outline: Outline, file: Path) -> tuple[Finding, ...]:
+    """Move the optional settings that ``check`` refuses to the notes. Returns the remaining errors."""
+    while True:
+        keys = dict(enumerate((key for key, _ in outline.lines()), 1))
+        errors = _errors(_text(outline), file)
+        refused = {key[:length]: error for error in errors if isinstance(error.where, Place)
+                   for key in (keys.get(error.where.line, ()),) for length in range(len(key) + 1)
+                   if key[:length] in outline.optional}
+        if not refused:
+            return errors
+        for key, error in refused.items():
+            outline.remove(key)
+            note = Finding(Severity.WARNING, error.summary, error.remedy)
+            outline.skipped += [note] if note not in outline.skipped else []
+
+
+def _errors(text: str, file: Path) -> tuple[Finding, ...]:
+    """What ``check`` would say. The trial file is in the same directory, because of relative paths."""
+    try:
+        with tempfile.NamedTemporaryFile("w", encoding="utf-8", dir=file.parent, prefix=".init-") as trial:
+            trial.write(text)
+            trial.flush()
+            open_cluster(Path(trial.name)).blueprint_with_placeholders()
+    except ClusterFileError as problem:
+        return tuple(replace(each, where=replace(each.where, file=str(file))) if isinstance(each.where, Place)
+                     else each for each in problem.findings)
+    except FourninesError as problem:
+        return (Finding(Severity.ERROR, problem.message, problem.hint, where=Place(str(file))),)
+    except OSError as problem:
+        raise _unwritable(file, problem) from None
+    return ()
+
+
+def _refuse_existing(file: Path) -> None:
+    if os.path.lexists(file):
+        raise FourninesError(f"{file} exists, and init never overwrites a file",
+                             hint="name another one: fournines init FILE")
+
+
+def _create(file: Path, text: str) -> None:
+    try:
+        new = file.open("x", encoding="utf-8")
+    except OSError as problem:
+        raise _unwritable(file, problem) from None
+    try:
+        with new:
+            new.write(text)
+    except BaseException as problem:
+        file.unlink()
+        if isinstance(problem, OSError):
+            raise _unwritable(file, problem) from None
+        raise
+
+
+def _unwritable(file: Path, problem: OSError) -> FourninesError:
+    return FourninesError(f"{file}: {problem.strerror}", hint="name a new file in a writable directory")

@@ -1,0 +1,122 @@
+"""Turn a deployment into the settings of a cluster file."""
+
+from __future__ import annotations
+
+from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, ROLES, STORAGE
+from fournines.inventory.addressing import MISSING, Resolver, add_addresses
+from fournines.inventory.deployment import Deployment, ipv4
+from fournines.inventory.writer import Outline
+
+_SERVICES = ("keystone", "glance", "placement", "nova", "neutron", "cinder")
+
+
+def translate(deployment: Deployment, resolve: Resolver) -> Outline:
+    """The cluster file for the deployment. What has no counterpart is added to its notes."""
+    outline = Outline(f"Translated from an inventory of {deployment.tool}. It describes a new cloud of the "
+                      "same shape,\nand does not adopt the running one. Review every TODO before the first "
+                      "apply.", skipped=deployment.notes)
+    outline.put(("cluster",), "openstack", "choose the name before the first plan")
+    outline.put(("release",), 2025.1, "the hosts must run Debian 13")
+    outline.put(("recovery", "recover_within"), "30s", "the longest outage after any single failure")
+    outline.settings |= {"networks": {}, "vips": {}}
+    services = _services(deployment)
+    _nodes(outline, deployment, services)
+    _layers(outline, deployment, services)
+    add_addresses(outline, deployment, resolve)
+    _logins(outline, deployment)
+    return outline
+
+
+def _has(deployment: Deployment, role: str) -> bool:
+    return any(role in host.roles for host in deployment.hosts)
+
+
+def _services(deployment: Deployment) -> list[str]:
+    """The services that can work with the parts that the deployment has."""
+    services = [name for name in _SERVICES if name in deployment.services]
+    if "nova" in services and not ({"glance", "neutron"} <= {*services} and _has(deployment, COMPUTE)):
+        services.remove("nova")
+        deployment.skip("", "service nova lacks glance, neutron or a compute host")
+    return services
+
+
+def _nodes(outline: Outline, deployment: Deployment, services: list[str]) -> None:
+    if not _has(deployment, GATEWAY):
+        for host in deployment.hosts:
+            host.roles += [GATEWAY] if CONTROLLER in host.roles else []
+    unused = {role for role, service in ((COMPUTE, "nova"), (GATEWAY, "neutron")) if service not in services}
+    for host in deployment.hosts:
+        host.roles = [role for role in ROLES if role in host.roles and role not in unused]
+        if not host.roles:
+            deployment.skip("", f"host {host.name} would run no service")
+    deployment.hosts = sorted((host for host in deployment.hosts if host.roles),
+                              key=lambda host: CONTROLLER not in host.roles)
+    outline.put(("nodes",), [{} for _ in deployment.hosts], "add rack: and power: as failure domains")
+    for index, host in enumerate(deployment.hosts):
+        name = f"node-{host.name.replace('.', '-')}" if ipv4(host.name) else host.name.lower().split(".")[0]
+        outline.put(("nodes", index, "name"), name, todo="write its host name" if ipv4(host.name) else "")
+        outline.put(("nodes", index, "roles"), host.roles)
+
+
+def _logins(outline: Outline, deployment: Deployment) -> None:
+    for index, host in enumerate(deployment.hosts):
+        node = outline.settings["nodes"][index]
+        node |= {"reach": node.pop("reach")} if "reach" in node else {}   # after the addresses
+        for key, value in (("user", host.user), ("port", _number(host.port))):
+            if value:
+                outline.put(("nodes", index, "reach", key), value, optional=True)
+
+
+def _layers(outline: Outline, deployment: Deployment, services: list[str]) -> None:
+    def layer(name: str, comment: str, **settings: object) -> None:
+        outline.put(("layers", name), {}, comment)
+        for key, value in settings.items():
+            if value:
+                outline.put(("layers", name, key), value, optional=key != "services")
+
+    layer("host", "host names, time and kernel settings", time_servers=deployment.time_servers)
+    layer("database", "MariaDB with Galera")
+    layer("messaging", "RabbitMQ")
+    layer("cache", "memcached")
+    layer("loadbalancer", "HAProxy and Keepalived")
+    if "cinder" in services:
+        layer("etcd", "the locks of cinder-volume")
+    if _has(deployment, STORAGE):
+        layer("ceph", "images, volumes and instance disks")
+        _devices(outline, deployment)
+    elif {"nova", "cinder"} & {*services} or (deployment.uses_ceph and "glance" in services):
+        layer("ceph", "images, volumes and instance disks")
+        _external_ceph(outline, deployment)
+    elif "glance" in services:
+        layer("images", "a replicated directory for Glance")
+    if "neutron" in services:
+        layer("ovn", "tenant networks, routers and floating IPs")
+    layer("api", "the OpenStack services", services=services, region=deployment.region,
+          workers=_number(deployment.workers))
+    if "nova" in services:
+        layer("compute", "nova-compute with libvirt", hypervisor=deployment.hypervisor)
+
+
+def _external_ceph(outline: Outline, deployment: Deployment) -> None:
+    if not deployment.uses_ceph:
+        deployment.skip("", "storage on local disks, LVM or NFS", "Nova and Cinder need Ceph. Use an "
+                        "external cluster, or give three nodes the role storage and list their devices")
+    outline.put(("layers", "ceph", "external", "config"), "ceph/ceph.conf",
+                todo="copy the ceph.conf of your Ceph cluster there")
+    outline.put(("layers", "ceph", "external", "keyrings"), "ceph",
+                todo="copy each ceph.client.USER.keyring there")
+
+
+def _devices(outline: Outline, deployment: Deployment) -> None:
+    """Disks are never guessed."""
+    devices = {node["name"]: host.devices for node, host in zip(outline.settings["nodes"], deployment.hosts,
+                                                                strict=True) if STORAGE in host.roles}
+    first = next(iter(devices.values()))
+    same = all(each == first for each in devices.values())
+    for name, disks in {"": first}.items() if same else devices.items():
+        outline.put(("layers", "ceph", *(("node_devices", name) if name else ("devices",))),
+                    disks or [MISSING], todo="" if disks else "write the blank disks for the OSDs")
+
+
+def _number(text: str) -> int | str:
+    return int(text) if text.isascii() and text.isdigit() and len(text) < 10 else text

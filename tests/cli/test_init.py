@@ -1,0 +1,90 @@
+"""``fournines init``: examples, options and existing files. tests/inventory has the translation."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from fournines import cli
+from fournines.api import load
+
+ROOT = Path(__file__).parents[2]
+KOLLA = ROOT / "tests" / "inventory" / "kolla" / "multinode"
+OSA = ROOT / "tests" / "inventory" / "openstack_deploy"
+EXAMPLES = sorted(path.stem for path in (ROOT / "examples").glob("*.yaml"))
+
+
+@pytest.fixture(autouse=True)
+def in_empty_directory(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def init(*argv):
+    return cli.run(["init", *map(str, argv)])
+
+
+@pytest.mark.parametrize("name", EXAMPLES)
+def test_every_example_passes_check(name):
+    assert init("--example", name) == 0
+    assert cli.run(["check", "cluster.yaml"]) == 0
+    assert f"examples/{name}.yaml" not in Path("cluster.yaml").read_text()
+
+
+def test_without_options_it_writes_three_controllers(tmp_path):
+    assert init() == 0
+    assert len(load("cluster.yaml").cluster.controllers) == 3
+    assert [path.name for path in tmp_path.iterdir()] == ["cluster.yaml"]
+
+
+def test_the_list_describes_each_example(tmp_path, capsys):
+    assert init("--list", "--json") == 0
+    listed = json.loads(capsys.readouterr().out)
+    assert list(listed) == EXAMPLES
+    assert all(listed.values())
+    assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize("options", [(), ("--from-inventory", KOLLA)])
+def test_neither_a_file_nor_a_link_is_overwritten(options, capsys):
+    Path("cluster.yaml").write_text("mine")
+    Path("link.yaml").symlink_to("missing.yaml")
+    assert init(*options) == init("link.yaml", *options) == 1
+    assert "cluster.yaml exists" in capsys.readouterr().err
+    assert Path("cluster.yaml").read_text() == "mine"
+    assert not Path("missing.yaml").exists()
+
+
+@pytest.mark.parametrize(("argv", "message"), [
+    (("--example", "clod"), "did you mean cloud?"),
+    (("--example", "../examples/cloud"), "there is no example"),
+    (("--example", "cloud", "--from-inventory", KOLLA), "exclude one another"),
+    (("--globals", "globals.yml"), "--globals needs an inventory"),
+    (("--from-inventory", OSA, "--globals", "globals.yml"), "has no globals.yml"),
+    (("--from-inventory", "missing"), "missing: No such file"),
+    (("missing/cluster.yaml",), "missing/cluster.yaml: No such file"),
+])
+def test_bad_options_write_nothing(argv, message, tmp_path, capsys):
+    assert init(*argv) == 1
+    assert message in capsys.readouterr().err
+    assert not list(tmp_path.iterdir())
+
+
+def test_an_inventory_gives_a_file_that_passes_check_and_lists_the_rest(capsys):
+    assert init("--from-inventory", KOLLA, "--json") == 0
+    output = capsys.readouterr().out
+    result, lines = json.loads(output), Path("cluster.yaml").read_text().splitlines()
+    assert {f"cluster.yaml:{number}" for number, line in enumerate(lines, 1) if "# TODO" in line} == {
+        entry["where"] for entry in result["todo"]}
+    assert f"{KOLLA}:31" in [entry["where"] for entry in result["not_translated"]]
+    assert "not-for-the-output" not in output + "".join(lines)
+    assert cli.run(["check", "cluster.yaml"]) == 0
+
+
+def test_a_file_that_needs_editing_gives_exit_code_2(capsys):
+    Path("hosts").write_text("[control]\nctl1 ansible_host=172.16.0.11\n")
+    Path("globals.yml").write_text("kolla_internal_vip_address: 10.0.0.9\n")
+    assert init("--from-inventory", "hosts") == 2
+    assert "to correct before check passes:\n  cluster.yaml:" in capsys.readouterr().out
+    assert "management: TODO" in Path("cluster.yaml").read_text()

@@ -1,0 +1,74 @@
+# Translated from an inventory of OpenStack-Ansible. It describes a new cloud of the same shape,
+# and does not adopt the running one. Review every TODO before the first apply.
+cluster: openstack                  # choose the name before the first plan
+release: 2025.1                     # the hosts must run Debian 13
+recovery:
+  recover_within: 30s               # the longest outage after any single failure
+networks:
+  management:                       # services and their clients
+    cidr: 10.30.0.0/22
+  public:                           # users reach the APIs here
+    cidr: 198.51.100.0/25
+  tunnel:                           # tenant traffic between nodes
+    cidr: 10.30.4.0/22
+  external:                         # floating IPs and routers
+    cidr: 203.0.113.0/24            # TODO: an example; write the subnet of your external Neutron network
+    gateway: 203.0.113.1            # TODO: an example; write its router
+vips:
+  internal:
+    address: 10.30.0.9
+  public:
+    address: 198.51.100.10
+    fqdn: cloud.example.org
+nodes:                              # add rack: and power: as failure domains
+  - name: infra1
+    roles: [controller, storage, gateway]
+    management: 10.30.0.11
+    public: 198.51.100.11           # TODO: a guess; write the node's address in network public
+    tunnel: 10.30.4.11              # TODO: a guess; write the node's address in network tunnel
+    external: 203.0.113.11          # TODO: a guess; write the node's address in network external
+  - name: infra2
+    roles: [controller, storage, gateway]
+    management: 10.30.0.12
+    public: 198.51.100.12           # TODO: a guess; write the node's address in network public
+    tunnel: 10.30.4.12              # TODO: a guess; write the node's address in network tunnel
+    external: 203.0.113.12          # TODO: a guess; write the node's address in network external
+  - name: infra3
+    roles: [controller, storage, gateway]
+    management: 10.30.0.13
+    public: 198.51.100.13           # TODO: a guess; write the node's address in network public
+    tunnel: 10.30.4.13              # TODO: a guess; write the node's address in network tunnel
+    external: 203.0.113.13          # TODO: a guess; write the node's address in network external
+    reach:
+      host: 192.168.9.13
+  - name: compute1
+    roles: [compute]
+    management: 10.30.1.21
+    tunnel: 10.30.5.21              # TODO: a guess; write the node's address in network tunnel
+  - name: compute2
+    roles: [compute]
+    management: 10.30.1.22
+    tunnel: 10.30.5.22              # TODO: a guess; write the node's address in network tunnel
+layers:
+  host:                             # host names, time and kernel settings
+    time_servers: [ntp1.example.org, ntp2.example.org]
+  database: {}                      # MariaDB with Galera
+  messaging: {}                     # RabbitMQ
+  cache: {}                         # memcached
+  loadbalancer: {}                  # HAProxy and Keepalived
+  etcd: {}                          # the locks of cinder-volume
+  ceph:                             # images, volumes and instance disks
+    devices: ["/dev/disk/by-path/pci-0000:3b:00.0-nvme-1"]
+  ovn:                              # tenant networks, routers and floating IPs
+    tunnel_network: tunnel
+    floating_range: 203.0.113.100-203.0.113.200  # TODO: an example; write the allocation pool of the external network
+  api:                              # the OpenStack services
+    services: [keystone, glance, placement, nova, neutron, cinder]
+  compute: {}                       # nova-compute with libvirt
+
+# Not translated:
+#   openstack_deploy/openstack_user_config.yml:2: network storage
+#   openstack_deploy/openstack_user_config.yml:37: dashboard_hosts
+#   openstack_deploy/openstack_user_config.yml:10: management_bridge
+#   openstack_deploy/openstack_user_config.yml:10: provider_networks
+#   openstack_deploy/user_variables.yml:6: lxc_container_backing_store

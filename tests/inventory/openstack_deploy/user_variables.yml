@@ -1,0 +1,6 @@
+---
+haproxy_keepalived_external_vip_cidr: 198.51.100.10/25
+haproxy_keepalived_internal_vip_cidr: "{{ internal_lb_vip_address }}/32"
+security_ntp_servers: [ntp1.example.org, ntp2.example.org]
+devices: [/dev/disk/by-path/pci-0000:3b:00.0-nvme-1]
+lxc_container_backing_store: dir
