@@ -227,7 +227,7 @@ async def test_a_jump_host_is_used_and_checked(sshd: Sshd, tmp_path: Path,
         assert len(jump.connections) == 1
         jump.files(known="")
         problem = await why_unreachable(sshd.node(files))
-        assert "Host key is not trusted" in problem.message
+        assert f"the host key of [127.0.0.1]:{jump.port} is not known" in problem.message
 
 
 async def test_a_refused_connection() -> None:

@@ -11,20 +11,20 @@ import re
 import shlex
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import Any
 
 import asyncssh
 
 from fournines.cluster.topology import Cluster, Node, Reach
 from fournines.errors import Refused, Unreachable
 from fournines.nodes.channel import Channel, Reader, Writer, keep_last_words
-from fournines.nodes.openssh import HostLines, SshFiles
+from fournines.nodes.openssh import HostLines, SshFiles, identities, jump_hosts
 
 DEFAULT_PORT = 22
 CONNECT_TIMEOUT_S = 10.0
 LOGIN_TIMEOUT_S = 20.0
 KEEPALIVE_S = 5.0
 KEEPALIVE_COUNT = 3     # a silent node is given up after 15 to 20 s
+MAX_JUMPS = 8
 CLOSE_GRACE_S = 2.0
 ENDING_GRACE_S = 1.0
 _PLAIN_NAME = re.compile(r"[A-Za-z0-9_.:%\[\]][A-Za-z0-9_.:%\[\]-]*")
@@ -134,6 +134,7 @@ class SshDoor:
     as_root: bool = True
     """Run commands through ``sudo -n``, unless the login user is root."""
     _connection: asyncssh.SSHClientConnection | None = None
+    _jumps: list[asyncssh.SSHClientConnection] = field(default_factory=list)
     _connecting: asyncio.Lock = field(default_factory=asyncio.Lock)
 
     async def open(self, argv: Sequence[str]) -> Channel:
@@ -142,7 +143,7 @@ class SshDoor:
         user = str(connection.get_extra_info("username"))
         command = list(argv) if user == "root" or not self.as_root else ["sudo", "-n", "--", *argv]
         try:
-            process = await connection.create_process(shlex.join(command), encoding=None)
+            process = await connection.create_process(shlex.join(command), encoding=None, request_pty=False)
         except (asyncssh.Error, OSError) as problem:
             await self.close()
             raise Unreachable(self.name, f"SSH: no session: {problem}",
@@ -151,40 +152,53 @@ class SshDoor:
 
     async def close(self) -> None:
         """See ``channel.Door``."""
-        connection, self._connection = self._connection, None
-        if connection is None:
-            return
-        connection.close()
-        try:
-            async with asyncio.timeout(CLOSE_GRACE_S):
+        connections, self._connection, self._jumps = (self._connection, *reversed(self._jumps)), None, []
+        for connection in filter(None, connections):
+            connection.close()
+            try:
+                async with asyncio.timeout(CLOSE_GRACE_S):
+                    await connection.wait_closed()
+            except TimeoutError:   # a dead peer does not acknowledge
+                connection.abort()
                 await connection.wait_closed()
-        except TimeoutError:   # a dead peer does not acknowledge
-            connection.abort()
-            await connection.wait_closed()
 
     async def _connected(self) -> asyncssh.SSHClientConnection:
         async with self._connecting:
-            if self._connection is not None and self._connection.is_closed():
+            if self._connection is None or self._connection.is_closed():
                 await self.close()
-            if self._connection is None:
-                self._connection = await self._connect()
+                try:
+                    self._connection = await self._connect(self._jumps)
+                except Unreachable:
+                    await self.close()
+                    raise
             return self._connection
 
-    async def _connect(self) -> asyncssh.SSHClientConnection:
-        settings: dict[str, Any] = {"username": self.reach.user or (), "config": list(self.files.configs)}
-        port = self.reach.port or ()
+    async def _connect(self, jumps: list[asyncssh.SSHClientConnection],
+                       depth: int = 0) -> asyncssh.SSHClientConnection:
+        """Connect through the last of ``jumps``. Without any, first add those of the host's ProxyJump.
+
+        asyncssh could open them itself, but would read their keys and known hosts unlike ``ssh``.
+        """
         recorder = _HostKeyRecorder()
         try:
-            options = asyncssh.SSHClientConnectionOptions(host=self.reach.host, port=port, **settings)
+            options = self.files.read(self.reach)
+            recorder.known = self.files.known_hosts(self.name, options)
+            hops = [] if jumps else jump_hosts(options)
+            if depth > MAX_JUMPS:
+                raise ValueError(f"ProxyJump loops through {self.reach.host}")
         except (ValueError, asyncssh.Error, OSError) as problem:
-            raise Unreachable(self.name, f"the OpenSSH configuration cannot be used: {problem}",
-                              hint=f"correct it; 'ssh -G {self._ssh_args()}' shows the result") from None
-        recorder.known = self.files.known_hosts(self.name, options)
+            raise self._unusable(problem) from None
+        for hop in hops:
+            jumps.append(await SshDoor(self.name, hop, self.files)._connect(jumps, depth + 1))
         try:
             return await asyncssh.connect(
-                self.reach.host, port, known_hosts=recorder.known, client_factory=lambda: recorder,
+                self.reach.host, self.reach.port or (), username=self.reach.user or (),
+                config=list(self.files.configs), tunnel=jumps[-1] if jumps else (),
+                known_hosts=recorder.known, client_factory=lambda: recorder,
                 connect_timeout=CONNECT_TIMEOUT_S, login_timeout=LOGIN_TIMEOUT_S, agent_forwarding=False,
-                keepalive_interval=KEEPALIVE_S, keepalive_count_max=KEEPALIVE_COUNT, **settings)
+                keepalive_interval=KEEPALIVE_S, keepalive_count_max=KEEPALIVE_COUNT, **identities(options))
+        except ValueError as problem:   # such as a key file that has no key
+            raise self._unusable(problem) from None
         except asyncssh.HostKeyNotVerifiable as problem:
             raise self._untrusted_key(recorder, problem) from None
         except asyncssh.PermissionDenied as problem:
@@ -194,6 +208,10 @@ class SshDoor:
                 "for another user write reach: user:")) from None
         except (asyncssh.Error, OSError) as problem:
             raise self._connection_failed(options, problem) from None
+
+    def _unusable(self, problem: Exception) -> Unreachable:
+        return Unreachable(self.name, f"the OpenSSH configuration cannot be used: {problem}",
+                           hint=f"correct it; 'ssh -G {self._ssh_args()}' shows the result")
 
     def _connection_failed(self, options: asyncssh.SSHClientConnectionOptions,
                            problem: Exception) -> Unreachable:
@@ -208,7 +226,7 @@ class SshDoor:
 
     def _untrusted_key(self, recorder: _HostKeyRecorder,
                        problem: asyncssh.HostKeyNotVerifiable) -> Unreachable:
-        if recorder.shown is None:   # a jump host, or a certificate
+        if recorder.shown is None:   # a certificate, or a revoked key
             return Unreachable(self.name, f"SSH: {problem.reason}",
                                hint=f"log in once with 'ssh {self._ssh_args()}' and compare what it shows")
         entry, shown = recorder.entry, f"it shows {recorder.shown.get_fingerprint()}"

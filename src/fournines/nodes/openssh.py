@@ -2,18 +2,31 @@
 
 from __future__ import annotations
 
+import getpass
+import hashlib
+import os
 import re
 import shlex
+import socket
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from functools import lru_cache
 from pathlib import Path
+from typing import Any, TypeAlias, cast
+from urllib.parse import unquote
 
 import asyncssh
 
+from fournines.cluster.topology import Reach
 from fournines.errors import Unreachable
 
+Options: TypeAlias = asyncssh.SSHClientConnectionOptions
+
+_JUMP = re.compile(r"(?P<uri>ssh://)?(?:(?P<user>[^/]+)@)?(?P<host>\w[\w.-]*|\[[\w:.%]+\])"
+                   r"(?::(?P<port>[0-9]{1,5}))?/?")
+_TOKEN = re.compile(r"%(.)|\$\{(\w+)\}")
 _OPTION = re.compile(r"\s*(\w+)[\s=]+(.*)")
 
 
@@ -26,7 +39,7 @@ class SshFiles:
     user_known: tuple[Path, ...]
     """The known hosts, unless UserKnownHostsFile replaces them."""
     global_known: tuple[Path, ...] = ()
-    """Known hosts that are always read as well."""
+    """Further known hosts, unless GlobalKnownHostsFile replaces them."""
 
     @classmethod
     def of_operator(cls) -> SshFiles:
@@ -36,41 +49,95 @@ class SshFiles:
                    (own / "known_hosts", own / "known_hosts2"),
                    (system / "ssh_known_hosts", system / "ssh_known_hosts2"))
 
-    def known_hosts(self, node: str,
-                    options: asyncssh.SSHClientConnectionOptions) -> asyncssh.SSHKnownHosts:
-        """The trusted host keys.
+    def read(self, reach: Reach) -> Options:
+        """The configuration for a host, without loading keys. Raises ValueError or OSError."""
+        return Options(host=reach.host, port=reach.port or (), username=reach.user or (),
+                       config=list(self.configs), client_keys=None)
 
-        Raises ``Unreachable`` if ``UserKnownHostsFile none`` applies to the host or to one of its jump hosts.
-        """
-        jumps = options.tunnel.split(",") if isinstance(options.tunnel, str) else []
-        for jump in jumps:
-            of_jump = asyncssh.SSHClientConnectionOptions(
-                host=jump.rpartition("@")[2].partition(":")[0], config=list(self.configs))
-            self._refuse_unchecked(node, jump, of_jump.known_hosts)
-        self._refuse_unchecked(node, options.host, options.known_hosts)
-        named = [Path(str(name)).expanduser() for name in options.known_hosts or ()]  # type: ignore[union-attr]
-        files = _readable((*(named or self.user_known), *self.global_known))
+    def known_hosts(self, node: str, options: Options) -> asyncssh.SSHKnownHosts:
+        """The trusted host keys. Raises ``Unreachable`` if the configuration leaves no file for them."""
+        own, system = (_setting(options, f"{kind}KnownHostsFile") for kind in ("User", "Global"))
+        if own == [] and not system:
+            raise Unreachable(node, "the OpenSSH configuration turns host key checking off for "
+                                    f"{options.orig_host}",
+                              hint="remove 'UserKnownHostsFile none': host keys must be verified")
+        files = _readable((
+            *(self.user_known if own is None else (_path(_expanded(name, options)) for name in own)),
+            *(self.global_known if system is None else map(_path, system))))
         try:
-            return _parse_known_hosts(tuple(file.read_text() for file in files))
-        except (ValueError, OSError) as problem:
+            return _parse_known_hosts(tuple(file.read_text(errors="replace") for file in files))
+        except OSError as problem:
             raise Unreachable(node, f"the known hosts cannot be read: {problem}",
                               hint=f"correct {', '.join(map(str, files))}") from None
 
-    @staticmethod
-    def _refuse_unchecked(node: str, host: str, known_hosts: object) -> None:
-        if known_hosts is None:
-            raise Unreachable(node, f"the OpenSSH configuration turns host key checking off for {host}",
-                              hint="remove 'UserKnownHostsFile none': host keys must be verified")
+
+def identities(options: Options) -> dict[str, Any]:
+    """Arguments for ``asyncssh.connect`` that skip missing key files, as ``ssh`` does.
+
+    If only the public half of a key exists, the agent may have the private one.
+    """
+    keys = [_path(name) for name in _setting(options, "IdentityFile") or ()]
+    private = [key for key in _readable(keys) if key.suffix != ".pub"]
+    certificates = [_path(name) for name in _setting(options, "CertificateFile") or ()]
+    if private == keys and list(_readable(certificates)) == certificates:
+        return {}
+    arguments: dict[str, Any] = {"client_keys": private, "client_certs": list(_readable(certificates)),
+                                 "ignore_encrypted": True}
+    if keys and options.config.get("IdentitiesOnly"):
+        offered = [file for key in keys for file in _readable((key, Path(f"{key}.pub")))[:1]]
+        public = [file for file in offered if file not in private]
+        # asyncssh skips public keys in client_keys here, and takes an empty list for "the default keys".
+        arguments |= {"client_keys": [*private, *public] or None, "agent_identities": offered or None}
+    return arguments
+
+
+def jump_hosts(options: Options) -> list[Reach]:
+    """The hosts of ``ProxyJump``, each ``[ssh://][USER@]HOST[:PORT]``. Raises ValueError."""
+    hops = []
+    for text in options.tunnel.split(",") if isinstance(options.tunnel, str) else ():
+        found = _JUMP.fullmatch(text)
+        if found is None or int(found["port"] or 0) > 65535:
+            raise ValueError(f"ProxyJump {text} is not [USER@]HOST[:PORT] or an ssh:// URI")
+        user = unquote(found["user"] or "") if found["uri"] else found["user"] or ""
+        hops.append(Reach(found["host"].strip("[]"), user, int(found["port"] or 0)))
+    return hops
+
+
+def _setting(options: Options, keyword: str) -> list[str] | None:
+    """A list of file names, which is empty for ``none``. None if the keyword is not set."""
+    return cast("list[str] | None", options.config.get(keyword))
+
+
+def _path(name: str) -> Path:
+    return Path(os.path.expanduser(name))   # Path.expanduser raises for an unknown user
+
+
+def _expanded(name: str, options: Options) -> str:
+    """Expand the tokens and environment variables of ssh_config(5). Raises ValueError."""
+    local = socket.gethostname()
+    connection = f"{local}{options.host}{options.port}{options.username}".encode()
+    tokens = {"%": "%", "C": hashlib.sha1(connection, usedforsecurity=False).hexdigest(), "d": Path.home(),
+              "h": options.host, "i": os.getuid(), "k": options.host_key_alias or options.orig_host,
+              "L": local.partition(".")[0], "l": local, "n": options.orig_host, "p": options.port,
+              "r": options.username, "u": getpass.getuser()}
+    try:
+        return _TOKEN.sub(lambda found: str(tokens[found[1]]) if found[1] else os.environ[found[2]], name)
+    except KeyError as unknown:
+        raise ValueError(f"UserKnownHostsFile {name} has the unknown token or variable {unknown}") from None
 
 
 def _readable(files: Iterable[Path]) -> tuple[Path, ...]:
-    return tuple(file for file in files if file.is_file())
+    return tuple(file for file in files if os.path.isfile(file))
 
 
 @lru_cache(maxsize=8)
 def _parse_known_hosts(contents: tuple[str, ...]) -> asyncssh.SSHKnownHosts:
-    """Cached, because every connection would otherwise parse the keys of all nodes."""
-    return asyncssh.import_known_hosts("\n".join(contents))
+    """Like ``ssh``, skip malformed lines. Cached, because each connection would parse all nodes' keys."""
+    known = asyncssh.SSHKnownHosts()
+    for line in "\n".join(contents).splitlines():
+        with suppress(ValueError):
+            known.load(line)
+    return known
 
 
 class HostLines:
