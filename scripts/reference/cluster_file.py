@@ -27,6 +27,7 @@ _IN_WORDS = {
     notation.NETWORK_PATTERN: "IPv4 network",
     notation.DOMAIN_VALUE_PATTERN: "text",
     notation.HOST_PATTERN: "host name or address",
+    notation.INTERFACE_PATTERN: "interface name",
     notation.USER_PATTERN: "user name",
     notation.REASON_PATTERN: "text",
     notation.FQDN_PATTERN: "DNS name",
@@ -69,6 +70,7 @@ def _limits() -> Iterator[str]:
         ("values, with aliases expanded", f"{document.MOST_VALUES:,}"),
         ("controllers", str(rules.MOST_CONTROLLERS)),
         ("VIPs with layer `loadbalancer`", str(addresses.MOST_VIPS)),
+        ("routed subnets of a network", str(addresses.MOST_ROUTED)),
         ("names of nodes, networks and failure domains", "63 characters"),
         ("name of the cluster", f"63 characters, or {rules.GALERA_NAME} with Galera"),
         ("prefix length of a network", f"/{notation.SMALLEST_PREFIX} to /{notation.LARGEST_PREFIX}"),
@@ -99,6 +101,8 @@ def _inner(root: Schema, field: Schema, path: Path) -> tuple[Schema | None, Path
         (value,) = patterns.values()
         if "$ref" in (value := _not_null(value)):
             return _named(root, value), (*path, "NAME")
+    if isinstance(value := field.get("additionalProperties"), dict) and "$ref" in value:
+        return _named(root, value), (*path, "NAME")
     return None, path
 
 

@@ -7,7 +7,7 @@ reported here, because their keys are the file's own network names.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from ipaddress import IPv4Address, IPv4Network
 from typing import TypeVar
 
@@ -39,6 +39,8 @@ class DraftNode:
     """The SSH host, empty if the file gives none, and the port."""
     roles: tuple[str, ...] | None = None
     """As written, or None if the file gives none."""
+    interfaces: frozenset[str] = frozenset()
+    """The networks for which it or the network names an interface."""
 
     def has(self, role: str) -> bool:
         """Whether the node has the role. An arbitrator has none."""
@@ -67,6 +69,8 @@ class Draft:
     problems: tuple[Problem, ...] = ()
     release: str = ""
     distro: str = ""
+    routed: Mapping[str, tuple[IPv4Network | None, ...]] = field(default_factory=dict)
+    """The further subnets of each network."""
 
     @property
     def controller_count(self) -> int:
@@ -90,7 +94,9 @@ def draft_of(data: Data, layers: Mapping[str, object | None]) -> Draft:
                   for index, node in enumerate(written) if isinstance(node, dict))
     return Draft(cluster if isinstance(cluster, str) else "", networks, gateways, vips, nodes, len(written),
                  layers, tuple(problems), _read(parse_release, _group(data).get("release")) or "",
-                 _read(parse_distro, _group(data).get("distro")) or "")
+                 _read(parse_distro, _group(data).get("distro")) or "",
+                 {name: tuple(_read(parse_network, subnet) for subnet in subnets)
+                  for name, each in sections.items() if isinstance(subnets := each.get("routed"), list)})
 
 
 def _node(path: Path, node: dict[str, Data], data: Data, networks: tuple[str, ...],
@@ -119,7 +125,13 @@ def _node(path: Path, node: dict[str, Data], data: Data, networks: tuple[str, ..
     repeated = tuple(kind for kind in USUAL_DOMAINS if kind in node and kind in _group(node.get("domains")))
     return DraftNode(path, name if isinstance(name, str) else "", addresses, frozenset(meant), repeated,
                      node.get("arbitrator") is True, _login(_group(node.get("reach"))),
-                     _roles(node.get("roles")))
+                     _roles(node.get("roles")), _with_interface(node, data))
+
+
+def _with_interface(node: dict[str, Data], data: Data) -> frozenset[str]:
+    networks = _group(_group(data).get("networks"))
+    return frozenset((*_group(node.get("interfaces")),
+                      *(name for name, each in networks.items() if _group(each).get("interface"))))
 
 
 def _roles(written: Data) -> tuple[str, ...] | None:

@@ -23,6 +23,7 @@ from fournines.cluster.document import MOST_BYTES, Data, Document, Problem, read
 from fournines.cluster.draft import Draft, draft_of
 from fournines.cluster.notation import Wrong, one_line, parse_override
 from fournines.cluster.rules import broken_rules
+from fournines.cluster.rules.interfaces import interface_errors
 from fournines.cluster.rules.tls import WITHOUT_BACKEND_TLS, tls_errors
 from fournines.cluster.rules.usage import usage_errors
 from fournines.cluster.schema import (
@@ -70,7 +71,7 @@ def load(path: FilePath, specs: Mapping[str, type]) -> Cluster:
     if refused := [*usage_errors(cluster), *tls_errors(cluster)] or _wrong_certificates(cluster, path):
         raise _refusal(path, document, refused)
     policies, unread = read_policies(cluster, model.policies, path.parent)
-    if refused := [*config_errors(cluster), *unread]:
+    if refused := [*interface_errors(cluster), *config_errors(cluster), *unread]:
         raise _refusal(path, document, refused)
     cluster = replace(cluster, policies=policies)
     try:
@@ -164,7 +165,8 @@ def _refusal(path: FilePath, document: Document, problems: Iterable[Problem]) ->
 
 
 def _cluster(model: ClusterFile, draft: Draft) -> Cluster:
-    networks = {name: Network(name, section.cidr, section.switch or "", section.gateway)
+    networks = {name: Network(name, section.cidr, section.switch or "", section.gateway,
+                              section.interface or "", section.routed)
                 for name, section in model.networks.items()}
     vips = {name: Vip(name, vip.address, next(key for key in networks if vip.address in networks[key].cidr),
                       vip.fqdn or "") for name, vip in (model.vips or {}).items()}
@@ -197,7 +199,8 @@ def _node(section: NodeSection, addresses: Mapping[str, IPv4Address]) -> Node:
     usual = {kind: getattr(section, kind) for kind in USUAL_DOMAINS}
     domains = {kind: value for kind, value in usual.items() if value is not None} | section.domains
     return Node(section.name, addresses, domains, section.arbitrator, _reach(section.reach or ReachSection()),
-                tuple(role for role in ROLES if role in section.roles), options_from(section.config))
+                tuple(role for role in ROLES if role in section.roles), options_from(section.config),
+                section.interfaces)
 
 
 def _reach(section: ReachSection) -> Reach:

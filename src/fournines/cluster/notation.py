@@ -17,6 +17,7 @@ _LETTER = r"A-Za-z0-9\u00c0-\u1fff\u3040-\ud7a3"   # of any script; JSON Schema'
 DOMAIN_VALUE_PATTERN = rf"^[{_LETTER}]([{_LETTER} ._/+-]{{0,61}}[{_LETTER}])?$"
 HOST_PATTERN = r"^[A-Za-z0-9]([A-Za-z0-9._-]{0,251}[A-Za-z0-9])?$"
 FQDN_PATTERN = r"^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z]([a-z0-9-]{0,61}[a-z0-9])?$"
+INTERFACE_PATTERN = r"^[A-Za-z0-9][A-Za-z0-9._-]{0,14}$"
 USER_PATTERN = r"^[a-z_][a-z0-9_-]{0,31}$"
 RULE_PATTERN = r"^[A-Z]{3}[0-9]{3}$"
 REASON_PATTERN = r"\S"
@@ -222,6 +223,14 @@ def parse_fqdn(value: object) -> str:
     raise Wrong(f"is {shown(value)}, which is not a fully qualified DNS name",
                 f"write {better}" if re.fullmatch(FQDN_PATTERN, better)
                 else "write a name with its domain, such as cloud.example.org")
+
+
+def parse_interface(value: object) -> str:
+    """The name of a Linux network interface."""
+    if isinstance(value, str) and re.fullmatch(INTERFACE_PATTERN, value):
+        return value
+    raise Wrong(f"is {shown(value)}, which is not the name of an interface",
+                "write one name of at most 15 characters, such as eno1, bond0 or bond0.10")
 
 
 def parse_login_user(value: object) -> str:

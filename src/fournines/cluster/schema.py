@@ -49,6 +49,7 @@ RecoveryTarget = Annotated[float, PlainValidator(notation.parse_recovery_target)
 MeanTime = Annotated[float, PlainValidator(notation.parse_mean_time), _written(notation.MEAN_TIME_PATTERN)]
 LoginHost = Annotated[str, PlainValidator(notation.parse_login_host), _written(notation.HOST_PATTERN)]
 Fqdn = Annotated[str, PlainValidator(notation.parse_fqdn), _written(notation.FQDN_PATTERN)]
+Interface = Annotated[str, PlainValidator(notation.parse_interface), _written(notation.INTERFACE_PATTERN)]
 LoginUser = Annotated[str, PlainValidator(notation.parse_login_user), _written(notation.USER_PATTERN)]
 Override = Annotated[str, PlainValidator(notation.parse_override),
                      WithJsonSchema({"type": ["string", "integer"], "pattern": notation.OVERRIDE_PATTERN})]
@@ -89,6 +90,15 @@ class NetworkSection(Section):
         default=None, description="The network's router. In management it must answer pings: two members "
                                   "without an arbitrator use it to find out which of them lost its link.",
         examples=["192.168.42.1"])
+    interface: Interface | None = Field(
+        default=None, examples=["bond0.10"],
+        description="Its interface on the nodes: a port, a bond or a VLAN that the host has configured. It "
+                    "is checked before any change. With it, gateways need no address in the external "
+                    "network.")
+    routed: tuple[Cidr, ...] = Field(
+        default=(), examples=[["192.168.44.0/24"]],
+        description="Its further subnets, in racks behind routers. Controllers, arbitrators and VIPs stay in "
+                    "cidr.")
 
 
 class VipSection(Section):
@@ -140,6 +150,9 @@ class NodeSection(Section):
         default=False, description="The node runs no service and keeps no data. With layer membership it "
                                    "breaks a tie between the members. It has no vote in Galera and RabbitMQ.")
     reach: ReachSection | None = None
+    interfaces: dict[Label, Interface] = Field(
+        default={}, examples=[{"management": "eno1"}],
+        description="Its interface for a network or provider network, where that differs from the usual one.")
     config: Config = Field(
         default={}, description="Options for this node only. They replace those of the top-level config.",
         examples=[{"nova": {"DEFAULT": {"reserved_host_memory_mb": 8192}}}])

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 from ipaddress import IPv4Address, IPv4Network
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from fournines.cluster.tls.settings import Stage as Stage  # re-exported for the layers
 from fournines.cluster.tls.settings import Tls
@@ -27,6 +27,19 @@ class Network:
     """Its failure domain, or empty."""
     gateway: IPv4Address | None = None
     """A router that every node in it reaches."""
+    interface: str = ""
+    """The name of its interface on the nodes, or empty."""
+    routed: tuple[IPv4Network, ...] = ()
+    """Its further subnets, behind routers. They have no controller and no VIP."""
+
+    @property
+    def subnets(self) -> tuple[IPv4Network, ...]:
+        """Every subnet in which a node may have its address."""
+        return (self.cidr, *self.routed)
+
+    def subnet_of(self, address: IPv4Address) -> IPv4Network:
+        """The subnet of a node's address."""
+        return next((subnet for subnet in self.routed if address in subnet), self.cidr)
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,6 +107,8 @@ class Node:
     roles: tuple[str, ...] = (CONTROLLER,)
     config: tuple[ServiceOption, ...] = ()
     """Options that replace the cluster's on this node."""
+    interfaces: Mapping[str, str] = field(default_factory=dict)
+    """Its own interface names, by network or provider network."""
 
     def has(self, role: str) -> bool:
         """Whether the node has one of ``ROLES``. An arbitrator has none."""
@@ -211,6 +226,22 @@ class Cluster:
         settings = self.layers.get(layer)
         return str(settings.get("pattern", "") if isinstance(settings, Mapping)
                    else getattr(settings, "pattern", ""))
+
+    def interface(self, node: Node, network: str) -> str:
+        """The name of a node's interface in a network, or empty if the file does not say."""
+        return node.interfaces.get(network, self.networks[network].interface)
+
+    def switch_ports(self, node: Node) -> dict[str, str]:
+        """The interfaces that Open vSwitch takes over on a node, by network or provider network. The name is
+        empty if the file does not say."""
+        ovn: Any = self.layers.get("ovn")   # a layer's spec, which this package cannot import
+        if ovn is None or not (node.has(GATEWAY) or node.has(COMPUTE)):
+            return {}
+        networks = (name for name in ovn.bridged_networks
+                    if node.has(GATEWAY) or name != ovn.external_network)
+        return {**{name: self.interface(node, name) for name in networks},
+                **{name: node.interfaces.get(name, provider.interface)
+                   for name, provider in ovn.provider_networks.items() if any(map(node.has, provider.roles))}}
 
     def client_address(self, network: Network) -> IPv4Address | None:
         """The address of a lab's clients and BMCs in a network: the highest one that is not in use."""

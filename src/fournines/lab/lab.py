@@ -30,7 +30,7 @@ from fournines.lab.image.recipe import recipe_for
 from fournines.lab.layout import Driver, Layout, Made, machines_of, read_layout, write_layout
 from fournines.lab.network.bridges import Fabric, client_address
 from fournines.lab.paths import Places
-from fournines.lab.requirements import demand
+from fournines.lab.requirements import demand, refuse_site_networks
 from fournines.layers.membership import fencing
 
 BOOT_TIMEOUT_S = 300.0   # a container takes about a second on an idle host
@@ -143,6 +143,7 @@ class Lab:
         them, and the others are containers. ``own_kernel`` gives every node a kernel. ``bare`` gives the
         nodes only a base system and a local package repository.
         """
+        refuse_site_networks(self._cluster)
         wanted = self._needed_machines(hardware, own_kernel=own_kernel)
         with teardown.alone(self.name, self._roots):
             fresh = not self._places.state.exists()

@@ -8,7 +8,8 @@ import shutil
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-from fournines.errors import CommandFailed, LabUnavailable
+from fournines.cluster.topology import Cluster
+from fournines.errors import CommandFailed, LabError, LabUnavailable
 from fournines.findings import Finding, Severity
 from fournines.lab.process import run
 
@@ -27,6 +28,15 @@ KERNEL_TOOLS: Mapping[str, str] = {
 NAMESPACES = ("unshare", "--mount", "--net", "--pid", "--uts", "--ipc", "--cgroup", "--fork")
 LOOP_CONTROL = Path("/dev/loop-control")
 DISK_GIB = 5   # an image, and what three nodes write
+
+
+def refuse_site_networks(cluster: Cluster) -> None:
+    """A lab has one bridge for each network, no router, and names the interfaces itself."""
+    named = any(node.interfaces or any(cluster.switch_ports(node).values()) for node in cluster.nodes)
+    if named or any(network.interface or network.routed for network in cluster.networks.values()):
+        raise LabError("a lab has no named interfaces, provider networks or routed subnets",
+                       hint="use a copy of the cluster file without interface, interfaces, provider_networks "
+                            "and routed")
 
 
 def findings(*, own_kernel: bool = False, shared_disks: bool = False) -> tuple[Finding, ...]:

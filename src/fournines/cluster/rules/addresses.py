@@ -9,8 +9,10 @@ from itertools import combinations
 from fournines.cluster.document import Path, Problem
 from fournines.cluster.draft import NODE_KEYS, Draft, DraftNode, called
 from fournines.cluster.rules.roles import needs_address
+from fournines.cluster.topology import CONTROLLER
 
 MOST_VIPS = 255   # each needs a VRRP router id
+MOST_ROUTED = 256
 
 
 def _networks(draft: Draft) -> Iterator[Problem]:
@@ -22,12 +24,32 @@ def _networks(draft: Draft) -> Iterator[Problem]:
             yield Problem(("networks", name), f"a network cannot be named {name}, which is a setting of "
                                               "nodes",
                           "give it another name", at_key=True)
-    known = [(name, network) for name, network in draft.networks.items() if network is not None]
-    for (first, one), (second, other) in combinations(known, 2):
+    for (first, _, one), (second, key, other) in combinations(_subnets(draft), 2):
         if one.overlaps(other):
-            yield Problem(("networks", second, "cidr"),
+            yield Problem(("networks", second, *key),
                           f"network {second} ({other}) overlaps {first} ({one})",
                           "write a network that shares no address with it")
+
+
+def _subnets(draft: Draft) -> Iterator[tuple[str, Path, IPv4Network]]:
+    """Each readable subnet, with its network's name and its path in that network."""
+    for name, network in draft.networks.items():
+        if network is not None:
+            yield name, ("cidr",), network
+        for index, subnet in enumerate(draft.routed.get(name, ())[:MOST_ROUTED]):
+            if subnet is not None:
+                yield name, ("routed", index), subnet
+
+
+def _too_many_subnets(draft: Draft) -> Iterator[Problem]:
+    for name, subnets in draft.routed.items():
+        if len(subnets) > MOST_ROUTED:
+            yield Problem(("networks", name, "routed"), f"network {name} has {len(subnets)} routed subnets, "
+                          f"and the limit is {MOST_ROUTED}", "use fewer and larger subnets", at_key=True)
+
+
+def _routed_subnet(draft: Draft, name: str, address: IPv4Address) -> IPv4Network | None:
+    return next((subnet for subnet in draft.routed.get(name, ()) if subnet and address in subnet), None)
 
 
 def _gateways(draft: Draft) -> Iterator[Problem]:
@@ -49,16 +71,26 @@ def _gateways(draft: Draft) -> Iterator[Problem]:
 def _addresses_in_networks(draft: Draft) -> Iterator[Problem]:
     for node in draft.nodes:
         for name, address in node.addresses.items():
-            network = draft.networks.get(name)
-            if network is not None:
-                yield from _inside(address, network, (*node.path, name), f"{name} of {called(node)}")
+            network, routed = draft.networks.get(name), _routed_subnet(draft, name, address)
+            path, whose = (*node.path, name), f"{name} of {called(node)}"
+            others = draft.routed.get(name, ())
+            if network is None or None in others:
+                continue
+            if routed and (node.has(CONTROLLER) or node.arbitrator):
+                yield Problem(path, f"{whose} is in the routed subnet {routed}, but controllers and "
+                              "arbitrators must share one subnet", f"write an address of {network}")
+            elif others and not routed and address not in network:
+                yield Problem(path, f"{whose} is {address}, which is in no subnet of that network",
+                              f"correct it, or add its subnet to routed of network {name}")
+            else:
+                yield from _inside(address, routed or network, path, whose)
 
 
 def _valid_addresses(draft: Draft, node: DraftNode) -> Iterator[tuple[str, IPv4Address]]:
     """The node's addresses, except those outside their networks, which are reported separately."""
     for name, address in node.addresses.items():
         network = draft.networks.get(name)
-        if network is None or address in network:
+        if network is None or address in network or _routed_subnet(draft, name, address):
             yield name, address
 
 
@@ -172,5 +204,5 @@ def _shared_vips(draft: Draft) -> Iterator[Problem]:
             owners[vip] = layer
 
 
-RULES = (_networks, _gateways, _every_network, _addresses_in_networks, _node_names, _logins,
-         _unique_addresses, _vips, _too_many_vips, _missing_vips, _shared_vips)
+RULES = (_networks, _too_many_subnets, _gateways, _every_network, _addresses_in_networks, _node_names,
+         _logins, _unique_addresses, _vips, _too_many_vips, _missing_vips, _shared_vips)

@@ -20,7 +20,7 @@ def needs_address(draft: Draft, node: DraftNode, network: str) -> bool:
         return True   # Keepalived finds the VIP's interface by the node's own address
     ovn = draft.layers.get("ovn")
     if network == getattr(ovn, "external_network", None):
-        return node.has(GATEWAY)
+        return node.has(GATEWAY) and network not in node.interfaces
     if network == getattr(ovn, "tunnel_network", None):
         return node.has(GATEWAY) or node.has(COMPUTE)
     return node.has(CONTROLLER)

@@ -48,6 +48,10 @@ def monitor_addresses(node: Node) -> str:
     return f"[v2:{node.management}:3300,v1:{node.management}:6789]"
 
 
+def _subnets(cluster: Cluster, network: str) -> str:
+    return ",".join(map(str, cluster.networks[network].subnets))
+
+
 def config(cluster: Cluster, ceph: Topology, node: Node) -> str:
     """ceph.conf. Addresses are explicit, because a daemon that chose by network could pick a VIP."""
     timers: dict[str, Scalar] = asdict(detection(cluster.recovery.recover_within_s))
@@ -59,7 +63,7 @@ def config(cluster: Cluster, ceph: Topology, node: Node) -> str:
     sections: dict[str, Options] = {"global": shared}
     public = {"public_addr": str(node.management)}
     if node.name in ceph.servers:
-        shared |= {"public_network": str(cluster.networks["management"].cidr), **timers,
+        shared |= {"public_network": _subnets(cluster, "management"), **timers,
                    "osd_pool_default_size": REPLICAS, "osd_pool_default_min_size": MIN_SIZE,
                    **(_LAB if ceph.spec.file_size else {"osd_pool_default_flag_bulk": True})}
     if node.name in ceph.monitors:
@@ -73,7 +77,7 @@ def config(cluster: Cluster, ceph: Topology, node: Node) -> str:
     if node.name in ceph.osds:
         replication: Options = {"cluster_addr": str(node.replication)}
         if "replication" in node.addresses:
-            replication = {**replication, "cluster_network": str(cluster.networks["replication"].cidr)}
+            replication = {**replication, "cluster_network": _subnets(cluster, "replication")}
         sections["osd"] = {**public, **replication,
                            "crush_location": " ".join((*crush_parents(ceph, node.name), f"host={node.name}"))}
     return notice() + "".join(

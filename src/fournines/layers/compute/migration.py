@@ -45,7 +45,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Both ends. The client settings are system-wide, because libvirtd connects as root and Nova as nova."""
     (user_key, user_public), (host_key, host_public) = (
         _key_pair(site.secret(SECRET), purpose) for purpose in ("user", "host"))
-    sources = site.cluster.networks["management"].cidr
+    sources = ",".join(map(str, site.cluster.networks["management"].subnets))
     return (
         NodeFile(_USER_KEY, user_key, 0o600, "nova", "nova", secret=True),
         NodeFile(_HOST_KEY, host_key, 0o600, secret=True),

@@ -9,7 +9,7 @@ from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers import tls
-from fournines.layers.host import artifacts, health, ports, trust
+from fournines.layers.host import artifacts, health, interfaces, ports, trust
 from fournines.layers.host.spec import HostSpec
 from fournines.layers.layer import Layer, Site
 
@@ -25,7 +25,9 @@ def contribute(site: Site) -> Contribution:
     nodes = tuple(node.name for node in site.cluster.nodes)
     kernel, owner = artifacts.kernel(site.timers), site.secret(artifacts.OWNER_SECRET)
     secure = trust.contribution(site)
+    links = interfaces.wanted(site.cluster)
     return Contribution(
+        checks=interfaces.checks(links),
         packages={name: (*site.distro.layers["host"], *secure.packages.get(name, ())) for name in nodes},
         directories=dict.fromkeys(nodes, artifacts.DIRECTORIES),
         files={name: (*files, *secure.files.get(name, ()))
@@ -36,8 +38,8 @@ def contribute(site: Site) -> Contribution:
                     {name: (Run(("sysctl", "--load", artifacts.SYSCTL_FILE)),) for name in nodes},
                     why="the kernel reads the file only at boot",
                     unless=health.kernel_as(kernel)), *secure.steps),
-        probes=(*health.probes(site.cluster, kernel), *secure.probes),
-        invariants=(*health.invariants(site.cluster, kernel), *secure.invariants))
+        probes=(*health.probes(site.cluster, kernel), *secure.probes, *interfaces.probes(links)),
+        invariants=(*health.invariants(site.cluster, kernel), *secure.invariants, *interfaces.invariants(links)))
 
 
 LAYER = Layer("host", HostSpec, after=("firewall",), exchange=exchange, contribute=contribute,

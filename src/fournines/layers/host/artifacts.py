@@ -107,7 +107,7 @@ def _time_server(cluster: Cluster, spec: HostSpec, node: Node) -> Iterator[tuple
                 or [("pool", spec.time_pool, "iburst")])
     yield from _sources(each for each in cluster.voters if each != node)
     yield ("local", "stratum", str(OWN_STRATUM), "orphan")
-    yield ("allow", str(cluster.networks["management"].cidr))
+    yield from (("allow", str(subnet)) for subnet in cluster.networks["management"].subnets)
     yield ("bindaddress", str(node.management))
 
 

@@ -45,6 +45,12 @@ def _settings(cluster: Cluster, spec: OvnSpec, node: Node) -> dict[str, object]:
     # The userspace datapath can only terminate a tunnel at an address that is on one of its bridges.
     bridges = {**({_EXTERNAL_BRIDGE: spec.external_network} if gateway else {}),
                **({_TUNNEL_BRIDGE: spec.tunnel_network} if userspace else {})}
+    by_address = {bridge: network for bridge, network in bridges.items() if network in node.addresses}
+    ports = cluster.switch_ports(node)
+    providers = {name: f"br-{name}" for name in spec.provider_networks if name in ports}
+    mappings = {**({backends.PHYSICAL_NETWORK: _EXTERNAL_BRIDGE} if gateway else {}), **providers}
+    by_name = {**{bridge: ports[network] for bridge, network in bridges.items() if bridge not in by_address},
+               **{bridge: ports[name] for name, bridge in providers.items()}}
     return {
         "datapath": datapath,
         "external_ids": {
@@ -54,16 +60,21 @@ def _settings(cluster: Cluster, spec: OvnSpec, node: Node) -> dict[str, object]:
             "ovn-encap-type": "geneve",
             "ovn-encap-ip": str(node.addresses[spec.tunnel_network]),
             "ovn-bridge-datapath-type": datapath,
-            "ovn-bridge-mappings": f"{backends.PHYSICAL_NETWORK}:{_EXTERNAL_BRIDGE}" if gateway else "",
+            "ovn-bridge-mappings": ",".join(f"{name}:{bridge}" for name, bridge in mappings.items()),
             "ovn-cms-options": "enable-chassis-as-gw" if gateway else "",
         },
         # Virtual interfaces hand over packets with unfinished checksums. Without this, TCP hangs.
         "other_config": {"userspace-tso-enable": "true"} if userspace else {},
         # os-vif and the metadata agent connect here.
         "manager": f"ptcp:{backends.OVSDB_LOCAL_PORT}:127.0.0.1" if node.has(COMPUTE) else "",
-        "bridges": {bridge: f"{node.addresses[network]}/{cluster.networks[network].cidr.prefixlen}"
-                    for bridge, network in bridges.items()},
+        "bridges": {bridge: _with_prefix(cluster, node, network) for bridge, network in by_address.items()},
+        **({"ports": by_name} if by_name else {}),
     }
+
+
+def _with_prefix(cluster: Cluster, node: Node, network: str) -> str:
+    address = node.addresses[network]
+    return f"{address}/{cluster.networks[network].subnet_of(address).prefixlen}"
 
 
 def _setup_unit(cluster: Cluster, command: tuple[str, ...]) -> systemd.Document:

@@ -16,6 +16,8 @@ def check(cluster: Cluster, spec: OvnSpec) -> None:
     backends.require_nodes(cluster, "ovn", CONTROLLER, 3)
     backends.require_nodes(cluster, "ovn", GATEWAY, 2)
     problems = [*_shared_networks(cluster, spec), *_floating_range(cluster, spec)]
+    problems += [(f"{name} is both a network and a provider network", "rename one of them")
+                 for name in spec.provider_networks if name in cluster.networks]
     if "neutron" not in getattr(cluster.layers.get("api"), "services", ()):
         problems.append(("the layer ovn needs the service neutron",
                          "add neutron to services of the layer api"))

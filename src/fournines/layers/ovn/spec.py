@@ -2,11 +2,44 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from ipaddress import IPv4Address
 from typing import Literal
 
-from fournines.cluster.notation import Wrong
+from fournines.cluster.notation import INTERFACE_PATTERN, Wrong
+
+_PROVIDER_NAME = r"[a-z][a-z0-9-]{0,11}"   # its bridge, br-NAME, is an interface
+_TAKEN_NAMES = ("external", "ex", "int", "geneve")
+
+
+@dataclass(frozen=True, slots=True)
+class ProviderNetwork:
+    """A physical network for Neutron's flat and VLAN provider networks.
+
+    interface: the port or bond that Open vSwitch takes over. It must have no address. vlans: the VLAN IDs
+    that Neutron may allocate, as FIRST-LAST with commas between ranges. An administrator may name any other.
+    roles: the nodes that are connected to it.
+    """
+
+    interface: str = ""
+    vlans: str = ""
+    roles: tuple[Literal["compute", "gateway"], ...] = ("compute", "gateway")
+
+    def __post_init__(self) -> None:
+        if self.interface and not re.fullmatch(INTERFACE_PATTERN, self.interface):
+            raise Wrong(f'has interface "{self.interface}"', "write one name, such as eno2 or bond1")
+        if not self.roles:
+            raise Wrong("has no roles", "write roles: [compute, gateway], or one of them")
+        if self.vlans and not (re.fullmatch(r"( *[0-9]{1,4}[-:][0-9]{1,4} *(,(?!$)|$))+", self.vlans)
+                               and all(1 <= first <= last <= 4094 for first, last in self.vlan_ranges)):
+            raise Wrong(f'has vlans "{self.vlans}"', "write ranges within 1-4094, such as 100-199,300-310")
+
+    @property
+    def vlan_ranges(self) -> list[tuple[int, int]]:
+        """The first and the last ID of each range."""
+        return [(int(first), int(last)) for first, last in re.findall(r"([0-9]+)[-:]([0-9]+)", self.vlans)]
 
 
 @dataclass(frozen=True, slots=True)
@@ -17,7 +50,8 @@ class OvnSpec:
     network. external_network: the network that the gateways connect routers to. Open vSwitch takes over its
     interface on those nodes. tunnel_network: the network for Geneve tunnels between computes and gateways.
     datapath: kernel, or userspace for nodes without the openvswitch module, such as a lab's containers.
-    mtu: the MTU of the tunnel and external networks.
+    mtu: the MTU of the tunnel and external networks. provider_networks: further physical networks, by their
+    names in Neutron.
     """
 
     floating_range: str
@@ -25,6 +59,7 @@ class OvnSpec:
     tunnel_network: str = "management"
     datapath: Literal["kernel", "userspace"] = "kernel"
     mtu: int = 1500
+    provider_networks: Mapping[str, ProviderNetwork] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         try:
@@ -36,6 +71,10 @@ class OvnSpec:
             raise Wrong(f"has floating_range {self.floating_range}", "write the lower address first")
         if not 1400 <= self.mtu <= 9216:
             raise Wrong(f"has mtu {self.mtu}", "write a number from 1400 to 9216")
+        for name in self.provider_networks:
+            if name in _TAKEN_NAMES or not re.fullmatch(_PROVIDER_NAME, name):
+                raise Wrong(f'has a provider network "{name}"', "write up to 12 lower-case letters, digits "
+                            f"and hyphens, such as physnet2, but none of {', '.join(_TAKEN_NAMES)}")
 
     @property
     def floating_ips(self) -> tuple[IPv4Address, IPv4Address]:

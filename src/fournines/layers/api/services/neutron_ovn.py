@@ -67,14 +67,18 @@ def _config(site: Site, node: Node) -> ini.Document:
 
 def _ml2(site: Site) -> ini.Document:
     cluster = site.cluster
+    providers = getattr(cluster.layers["ovn"], "provider_networks")  # noqa: B009 - another layer's spec
+    vlans = [entry for name, provider in providers.items()
+             for entry in [f"{name}:{first}:{last}" for first, last in provider.vlan_ranges] or [name]]
     return ini.oslo({
         "ml2": {
-            "type_drivers": "flat,geneve",
+            "type_drivers": "flat,geneve,vlan" if providers else "flat,geneve",
             "tenant_network_types": "geneve",
             "mechanism_drivers": "ovn",
             "extension_drivers": "port_security",
         },
-        "ml2_type_flat": {"flat_networks": backends.PHYSICAL_NETWORK},
+        "ml2_type_flat": {"flat_networks": ",".join((backends.PHYSICAL_NETWORK, *providers))},
+        **({"ml2_type_vlan": {"network_vlan_ranges": ",".join(vlans)}} if providers else {}),
         # One VNI per network. Neutron writes a row for each at its first start, so the range is modest.
         "ml2_type_geneve": {"vni_ranges": "1:8192", "max_header_size": _GENEVE_HEADER_BYTES},
         "ovn": {

@@ -2,7 +2,7 @@
 """Configures the local Open vSwitch as an OVN chassis: ovn_chassis.py SETTINGS.json
 
 Each bridge takes over the interface that has a given address, with the interface's IPv4 addresses and routes.
-It may be run again at any time.
+A bridge under ``ports`` takes a named interface without an address. It may be run again at any time.
 """
 
 from __future__ import annotations
@@ -12,6 +12,8 @@ import subprocess
 import sys
 from pathlib import Path
 from typing import Any
+
+UPLINK = "external_ids:fournines-uplink"
 
 
 def run(*argv: str) -> str:
@@ -56,6 +58,23 @@ def take_over(bridge: str, address: str, datapath: str) -> None:
             Path(f"/proc/sys/net/ipv4/conf/{interface}/rp_filter").write_text("1\n", encoding="ascii")
 
 
+def attach(bridge: str, interface: str, datapath: str) -> None:
+    """Make ``interface`` the uplink of ``bridge``."""
+    run("ip", "link", "show", "dev", interface)
+    if held := addresses().get(interface):
+        sys.exit(f"{interface} has the address {held[0]}, which would stop working as a port of {bridge}")
+    vsctl("--may-exist", "add-br", bridge, "--", "set", "Bridge", bridge, f"datapath_type={datapath}")
+    vsctl("--may-exist", "add-port", bridge, interface, "--", "set", "Port", interface, f"{UPLINK}={bridge}")
+    run("ip", "link", "set", "dev", interface, "up")
+
+
+def remove_uplinks(bridge: str, but: str) -> None:
+    """Remove the ports that ``attach`` added to ``bridge``. A second uplink would make a loop."""
+    for port in vsctl("--bare", "--columns=name", "find", "Port", f"{UPLINK}={bridge}").split():
+        if port != but:
+            vsctl("del-port", port)
+
+
 def configure(settings: dict[str, Any]) -> None:
     """``other_config`` comes first, because it only affects ports that are added later."""
     for column in ("other_config", "external_ids"):
@@ -65,8 +84,13 @@ def configure(settings: dict[str, Any]) -> None:
     if settings["manager"] and settings["manager"] not in vsctl("get-manager").split():
         vsctl("--", "--id=@new", "create", "Manager", f"target={json.dumps(settings['manager'])}",
               "inactivity_probe=0", "--", "add", "Open_vSwitch", ".", "manager_options", "@new")
+    ports = settings.get("ports", {})
+    for bridge in vsctl("list-br").split():   # first, so that an interface can move to another bridge
+        remove_uplinks(bridge, but=ports.get(bridge, ""))
     for bridge, address in settings["bridges"].items():
         take_over(bridge, address, settings["datapath"])
+    for bridge, interface in ports.items():
+        attach(bridge, interface, settings["datapath"])
 
 
 if __name__ == "__main__":
