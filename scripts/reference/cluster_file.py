@@ -28,6 +28,7 @@ _IN_WORDS = {
     notation.DOMAIN_VALUE_PATTERN: "text",
     notation.HOST_PATTERN: "host name or address",
     notation.INTERFACE_PATTERN: "interface name",
+    notation.NODE_NAME_PATTERN: "name or DNS name",
     notation.USER_PATTERN: "user name",
     notation.REASON_PATTERN: "text",
     notation.FQDN_PATTERN: "DNS name",

@@ -73,7 +73,7 @@ def test_usage_mistakes_warn_on_zed_and_are_refused_later(loaded, vips, layers, 
     (NAMED.replace("fqdn", "fdqn"), "did you mean fqdn?"),
     (NAMED.replace("address: 203.0.113.9, ", ""), "VIP public needs address"),
     (NAMED.replace("203.0.113.9", "198.51.100.9"), "in none of the networks"),
-    ("{internal: {address: 10.0.0.9, fqdn: in.example.org}}", "only a separate public VIP"),
+    ("{internal: {address: 10.0.0.9, fqdn: in.example.org}}", "no API endpoint"),
     ("{" + ", ".join(f"v{n}: 10.0.1.{n}" for n in range(256)) + "}", "VRRP has 255 router ids"),
 ], ids=range(7))
 def test_wrong_vips_get_one_error_at_their_line(loaded, vips, said):

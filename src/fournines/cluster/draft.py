@@ -122,8 +122,9 @@ def _node(path: Path, node: dict[str, Data], data: Data, networks: tuple[str, ..
             what = f'{thing(path, data)} has no setting and no network "{key}"'
             problems.append(Problem((*path, key), what, instead, at_key=True))
     name = node.get("name")
+    short = name.partition(".")[0] if isinstance(name, str) else ""
     repeated = tuple(kind for kind in USUAL_DOMAINS if kind in node and kind in _group(node.get("domains")))
-    return DraftNode(path, name if isinstance(name, str) else "", addresses, frozenset(meant), repeated,
+    return DraftNode(path, short, addresses, frozenset(meant), repeated,
                      node.get("arbitrator") is True, _login(_group(node.get("reach"))),
                      _roles(node.get("roles")), _with_interface(node, data))
 

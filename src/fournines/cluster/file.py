@@ -198,9 +198,10 @@ def _tls(model: ClusterFile) -> Tls:
 def _node(section: NodeSection, addresses: Mapping[str, IPv4Address]) -> Node:
     usual = {kind: getattr(section, kind) for kind in USUAL_DOMAINS}
     domains = {kind: value for kind, value in usual.items() if value is not None} | section.domains
-    return Node(section.name, addresses, domains, section.arbitrator, _reach(section.reach or ReachSection()),
+    name, dot, _ = section.name.partition(".")
+    return Node(name, addresses, domains, section.arbitrator, _reach(section.reach or ReachSection()),
                 tuple(role for role in ROLES if role in section.roles), options_from(section.config),
-                section.interfaces)
+                section.interfaces, section.name if dot else "")
 
 
 def _reach(section: ReachSection) -> Reach:

@@ -18,6 +18,7 @@ DOMAIN_VALUE_PATTERN = rf"^[{_LETTER}]([{_LETTER} ._/+-]{{0,61}}[{_LETTER}])?$"
 HOST_PATTERN = r"^[A-Za-z0-9]([A-Za-z0-9._-]{0,251}[A-Za-z0-9])?$"
 FQDN_PATTERN = r"^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z]([a-z0-9-]{0,61}[a-z0-9])?$"
 INTERFACE_PATTERN = r"^[A-Za-z0-9][A-Za-z0-9._-]{0,14}$"
+NODE_NAME_PATTERN = rf"{LABEL_PATTERN}|^(?=[a-z]){FQDN_PATTERN[1:]}"
 USER_PATTERN = r"^[a-z_][a-z0-9_-]{0,31}$"
 RULE_PATTERN = r"^[A-Z]{3}[0-9]{3}$"
 REASON_PATTERN = r"\S"
@@ -101,11 +102,9 @@ def parse_label(value: object) -> str:
 
 
 def parse_host_label(value: object) -> str:
-    """A host name without a domain."""
+    """A host name, with or without a domain."""
     if isinstance(value, str) and "." in value and re.fullmatch(LABEL_PATTERN, value.split(".")[0]):
-        short = value.split(".")[0]
-        raise Wrong(f"is {shown(value)}, which has a domain",
-                    f"write the short name {short}; the name to log in to goes to reach: {{host: {value}}}")
+        return parse_fqdn(value)
     return parse_label(value)
 
 

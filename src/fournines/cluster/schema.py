@@ -41,7 +41,7 @@ def _written(pattern: str) -> WithJsonSchema:
 Address = Annotated[IPv4Address, PlainValidator(notation.parse_address), _written(notation.ADDRESS_PATTERN)]
 Cidr = Annotated[IPv4Network, PlainValidator(notation.parse_network), _written(notation.NETWORK_PATTERN)]
 Label = Annotated[str, PlainValidator(notation.parse_label), _written(notation.LABEL_PATTERN)]
-HostLabel = Annotated[str, PlainValidator(notation.parse_host_label), _written(notation.LABEL_PATTERN)]
+HostLabel = Annotated[str, PlainValidator(notation.parse_host_label), _written(notation.NODE_NAME_PATTERN)]
 DomainValue = Annotated[str, PlainValidator(notation.parse_domain_value),
                         _written(notation.DOMAIN_VALUE_PATTERN)]
 RecoveryTarget = Annotated[float, PlainValidator(notation.parse_recovery_target),
@@ -108,8 +108,8 @@ class VipSection(Section):
                              examples=["203.0.113.10"])
     fqdn: Fqdn | None = Field(
         default=None, examples=["cloud.example.org"],
-        description="For the VIP named public: the DNS name in the public endpoints. Fournines writes it to "
-                    "/etc/hosts on the nodes. The DNS record for clients is yours to create.")
+        description="For the VIPs named public and internal: the DNS name in their endpoints. Fournines "
+                    "writes it to /etc/hosts on the nodes. The DNS record for clients is yours.")
 
 
 def _long_form(value: object) -> object:
@@ -134,7 +134,8 @@ class NodeSection(Section):
 
     model_config = ConfigDict(extra="allow", json_schema_extra={"additionalProperties": _AN_ADDRESS})
 
-    name: HostLabel = Field(description="Its host name, without a domain.", examples=["ctl1"])
+    name: HostLabel = Field(examples=["ctl1"], description="Its host name, with or without a domain. Other "
+                            "settings and commands use the part before the first dot.")
     roles: Annotated[tuple[Literal["controller", "compute", "storage", "gateway"], ...],
                      Field(min_length=1)] = Field(
         default=("controller",), examples=[["controller", "storage", "gateway"], ["compute"]],

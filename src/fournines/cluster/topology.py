@@ -109,6 +109,13 @@ class Node:
     """Options that replace the cluster's on this node."""
     interfaces: Mapping[str, str] = field(default_factory=dict)
     """Its own interface names, by network or provider network."""
+    fqdn: str = ""
+    """Its name with the domain, if the file gives one."""
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """Its host names, the canonical one first."""
+        return (self.fqdn, self.name) if self.fqdn else (self.name,)
 
     def has(self, role: str) -> bool:
         """Whether the node has one of ``ROLES``. An arbitrator has none."""

@@ -95,7 +95,7 @@ def login(site: Site, user: str) -> Section:
     """keystoneauth's options for a service user that calls other APIs."""
     return {
         "auth_type": "password",
-        "auth_url": f"{site.cluster.tls.login_scheme}://{site.cluster.service_vip.address}:{IDENTITY_PORT}/v3",
+        "auth_url": f"{site.cluster.tls.login_scheme}://{site.cluster.service_vip.host}:{IDENTITY_PORT}/v3",
         "username": user,
         "password": site.secret(identity_secret(user)),
         "user_domain_name": DOMAIN,

@@ -68,7 +68,7 @@ def _names(cluster: Cluster, node: Node) -> tuple[str, ...]:
     """HAProxy passes SQL, AMQP and memcached through, so clients expect a controller to name the VIP."""
     vips = [vip.address for vip in cluster.vips.values()
             if node.has(CONTROLLER) and vip is not cluster.public_vip]
-    return (node.name, "localhost", *map(str, (*node.addresses.values(), *vips)), "127.0.0.1")
+    return (*node.names, "localhost", *map(str, (*node.addresses.values(), *vips)), "127.0.0.1")
 
 
 def authority(secrets: Mapping[str, str]) -> str:

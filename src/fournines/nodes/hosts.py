@@ -37,7 +37,7 @@ def reach_of(node: Node, files: SshFiles, configured: HostLines | None = None) -
     else its management address.
     """
     configured = configured or HostLines(files.configs)
-    host = node.reach.host or (node.name if node.name in configured else str(node.management))
+    host = node.reach.host or next((name for name in node.names if name in configured), str(node.management))
     for what, value in (("host", host), ("user", node.reach.user or "root")):
         if not _PLAIN_NAME.fullmatch(value):
             raise Refused(f"{node.name}: {value!r} is not the name of a {what}",

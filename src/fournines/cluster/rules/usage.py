@@ -118,12 +118,19 @@ def _ignored_vip_settings(cluster: Cluster) -> Iterator[Problem]:
 
 
 def _unused_fqdns(cluster: Cluster) -> Iterator[Problem]:
-    for vip in cluster.vips.values():
-        if vip.fqdn and vip is not cluster.public_vip:
-            yield Problem(("vips", vip.name, "fqdn"),
-                          f"VIP {vip.name} has an fqdn, which only a separate public VIP uses",
-                          "remove fqdn, or write two VIPs, internal and public, with layer loadbalancer",
-                          at_key=True)
+    owners = {node.fqdn: f"node {node.name}" for node in cluster.nodes}
+    for vip in (each for each in cluster.vips.values() if each.fqdn):
+        path, internal = ("vips", vip.name, "fqdn"), vip is cluster.service_vip
+        if vip is not cluster.public_vip and not (internal and cluster.pattern("api") == "active-active"):
+            yield Problem(path, f"VIP {vip.name} has an fqdn, but no API endpoint behind a load balancer",
+                          "remove fqdn; the VIPs internal and public may have one", at_key=True)
+        elif internal and "host" not in cluster.layers:
+            yield Problem(path, f"the fqdn of VIP {vip.name} needs layer host, which writes it to /etc/hosts",
+                          "write host: under layers", at_key=True)
+        elif vip.fqdn in owners:
+            yield Problem(path, f"{vip.fqdn} is also the name of {owners[vip.fqdn]}",
+                          "give each address its own name")
+        owners[vip.fqdn] = f"VIP {vip.name}"
 
 
 def _unused_networks(cluster: Cluster) -> Iterator[Problem]:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 
 from fournines.cluster.timers import Timers
 from fournines.cluster.timers.chains import ACTIVE_PASSIVE
-from fournines.cluster.topology import Cluster
+from fournines.cluster.topology import INTERNAL, Cluster
 from fournines.drills.model.settings import (
     CLOUD_LAB_LISTING_PERIOD_S,
     CLOUD_LAB_PERIOD_S,
@@ -48,7 +48,9 @@ def address_of(cluster: Cluster, layer: str) -> str:
 
 def _urls(cluster: Cluster) -> dict[str, str]:
     """The URL of each service with an API, without the version."""
-    return {service.name: f"{cluster.tls.scheme}://{api_vip(cluster).address}:{service.port}"
+    vip = api_vip(cluster)
+    host = vip.host if INTERNAL in cluster.tls.own else vip.address   # such a certificate has only the name
+    return {service.name: f"{cluster.tls.scheme}://{host}:{service.port}"
             for service in chosen(cluster) if service.port}
 
 

@@ -47,10 +47,15 @@ def vip(site: Site) -> IPv4Address:
     return api_vip(site.cluster).address
 
 
+def internal_host(site: Site) -> str:
+    """The host of the internal and admin endpoints."""
+    return api_vip(site.cluster).host
+
+
 def public_host(site: Site) -> str:
     """The host of the public endpoints: the public VIP if the load balancer serves one."""
     public = None if is_active_passive(site.cluster) else site.cluster.public_vip
-    return public.host if public else str(vip(site))
+    return public.host if public else internal_host(site)
 
 
 def public_endpoint(site: Site, port: int) -> Section:
@@ -58,7 +63,8 @@ def public_endpoint(site: Site, port: int) -> Section:
     and the service answers with the scheme and host that the client used."""
     if site.cluster.tls.apis:
         return {}
-    return {"public_endpoint": f"http://{vip(site)}:{port}"} if public_host(site) == str(vip(site)) else {}
+    host = internal_host(site)
+    return {"public_endpoint": f"http://{host}:{port}"} if public_host(site) == host else {}
 
 
 def listening(site: Site, node: Node) -> IPv4Address:
@@ -69,7 +75,7 @@ def listening(site: Site, node: Node) -> IPv4Address:
 
 def identity_url(site: Site) -> str:
     """Keystone through the VIP."""
-    return f"{site.cluster.tls.login_scheme}://{vip(site)}:{IDENTITY_PORT}/v3"
+    return f"{site.cluster.tls.login_scheme}://{internal_host(site)}:{IDENTITY_PORT}/v3"
 
 
 def client_identity(service: str) -> tls.Identity:

@@ -106,7 +106,7 @@ def _metadata(site: Site, node: Node) -> tuple[NodeFile, ...]:
             "use_stderr": True,
             "host": node.name,
             "state_path": "/var/lib/neutron",
-            "nova_metadata_host": cluster.service_vip.address,
+            "nova_metadata_host": cluster.service_vip.host,
             "nova_metadata_port": backends.METADATA_PORT,
             **({"nova_metadata_protocol": "https"} if cluster.tls.scheme == "https" else {}),
             "metadata_proxy_shared_secret": site.secret(backends.METADATA_SECRET),

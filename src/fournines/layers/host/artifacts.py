@@ -63,7 +63,7 @@ def names(cluster: Cluster, spec: HostSpec, node: Node | None = None) -> hosts.D
     Controllers and arbitrators list every node. Other nodes list those and themselves, so adding a compute
     node changes no other compute node."""
     known = cluster.nodes if node is None or node in cluster.voters else (*cluster.voters, node)
-    return hosts.document([*((each.management, [each.name]) for each in known),
+    return hosts.document([*((each.management, each.names) for each in known),
                            *((vip.address, [vip.fqdn]) for vip in cluster.vips.values() if vip.fqdn),
                            *((address, [name]) for name, address in spec.hosts.items())])
 

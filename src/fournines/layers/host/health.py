@@ -9,7 +9,7 @@ from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.predicate import All, Fact, Judgement, OnEvery, Test
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
-from fournines.cluster.topology import Cluster
+from fournines.cluster.topology import Cluster, Node
 from fournines.findings import Severity
 
 NAME, KERNEL, CLOCK, TIMEKEEPER = "host.name", "host.kernel", "host.clock", "host.timekeeper"
@@ -108,12 +108,19 @@ def probes(cluster: Cluster, wanted: Mapping[str, int]) -> tuple[Probe, ...]:
     )
 
 
+def _is_named(cluster: Cluster, node: Node) -> Fact:
+    """DRBD and the resource agents compare the kernel's host name with the short name."""
+    if node.fqdn and "membership" not in cluster.layers:
+        return Fact(NAME, "", Test.IN, node.names)
+    return Fact(NAME, "", Test.EQ, node.name)
+
+
 def invariants(cluster: Cluster, wanted: Mapping[str, int]) -> tuple[Invariant, ...]:
     """What ``verify`` checks."""
     nodes = tuple(node.name for node in cluster.nodes)
     return (
         Invariant("every node has the name that the cluster file gives it",
-                  All(tuple(OnEvery((name,), Fact(NAME, "", Test.EQ, name)) for name in nodes)),
+                  All(tuple(OnEvery((node.name,), _is_named(cluster, node)) for node in cluster.nodes)),
                   "hostnamectl set-hostname NAME on the node, or correct the cluster file"),
         Invariant("every node's kernel has the settings that the timers need",
                   OnEvery(nodes, kernel_as(wanted)),

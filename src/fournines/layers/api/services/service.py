@@ -194,7 +194,7 @@ class ApiService:
 
     def url(self, site: Site, interface: str = "internal") -> str:
         """Its URL for one of the catalog's interfaces."""
-        host = settings.public_host(site) if interface == "public" else settings.vip(site)
+        host = settings.public_host(site) if interface == "public" else settings.internal_host(site)
         return f"{site.cluster.tls.scheme}://{host}:{self.port}{self.endpoint.path if self.endpoint else ''}"
 
     def member_url(self, site: Site, node: Node) -> str:
