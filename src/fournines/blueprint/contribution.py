@@ -188,3 +188,5 @@ class Contribution:
     proofs: tuple[Proof, ...] = ()
     checks: tuple[Step, ...] = ()
     """Preconditions that must pass before the layer writes any file."""
+    before_packages: Mapping[str, tuple[NodeFile, ...]] = field(default_factory=dict)
+    """Further files, which are written before any package is installed, such as apt's sources."""

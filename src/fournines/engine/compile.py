@@ -116,6 +116,8 @@ def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
     packages = _by_node(nodes, {layer: part.packages for layer, part in parts.items()})
     directories = _by_node(nodes, {layer: part.directories for layer, part in parts.items()})
     files = _by_node(nodes, {layer: part.files for layer, part in parts.items()})
+    for node, early in _by_node(nodes, {name: part.before_packages for name, part in parts.items()}).items():
+        files[node] += early
     _refuse_shared_paths(files, directories)
     blueprint = Blueprint(
         cluster.name, nodes, _without_layers(packages), _without_layers(directories), _without_layers(files),

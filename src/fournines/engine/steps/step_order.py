@@ -29,7 +29,7 @@ def ordered_steps(layers: Sequence[Layer], parts: Mapping[str, Contribution],
     provision = {layer: _provision(layer, parts[layer], services[layer], first) for layer in parts}
     acting = {layer: _acting(parts[layer], services[layer], [step.name for step in provision[layer]] or first)
               for layer in parts}
-    steps = [*([install] if install else []),
+    steps = [*(_with_sources(install, parts) if install else ()),
              *(step for layer in parts for step in (*provision[layer], *acting[layer]))]
     refuse_twice("step", (step.name for step in steps))
     every = {step.name: step for step in steps}
@@ -66,6 +66,17 @@ def _install_step(parts: Mapping[str, Contribution]) -> Step | None:
     return Step(INSTALL, On.EACH, {node: (InstallPackages(packages),) for node, packages in names.items()},
                 why="all packages are installed before anything is configured or started",
                 unless=PackagesInstalled(names))
+
+
+def _with_sources(install: Step, parts: Mapping[str, Contribution]) -> list[Step]:
+    """The installation, after the steps that write the files that it depends on."""
+    before = [Step(f"{layer}: write the package sources", On.EACH,
+                   {node: writes(files) for node, files in part.before_packages.items()},
+                   why="packages come from the site's mirror or through its proxy",
+                   unless=FilesAsWanted({node: tuple(map(PathState.wanted, files))
+                                         for node, files in part.before_packages.items()}))
+              for layer, part in parts.items() if any(part.before_packages.values())]
+    return [*before, replace(install, needs=tuple(step.name for step in before))]
 
 
 def _provision(layer: str, part: Contribution, services: Sequence[ServiceSteps],

@@ -9,7 +9,7 @@ from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers import tls
-from fournines.layers.host import artifacts, health, interfaces, ports, trust
+from fournines.layers.host import apt, artifacts, health, interfaces, ports, trust
 from fournines.layers.host.spec import HostSpec
 from fournines.layers.layer import Layer, Site
 
@@ -27,6 +27,7 @@ def contribute(site: Site) -> Contribution:
     secure = trust.contribution(site)
     links = interfaces.wanted(site.cluster)
     return Contribution(
+        before_packages=dict.fromkeys(nodes, apt.files(spec, site.distro)),
         checks=interfaces.checks(links),
         packages={name: (*site.distro.layers["host"], *secure.packages.get(name, ())) for name in nodes},
         directories=dict.fromkeys(nodes, artifacts.DIRECTORIES),

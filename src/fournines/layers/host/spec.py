@@ -9,6 +9,9 @@ from ipaddress import IPv4Address
 
 from fournines.cluster.notation import HOST_PATTERN, Wrong
 
+_SERVER = r"https?://[A-Za-z0-9][A-Za-z0-9.-]*(:[0-9]{1,5})?"
+_COMPONENTS = ("main", "non-free-firmware")   # as Debian's installer writes them
+
 
 @dataclass(frozen=True, slots=True)
 class HostSpec:
@@ -16,11 +19,19 @@ class HostSpec:
 
     ``time_servers`` are your own NTP servers. Without any, ``time_pool`` is used. Nodes other than
     controllers and arbitrators take their time from the controllers. ``hosts`` are further entries for
-    /etc/hosts, which Fournines replaces."""
+    /etc/hosts, which Fournines replaces. ``mirror`` is the URL of a Debian mirror, which replaces Debian's
+    archives in apt's sources. ``security_mirror`` does so for security updates, and ``mirror_components`` are
+    the components of both. ``proxy`` is the URL of an HTTP proxy for apt, and ``no_proxy`` are the hosts that
+    apt reaches without it."""
 
     time_servers: tuple[str, ...] = ()
     time_pool: str = "2.debian.pool.ntp.org"
     hosts: Mapping[str, IPv4Address] = field(default_factory=dict)
+    mirror: str = ""
+    security_mirror: str = ""
+    mirror_components: tuple[str, ...] = _COMPONENTS
+    proxy: str = ""
+    no_proxy: tuple[str, ...] = ()
 
     def __post_init__(self) -> None:
         for server in (*self.time_servers, self.time_pool):
@@ -30,3 +41,32 @@ class HostSpec:
             if not re.fullmatch(HOST_PATTERN, name):
                 raise Wrong(f'has "{name}" under hosts', "write one name per entry, such as mail: "
                                                          "192.168.42.9")
+        self._check_mirror()
+        self._check_proxy()
+
+    def _check_mirror(self) -> None:
+        for key, url in (("mirror", self.mirror), ("security_mirror", self.security_mirror)):
+            _check_url(key, url, rf"{_SERVER}(/[\w.~+%/-]*)?", "http://mirror.example.org/debian")
+        if not self.mirror and (self.security_mirror or self.mirror_components != _COMPONENTS):
+            raise Wrong("has security_mirror or mirror_components without mirror", "write mirror: URL too")
+        names = self.mirror_components
+        if "main" not in names or not all(re.fullmatch(r"[a-z][a-z0-9-]*", name) for name in names):
+            raise Wrong("has mirror_components that are not main and other names of components",
+                        "write a list such as [main, non-free-firmware]")
+
+    def _check_proxy(self) -> None:
+        _check_url("proxy", self.proxy, f"{_SERVER}/?", "http://proxy.example.org:3128")
+        if self.no_proxy and not self.proxy:
+            raise Wrong("has no_proxy without proxy", "write proxy: URL, or remove no_proxy")
+        for name in self.no_proxy:
+            if not re.fullmatch(HOST_PATTERN, name):
+                raise Wrong(f'has "{name}" under no_proxy', "write the whole name or address of one host; "
+                                                            "apt matches no domains or networks")
+
+
+def _check_url(key: str, url: str, pattern: str, example: str) -> None:
+    if "@" in url:
+        raise Wrong(f"has a login in the URL of {key}",
+                    "remove it, and put it in /etc/apt/auth.conf.d on the nodes; see apt_auth.conf(5)")
+    if url and not re.fullmatch(pattern, url, re.ASCII):
+        raise Wrong(f'has {key} "{url}"', f"write a URL such as {example}")

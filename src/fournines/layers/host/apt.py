@@ -1,0 +1,41 @@
+"""The files that make apt use a site's mirror and proxy."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from fournines.artifacts.document import notice
+from fournines.blueprint.files import NodeFile
+from fournines.distros import Distro
+from fournines.layers.host.spec import HostSpec
+
+# Debian's installer writes the first, and its cloud images have the second.
+SOURCES_LIST, SOURCES = "/etc/apt/sources.list", "/etc/apt/sources.list.d/debian.sources"
+PROXY = "/etc/apt/apt.conf.d/90fournines-proxy"
+_SECURITY = "http://security.debian.org/debian-security"
+
+
+def files(spec: HostSpec, distro: Distro) -> tuple[NodeFile, ...]:
+    """Nothing without a mirror or a proxy. Other files in sources.list.d stay in use."""
+    return (*_sources(spec, distro.codename), *_proxy(spec))
+
+
+def _sources(spec: HostSpec, codename: str) -> Iterator[NodeFile]:
+    """There is no Signed-By, so a mirror with its own key works once that is in trusted.gpg.d."""
+    if not spec.mirror:
+        return
+    archives = ((spec.mirror, f"{codename} {codename}-updates"),
+                (spec.security_mirror or _SECURITY, f"{codename}-security"))
+    stanzas = (f"Types: deb\nURIs: {url}\nSuites: {suites}\nComponents: {' '.join(spec.mirror_components)}\n"
+               for url, suites in archives)
+    yield NodeFile(SOURCES, (notice() + "\n".join(stanzas)).encode())
+    yield NodeFile(SOURCES_LIST, f"{notice()}# Debian's archives are in {SOURCES}.\n".encode())
+
+
+def _proxy(spec: HostSpec) -> Iterator[NodeFile]:
+    if not spec.proxy:
+        return
+    settings = {"": spec.proxy, **{f"::{host}": "DIRECT" for host in spec.no_proxy}}
+    lines = (f'Acquire::{scheme}::Proxy{host} "{value}";\n'
+             for scheme in ("http", "https") for host, value in settings.items())
+    yield NodeFile(PROXY, (notice("//") + "".join(lines)).encode())
