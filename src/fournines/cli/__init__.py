@@ -25,6 +25,7 @@ from fournines.cli import (
     lab_faults,
     recover,
     report,
+    secret_import,
     status,
 )
 from fournines.errors import ClusterFileError, FourninesError, Interrupted
@@ -34,7 +35,7 @@ app = typer.Typer(
     context_settings={"help_option_names": ["-h", "--help"]},
     help="Deploy a highly available OpenStack cloud from one file, verify it, measure its failover with "
          "fault injection, and audit its configuration.")
-for part in (init, check, audit, apply, credentials, status):
+for part in (init, check, audit, apply, credentials, secret_import, status):
     part.add_to(app)
 app.add_typer(lab.app, name="lab")
 lab_faults.add_to(lab.app)

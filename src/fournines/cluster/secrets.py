@@ -154,6 +154,11 @@ class SecretStore:
         """The value of a stored secret, or None. Creates nothing."""
         return self._held[name][1] if name in self._held else None
 
+    def put(self, values: Held) -> None:
+        """Store these secrets in one write, in place of any of the same name. Raises ``SecretsError``."""
+        with _locked(self._path):
+            self._store({**self._stored(), **values})
+
     def rotate_fernet_keys(self, name: str, max_active_keys: int = LEAST_ACTIVE_KEYS) -> None:
         """Make the staged key of ``name`` primary and stage a new one. Raises ``SecretsError``."""
         with _locked(self._path):

@@ -40,7 +40,8 @@ def contribute(site: Site) -> Contribution:
                     why="the kernel reads the file only at boot",
                     unless=health.kernel_as(kernel)), *secure.steps),
         probes=(*health.probes(site.cluster, kernel), *secure.probes, *interfaces.probes(links)),
-        invariants=(*health.invariants(site.cluster, kernel), *secure.invariants, *interfaces.invariants(links)))
+        invariants=(*health.invariants(site.cluster, kernel), *secure.invariants,
+                    *interfaces.invariants(links)))
 
 
 LAYER = Layer("host", HostSpec, after=("firewall",), exchange=exchange, contribute=contribute,
