@@ -44,7 +44,7 @@ def _addresses(cluster: Cluster, spec: FirewallSpec, source: Source, networks: s
     if source is Source.ANYONE:
         return ("0.0.0.0/0",)
     if source is Source.MANAGEMENT:
-        return (cluster.networks["management"].cidr,)
+        return cluster.networks["management"].subnets
     if source is not Source.NODES and source not in _ROLES:
         listed: tuple[str, ...] = getattr(spec, source.value)
         return listed
