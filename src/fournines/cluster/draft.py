@@ -72,6 +72,10 @@ class Draft:
     routed: Mapping[str, tuple[IPv4Network | None, ...]] = field(default_factory=dict)
     """The further subnets of each network."""
 
+    def is_invalid(self, layer: str) -> bool:
+        """Whether the file has the layer, with settings that could not be read."""
+        return layer in self.layers and self.layers[layer] is None
+
     @property
     def controller_count(self) -> int:
         """The number of controllers. A node that could not be read counts as one."""

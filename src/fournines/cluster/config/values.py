@@ -21,7 +21,8 @@ MULTI_VALUED = frozenset((
     "tokenless_auth trusted_issuer", "service_providers service_provider",
     "glance_store filesystem_store_datadirs", "notification messaging_urls", "notification pipelines",
     "meter meter_definitions_dirs", "polling pollsters_definitions_dirs",
-    "notification notification_control_exchanges"))
+    "notification notification_control_exchanges", "cache backend_argument", "DEFAULT notification_opt_out",
+    "glance_store vmware_datastores"))
 
 _SCALAR = {"type": ["string", "number", "boolean"]}
 _PLAIN = [_SCALAR, {"type": "array", "items": _SCALAR}]

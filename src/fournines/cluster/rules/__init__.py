@@ -6,7 +6,7 @@ if the failure of one rack or switch would take the cluster down.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import fields, is_dataclass
 
 from fournines.cluster.document import Problem
@@ -83,6 +83,8 @@ def _references(draft: Draft) -> Iterator[Problem]:
         for item in fields(settings):
             kind = item.name.rpartition("_")[2].removesuffix("s")
             value = getattr(settings, item.name)
+            if isinstance(value, Mapping):   # it defines names, and refers to none
+                continue
             for name in (value if isinstance(value, tuple) else (value,)) if kind in known else ():
                 if name and name not in known[kind]:
                     yield Problem(("layers", layer, item.name),

@@ -55,10 +55,11 @@ def _routed_subnet(draft: Draft, name: str, address: IPv4Address) -> IPv4Network
 def _gateways(draft: Draft) -> Iterator[Problem]:
     owners = {address: f"VIP {name}" for name, address in draft.vips.items() if address is not None}
     owners |= _node_address_owners(draft)
+    external = getattr(draft.layers.get("ovn"), "external_network", "")
     for name, address in draft.gateways.items():
         path = ("networks", name, "gateway")
         network = draft.networks[name]
-        if name not in ("management", getattr(draft.layers.get("ovn"), "external_network", "")):
+        if name not in ("management", external) and not draft.is_invalid("ovn"):
             yield Problem(path, f"the gateway of network {name} would not be used",
                           "remove it", at_key=True)
         elif address is not None and address in owners:

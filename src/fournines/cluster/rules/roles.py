@@ -19,6 +19,8 @@ def needs_address(draft: Draft, node: DraftNode, network: str) -> bool:
     if cidr and node.has(CONTROLLER) and any(vip in cidr for vip in draft.vips.values() if vip):
         return True   # Keepalived finds the VIP's interface by the node's own address
     ovn = draft.layers.get("ovn")
+    if draft.is_invalid("ovn"):
+        return False   # the network's purpose is unknown
     if network == getattr(ovn, "external_network", None):
         return node.has(GATEWAY) and network not in node.interfaces
     if network == getattr(ovn, "tunnel_network", None):

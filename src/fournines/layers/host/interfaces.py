@@ -116,7 +116,7 @@ def wanted(cluster: Cluster) -> dict[str, tuple[Link | Route, ...]]:
     peers = {name: {network.subnet_of(node.addresses[name]): node.addresses[name]
                     for node in reversed(cluster.nodes) if name in node.addresses}
              for name, network in cluster.networks.items() if network.routed}
-    found = {node.name: (*_links(cluster, node), *(
+    found: dict[str, tuple[Link | Route, ...]] = {node.name: (*_links(cluster, node), *(
         Route(name, str(peer), str(own)) for name, own in node.addresses.items()
         for subnet, peer in peers.get(name, {}).items() if own not in subnet)) for node in cluster.nodes}
     return {name: items for name, items in found.items() if items}
