@@ -72,7 +72,9 @@ def _drop_in(site: Site, node: Node) -> systemd.Document:
 
 
 def _listening(site: Site, node: Node) -> tuple[str, ...]:
-    """memcached has no accounts, so a TLS client must present a certificate of the cluster's CA."""
+    """memcached has no accounts, so a TLS client must present a certificate of the cluster's CA.
+
+    Without ``ssl_session_cache`` it fails each handshake that resumes a session, as HAProxy's do."""
     if not site.cluster.tls.backends:
         return ("-l", str(node.management))
     identity = _identity(site)
@@ -80,7 +82,7 @@ def _listening(site: Site, node: Node) -> tuple[str, ...]:
     addresses = (*(f"notls:{each}:{PORT}" for each in plain), f"{node.management}:{backends.CACHE_TLS_PORT}")
     return ("-l", ",".join(addresses),
             "--enable-ssl", "-o", f"ssl_chain_cert={identity.certificate},ssl_key={identity.key},"
-                                  f"ssl_ca_cert={identity.ca},ssl_verify_mode=2")
+                                  f"ssl_ca_cert={identity.ca},ssl_verify_mode=2,ssl_session_cache")
 
 
 def _guard_unit(site: Site, node: Node) -> systemd.Document:
