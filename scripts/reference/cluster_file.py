@@ -75,7 +75,7 @@ def _limits() -> Iterator[str]:
         ("names of nodes, networks and failure domains", "63 characters"),
         ("name of the cluster", f"63 characters, or {rules.GALERA_NAME} with Galera"),
         ("prefix length of a network", f"/{notation.SMALLEST_PREFIX} to /{notation.LARGEST_PREFIX}"),
-        ("text in a layer's settings", "one line, without tabs")])
+        ("text in a layer's settings", "one line, without tabs; a few settings on Zed are not checked")])
 
 
 def _below(root: Schema, section: Schema, path: Path) -> Iterator[str]:

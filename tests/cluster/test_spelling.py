@@ -63,13 +63,24 @@ def test_truncated_utf_16_is_refused():
     ("true", "maybe", 15, "write true or false"),
     ("active-active", "active", 13, "pattern of layer database"),
     ("Yes", r'"East\nWest"', 15, "region of layer api contains a line break"),
-    ("Yes", r'"East\tWest"', 15, "region of layer api contains a tab"),
     ("loadbalancer: {}", r'images: {brick: "/srv/a\nb"}', 14, "brick of layer images contains a line break"),
     ("arbitrator: false", "<<: text", 10, "can merge only a group")])
 def test_what_is_not_clear_is_refused_at_its_line(loaded, old, new, line, said):
     with pytest.raises(ClusterFileError) as refused:
         loaded(old, new)
     assert [finding.where.line for finding in refused.value.findings if said in str(finding)] == [line]
+
+
+def test_a_tab_is_refused_except_in_a_released_file_for_zed(loaded):
+    assert loaded("Yes", r'"East\tWest"').layers["api"].region == "East\tWest"
+    newer = FILE.replace("zed\ndistro: debian12", "2025.1").replace("Yes", r'"East\tWest"')
+    with pytest.raises(ClusterFileError) as refused:
+        loaded(FILE, newer)
+    assert any("region of layer api contains a tab" in str(each) for each in refused.value.findings)
+
+
+def test_a_line_break_in_an_unused_volume_name_stays_valid_on_zed(loaded):
+    assert loaded("pattern: active-active", r'volume: "mysql\n"').layers["database"].volume == "mysql\n"
 
 
 def test_own_keys_win_over_merged_ones_and_earlier_merges_over_later():

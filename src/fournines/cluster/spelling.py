@@ -10,6 +10,10 @@ from fournines.cluster.wording import Described, at_path, choices_of, thing
 
 _BOOLEANS = {"yes": True, "on": True, "no": False, "off": False}
 _FENCING = ("layers", "membership", "fencing")   # the CIB can hold any text, so rules/hardware.py only warns
+# Released files for Zed may have these, and stay valid. The file writers still refuse what they cannot write.
+_ZED_ANY_TEXT = (("database", "volume"), ("messaging", "volume"), ("storage", "resources"),
+                 ("san", "volumes"))
+_ZED_TABS = (("api", "region"), ("images", "brick"))
 _LINE_BREAK = re.compile("[\n\x85\u2028\u2029]")
 _CONTROL = re.compile("[\t\x80-\x9f]")
 
@@ -38,9 +42,11 @@ def _folded(text: str) -> str:
 def unwritable_settings(data: Data) -> Iterator[Problem]:
     """Layer settings end up in configuration files, where a line break would start another option."""
     layers = data.get("layers") if isinstance(data, dict) else None
-    for path, text in _texts(layers, ("layers",)):
-        if path[:3] == _FENCING:
+    zed = isinstance(data, dict) and data.get("release") == "zed"
+    for path, written in _texts(layers, ("layers",)):
+        if path[:3] == _FENCING or (zed and path[1:3] in _ZED_ANY_TEXT):
             continue
+        text = written.replace("\t", " ") if zed and path[1:3] in _ZED_TABS else written
         if _LINE_BREAK.search(text):
             yield Problem(path, f"{thing(path, data)} contains a line break", "write it on one line")
         elif _CONTROL.search(text):
