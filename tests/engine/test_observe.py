@@ -1,9 +1,11 @@
 from __future__ import annotations
 
+import asyncio
+
 from fournines.blueprint.predicate import All, Fact, OnOthers
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Absent, Gone, Probe, Snapshot
-from fournines.engine.observe import consulted, observe
+from fournines.engine.observe import PACED_PROBES, consulted, observe, observe_paced, observe_twice
 from store_cluster import NODES, STATE, World, make_blueprint
 
 
@@ -26,6 +28,37 @@ async def test_gentle_probing_is_sequential_and_gives_the_same_results(world: Wo
         assert [len(batch) for batch in gently] == [1] * len(together)
     world.nodes["ctl2"].unreachable = "no route to host"
     assert (await observe(world.nodes, probes, gently=True)).gone == {"ctl2": Gone("no route to host")}
+
+
+async def test_paced_probing_gives_the_same_results(world: World) -> None:
+    probes = make_blueprint().probes
+    for only in (None, {("ctl2", "store.account")}):
+        assert await observe_paced(world.nodes, probes, only) == await observe(world.nodes, probes, only)
+    world.nodes["ctl2"].unreachable = "no route to host"
+    assert await observe_twice(world.nodes, probes, paced=True) == await observe_twice(world.nodes, probes)
+
+
+async def test_pacing_limits_the_requests_in_flight_and_gives_up_on_a_lost_node(world: World) -> None:
+    probes = [Probe(f"p{count}", dict.fromkeys(NODES, Run(("echo", str(count)))), str) for count in range(9)]
+    for node in world.nodes.values():
+        node.script(Run, "")
+    world.nodes["ctl2"].unreachable = "no route to host"
+    ask, in_flight, seen = world.nodes["ctl1"].ask, [], []
+
+    class Slow:
+        async def ask(self, requests, **options):
+            in_flight.extend(requests)
+            seen.append(len(in_flight))
+            await asyncio.sleep(0)
+            for request in requests:
+                in_flight.remove(request)
+            return await ask(requests, **options)
+
+    snapshot = await observe_paced({**world.nodes, "ctl1": Slow()}, probes)
+    assert max(seen) == PACED_PROBES
+    assert len(snapshot.values["ctl1"]) == len(probes)
+    assert set(snapshot.gone) == {"ctl2"}
+    assert sum(map(len, world.nodes["ctl2"].batches)) <= PACED_PROBES
 
 
 async def test_probes_that_ask_the_same_share_one_request(world: World) -> None:

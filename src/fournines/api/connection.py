@@ -71,6 +71,11 @@ def is_lab(opened: Opened, via: Via) -> bool:
     return opened.has_lab and via is not Via.SSH
 
 
+def is_cloud_lab(opened: Opened, via: Via) -> bool:
+    """Whether ``via`` selects a lab with a whole cloud, which needs most of a small host's CPU itself."""
+    return is_lab(opened, via) and "compute" in opened.cluster.layers
+
+
 def _lab_doors(opened: Opened) -> dict[str, Door]:
     from fournines.lab.lab import Lab
     from fournines.nodes.transport import CommandDoor

@@ -9,7 +9,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from fournines.api.connection import Via, doors_of, is_lab, leave
+from fournines.api.connection import Via, doors_of, is_cloud_lab, is_lab, leave
 from fournines.api.context import Notify, Opened, ignore
 from fournines.errors import Refused
 
@@ -50,7 +50,7 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None, tenant: Te
     """
     from fournines.blueprint.constraints import precedences
     from fournines.cluster.timers.waits import give_up_s
-    from fournines.drills.clients.endpoints import clients_of, is_cloud
+    from fournines.drills.clients.endpoints import clients_of
     from fournines.drills.model.tenant import TenantOptions, TenantPath
     from fournines.drills.observe.environment import Place, health_of, mounts_of, recheck_of, resources_of
     from fournines.drills.observe.leftovers import configuration_of
@@ -65,7 +65,7 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None, tenant: Te
     blueprint = opened.blueprint(store)
     lab = Lab(opened.cluster) if is_lab(opened, via) else None
     secrets, prefix = opened.secrets(store), lab.inside() if lab else ()
-    cloud_lab = lab is not None and is_cloud(opened.cluster)
+    cloud_lab = is_cloud_lab(opened, via)
     options = tenant or TenantOptions()
     paths = chosen_paths(options, opened.cluster, in_lab=lab is not None, progress=on_notice)
     prepare = preparing(paths, options, prefix, _accounts(opened, secrets), opened.state,

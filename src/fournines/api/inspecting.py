@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from fournines.api.connection import Via, connected
+from fournines.api.connection import Via, connected, is_cloud_lab
 from fournines.api.context import Notify, Opened, ignore
 
 if TYPE_CHECKING:
@@ -46,12 +46,14 @@ def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
 
 def status(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None) -> Status:
     """Get the VIP holders, the database writer, each layer's health and the remaining failure tolerance."""
-    from fournines.engine.observe import observe
+    from fournines.engine.observe import observe, observe_paced
     from fournines.engine.status import status as status_of
+
+    poll = observe_paced if is_cloud_lab(opened, via) else observe
 
     async def run() -> Status:
         async with _prepared(opened, opened.store(), via, ssh_config) as (nodes, blueprint):
-            return status_of(opened.cluster, blueprint, await observe(nodes, blueprint.probes))
+            return status_of(opened.cluster, blueprint, await poll(nodes, blueprint.probes))
 
     return asyncio.run(run())
 
@@ -67,7 +69,7 @@ def verify(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_conf
 
     async def run() -> tuple[Checked, ...]:
         async with _prepared(opened, opened.store(), via, ssh_config) as (nodes, blueprint):
-            return await check(blueprint, nodes, wait_s, on_wait)
+            return await check(blueprint, nodes, wait_s, on_wait, paced=is_cloud_lab(opened, via))
 
     return asyncio.run(run())
 
@@ -80,11 +82,13 @@ def health(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_conf
     from fournines.engine.verify import verify as evaluate
     from fournines.engine.wait_healthy import check
 
+    paced = is_cloud_lab(opened, via)
+
     async def run() -> tuple[Status, tuple[Checked, ...]]:
         async with _prepared(opened, opened.store(), via, ssh_config) as (nodes, blueprint):
             if wait_s:
-                await check(blueprint, nodes, wait_s, on_wait)
-            snapshot = await observe_twice(nodes, blueprint.probes)
+                await check(blueprint, nodes, wait_s, on_wait, paced=paced)
+            snapshot = await observe_twice(nodes, blueprint.probes, paced=paced)
             return status_of(opened.cluster, blueprint, snapshot), evaluate(blueprint, snapshot)
 
     return asyncio.run(run())

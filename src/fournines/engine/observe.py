@@ -9,13 +9,14 @@ from dataclasses import dataclass, field
 
 from fournines.blueprint.predicate import Predicate
 from fournines.blueprint.requests import Failed, Reply, Request
-from fournines.blueprint.snapshot import Absent, Gone, Probe, Snapshot
+from fournines.blueprint.snapshot import Absent, Gone, Probe, Snapshot, combined
 from fournines.blueprint.steps import Step
 from fournines.errors import Unreachable
 from fournines.nodes.node import Node
 
 OBSERVE_TIMEOUT_S = 20.0
 LONGEST_REST_S = 0.25
+PACED_PROBES = 2
 Asked = tuple[str, str]
 """A (node, probe) pair."""
 
@@ -41,17 +42,49 @@ async def observe(nodes: Mapping[str, Node], probes: Sequence[Probe], only: Coll
                     {name: answer for name, answer in found.items() if isinstance(answer, Gone)})
 
 
+async def observe_paced(nodes: Mapping[str, Node], probes: Sequence[Probe],
+                        only: Collection[Asked] | None = None, *,
+                        timeout_s: float = OBSERVE_TIMEOUT_S) -> Snapshot:
+    """Like ``observe``, with few probes at a time. A whole cloud's probes together overload a lab host.
+
+    Probes with the same requests run together. A node that is gone gets no further probes, so that its
+    timeout passes only once.
+    """
+    groups: list[list[Probe]] = []
+    for probe in probes:
+        if group := next((each for each in groups if each[0].requests == probe.requests), None):
+            group.append(probe)
+        else:
+            groups.append([probe])
+    room = asyncio.Semaphore(PACED_PROBES)
+    gone: dict[str, Gone] = {}
+
+    async def run(group: Sequence[Probe]) -> Snapshot:
+        async with room:
+            asked = {name: nodes[name] for name in group[0].requests if name in nodes and name not in gone}
+            found = await observe(asked, group, only, timeout_s=timeout_s)
+            gone.update(found.gone)
+            return Snapshot(found.values, {})
+
+    without_values = await observe(nodes, (), only)   # keeps the nodes' order, and those without a probe
+    parts = await asyncio.gather(*map(run, groups))
+    lost = Snapshot({}, {name: gone[name] for name in nodes if name in gone})
+    return combined((without_values, *parts, lost))
+
+
 async def observe_twice(nodes: Mapping[str, Node], probes: Sequence[Probe],
                         only: Collection[Asked] | None = None, again: Collection[str] | None = None, *,
-                        timeout_s: float = OBSERVE_TIMEOUT_S) -> Snapshot:
+                        timeout_s: float = OBSERVE_TIMEOUT_S, paced: bool = False) -> Snapshot:
     """Like ``observe``, but retry unanswered probes once, or only those named in ``again``.
 
     Use it before acting or giving a verdict, so that a briefly overloaded node does not count as broken.
+    ``paced`` selects ``observe_paced``.
     """
-    first = await observe(nodes, probes, only, timeout_s=timeout_s)
+    poll = observe_paced if paced else observe
+    first = await poll(nodes, probes, only, timeout_s=timeout_s)
     silent = {(node, probe) for node, answers in first.values.items() for probe, answer in answers.items()
               if isinstance(answer, Absent) and (again is None or probe in again)}
-    return first.merged(await observe(nodes, probes, silent, timeout_s=timeout_s)) if silent else first
+    return first.merged(await poll(nodes, probes, silent, timeout_s=timeout_s)) if silent else first
 
 
 async def _probe_node(name: str, node: Node, probes: Sequence[Probe], timeout_s: float,

@@ -18,12 +18,13 @@ from fournines.nodes.node import Node
 
 async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float,
                 progress: Progress | None = None, stop: asyncio.Event | None = None, *,
-                without: Set[str] = frozenset()) -> tuple[Checked, ...]:
+                without: Set[str] = frozenset(), paced: bool = False) -> tuple[Checked, ...]:
     """Poll until all required invariants hold or ``within_s`` seconds have passed. Return the last result.
 
     With ``within_s`` 0, poll once and retry unanswered probes. ``progress`` is called whenever the first
     unmet invariant changes. The nodes in ``without`` are not probed or judged, and invariants that cannot do
-    without them are left out. Raises ``Interrupted`` once ``stop`` is set.
+    without them are left out. Raises ``Interrupted`` once ``stop`` is set. ``paced`` runs few probes at a
+    time.
     """
     checked: tuple[Checked, ...] | None = None
     probed = {name: node for name, node in nodes.items() if name not in without}
@@ -36,14 +37,14 @@ async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float
     async def poll() -> Judgement:
         nonlocal checked
         # All probes at once can saturate a small node. Those that time out are then asked by themselves.
-        checked = evaluate(await observe_twice(probed, blueprint.probes))
+        checked = evaluate(await observe_twice(probed, blueprint.probes, paced=paced))
         return first_missing(checked)
 
     if within_s:
         with suppress(GateTimeout):
             await wait_until(poll, "every invariant holds", within_s, progress=progress, stop=stop)
     if checked is None:   # also if the first poll did not finish in time
-        return evaluate(await observe_twice(probed, blueprint.probes))
+        return evaluate(await observe_twice(probed, blueprint.probes, paced=paced))
     return checked
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import re
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -11,7 +10,7 @@ from typing import Protocol, TypeAlias
 from fournines.blueprint.constraints import Precedence
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.resources import Resources
-from fournines.blueprint.snapshot import Probe, Snapshot, combined
+from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.volumes import FILE_SYSTEM
 from fournines.cluster.timers import Chain, Timers
 from fournines.cluster.topology import Cluster
@@ -23,14 +22,13 @@ from fournines.drills.observe.quorum_groups import Majorities
 from fournines.drills.observe.roles import Find
 from fournines.drills.observe.rpc import RpcSettings
 from fournines.engine.compile import Blueprint, exchange
-from fournines.engine.observe import consulted, observe
+from fournines.engine.observe import consulted, observe, observe_paced
 from fournines.engine.verify import Checked, verify, verify_one
 from fournines.findings import Finding, Severity
 from fournines.layers import LAYERS
 from fournines.nodes.channel import Door
 from fournines.nodes.node import Node
 
-PACED_PROBES = 2
 _TIMEOUT = re.compile(r"no answer \([^;]*(not done within|timed out)")
 
 
@@ -182,10 +180,7 @@ def mounts_of(asked: Resources) -> dict[str, str]:
 
 
 def health_of(blueprint: Blueprint, nodes: Mapping[str, Node], *, paced: bool = False) -> LookAtHealth:
-    """The checks of ``verify``, as a ``LookAtHealth``.
-
-    ``paced`` runs few probes at a time. A whole cloud's probes together overload a lab host and time out.
-    """
+    """The checks of ``verify``, as a ``LookAtHealth``. ``paced`` selects ``observe_paced``."""
     cheap = tuple(probe for probe in blueprint.probes if not probe.costly)
     left_out = {probe.name for probe in blueprint.probes if probe.costly}
     lighter = replace(blueprint, probes=cheap, invariants=tuple(
@@ -194,28 +189,11 @@ def health_of(blueprint: Blueprint, nodes: Mapping[str, Node], *, paced: bool = 
 
     async def look(*, gently: bool = True) -> Health:
         asked = lighter if gently else blueprint
-        snapshot = await (_paced(nodes, asked.probes) if paced
+        snapshot = await (observe_paced(nodes, asked.probes) if paced
                           else observe(nodes, asked.probes, gently=gently))
         return _health(verify(asked, snapshot), snapshot)
 
     return look
-
-
-async def _paced(nodes: Mapping[str, Node], probes: Sequence[Probe]) -> Snapshot:
-    """Probes that share their requests run together, so that no request is sent twice."""
-    groups: list[list[Probe]] = []
-    for probe in probes:
-        if group := next((each for each in groups if each[0].requests == probe.requests), None):
-            group.append(probe)
-        else:
-            groups.append([probe])
-    room = asyncio.Semaphore(PACED_PROBES)
-
-    async def run(group: Sequence[Probe]) -> Snapshot:
-        async with room:
-            return await observe({name: nodes[name] for name in group[0].requests if name in nodes}, group)
-
-    return combined(await asyncio.gather(*map(run, groups)))
 
 
 def recheck_of(blueprint: Blueprint, nodes: Mapping[str, Node]) -> Recheck:
