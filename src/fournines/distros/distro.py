@@ -51,6 +51,8 @@ class Distro:
     """The version of oslo.messaging."""
     rabbitmq: tuple[int, int] = (0, 0)
     """The version of RabbitMQ."""
+    mariadb: tuple[int, int] = (0, 0)
+    """The version of MariaDB."""
     layout: Layout = Layout()
     patches: frozenset[Patch] = frozenset()
     unsupported_layers: Mapping[str, str] = field(default_factory=dict)
