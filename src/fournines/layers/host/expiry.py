@@ -17,6 +17,7 @@ from fournines.findings import Severity
 from fournines.layers import tls
 
 _DAY_S = 86400
+_PRINT_CHAIN = 'openssl crl2pkcs7 -nocrl -certfile "$1" | openssl pkcs7 -print_certs -noout -text'
 
 
 def _certificates(cluster: Cluster) -> Iterator[tuple[str, str, tuple[Node, ...]]]:
@@ -42,7 +43,7 @@ def parse_days(reply: JsonValue) -> int:
 def probes(cluster: Cluster) -> Iterator[Probe]:
     """openssl prints only the certificates of a file, so its key stays on the node."""
     for name, path, nodes in _certificates(cluster):
-        request = Run(("openssl", "storeutl", "-noout", "-text", "-certs", path), timeout_s=10.0)
+        request = Run(("sh", "-c", _PRINT_CHAIN, "sh", path), timeout_s=10.0)
         yield Probe(_probe(name), {node.name: request for node in nodes}, parse_days)
 
 

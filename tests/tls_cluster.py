@@ -1,0 +1,60 @@
+"""The cloud example with a ``tls`` section, and certificates as an operator would have them."""
+
+from __future__ import annotations
+
+import re
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec
+
+EXAMPLES = Path(__file__).parents[1] / "examples"
+OWN = "{public: {certificate: cloud.pem, key: cloud.key, ca: root.pem}}"
+Issued = tuple[ec.EllipticCurvePrivateKey, x509.Certificate]
+
+
+def cluster_file(folder: Path, tls: str | None, example: str = "cloud") -> Path:
+    """A copy of an example. ``tls`` is the section's value, or None for no section."""
+    text = re.sub(r"^tls:.*\n", "", (EXAMPLES / f"{example}.yaml").read_text(), flags=re.MULTILINE)
+    file = folder / "cluster.yaml"
+    file.write_text(text if tls is None else f"{text}tls: {tls}\n")
+    return file
+
+
+def issue(name: str, issuer: Issued | None = None, days: int = 365) -> Issued:
+    """A CA if ``name`` has no dot, else a server's certificate for that name."""
+    key, now = ec.generate_private_key(ec.SECP256R1()), datetime.now(UTC)
+    subject = x509.Name.from_rfc4514_string(f"CN={name}")
+    signer, signed_by = (issuer[0], issuer[1].subject) if issuer else (key, subject)
+    purpose = (x509.SubjectAlternativeName([x509.DNSName(name)]) if "." in name
+               else x509.BasicConstraints(ca=True, path_length=None))
+    issuer_key = x509.AuthorityKeyIdentifier.from_issuer_public_key(signer.public_key())
+    return key, (x509.CertificateBuilder(signed_by, subject, key.public_key(), x509.random_serial_number(),
+                                         now - timedelta(days=30), now + timedelta(days=days))
+                 .add_extension(purpose, False)
+                 .add_extension(issuer_key, False)
+                 .sign(signer, hashes.SHA256()))
+
+
+def certificates_pem(*chain: Issued) -> str:
+    return "".join(each[1].public_bytes(serialization.Encoding.PEM).decode() for each in chain)
+
+
+def key_pem(issued: Issued, passphrase: bytes = b"") -> str:
+    encryption = (serialization.BestAvailableEncryption(passphrase) if passphrase
+                  else serialization.NoEncryption())
+    return issued[0].private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8,
+                                   encryption).decode()
+
+
+def write_own(folder: Path, name: str = "cloud.example.org", days: int = 365) -> tuple[Issued, ...]:
+    """The files that ``OWN`` names. Returns the server's certificate, the intermediate and the root."""
+    root = issue("Root")
+    middle = issue("Intermediate", root)
+    leaf = issue(name, middle, days)
+    (folder / "cloud.pem").write_text(certificates_pem(leaf, middle))
+    (folder / "cloud.key").write_text(key_pem(leaf))
+    (folder / "root.pem").write_text(certificates_pem(root))
+    return leaf, middle, root
