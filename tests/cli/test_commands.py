@@ -49,10 +49,11 @@ def test_a_command_line_that_makes_no_sense_is_an_error_with_a_hint(
     assert "hint: " in err
 
 
-def test_check_accepts_a_valid_file(capsys: pytest.CaptureFixture[str]) -> None:
-    assert run("check", EXAMPLE) == 0
-    assert capsys.readouterr().out.startswith(f"{EXAMPLE}: good: cluster demo, 3 nodes")
-    assert run("check", EXAMPLE, "--json") == 0
+def test_check_accepts_a_valid_file(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    file = cluster_file(tmp_path, "{}", EXAMPLE.stem)
+    assert run("check", file) == 0
+    assert capsys.readouterr().out.startswith(f"{file}: good: cluster demo, 3 nodes")
+    assert run("check", file, "--json") == 0
     assert json.loads(capsys.readouterr().out) == []
 
 
@@ -66,8 +67,8 @@ def test_check_counts_the_nodes_of_each_role(capsys: pytest.CaptureFixture[str])
 
 
 def test_risky_settings_are_warnings(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    unwise = tmp_path / "cluster.yaml"
-    unwise.write_text(EXAMPLE.read_text().replace("rack: r2", "rack: r1")
+    unwise = cluster_file(tmp_path, "{}", EXAMPLE.stem)
+    unwise.write_text(unwise.read_text().replace("rack: r2", "rack: r1")
                       + "overrides: {galera.suspect_timeout: 4s}\n")
     assert run("check", unwise, "--json") == 0
     findings = json.loads(capsys.readouterr().out)

@@ -78,7 +78,7 @@ def test_only_a_file_without_tls_gets_the_warning(tmp_path: Path, check) -> None
     ("cloud", "{public: {certificate: cloud.pem, key: cloud.pem}}", "has no readable private key"),
     ("three-controllers", OWN, "unused without a separate VIP named public"),
     ("guide-two-node", "{}", "tls needs the layer loadbalancer"),
-    ("active-passive", "{}", "tls needs active-active APIs"),
+    ("three-node-active-passive", "{}", "tls needs active-active APIs"),
     ("guide-two-node", "{backends: true}", "has TLS only for the API endpoints")])
 def test_what_cannot_work_is_refused(tmp_path: Path, check, example, written, expected) -> None:
     write_own(tmp_path)

@@ -66,8 +66,9 @@ class Opened:
     def warnings(self) -> tuple[Finding, ...]:
         """Valid but risky settings: overrides that miss the recovery target, or shared failure domains."""
         from fournines.cluster.rules import advice
+        from fournines.cluster.rules.tls import tls_warnings
 
-        return (*self.timers.warnings, *advice(self.cluster),
+        return (*self.timers.warnings, *advice(self.cluster), *tls_warnings(self.cluster),
                 *(replace(each, severity=Severity.WARNING) for each in self.certificate_findings))
 
     @property

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from fournines.cluster.document import Problem
 from fournines.cluster.topology import PUBLIC, Cluster
+from fournines.findings import Finding, Severity
 
 WITHOUT_BACKEND_TLS = "zed"
 
@@ -40,10 +41,10 @@ def _without_apis(cluster: Cluster) -> Iterator[Problem]:
                       "remove tls, or add api: under layers", at_key=True)
 
 
-def tls_warnings(cluster: Cluster) -> Iterator[Problem]:
+def tls_warnings(cluster: Cluster) -> Iterator[Finding]:
     """A cluster that could have TLS and has none."""
     if not cluster.tls.apis and "api" in cluster.layers:
         possible = "loadbalancer" in cluster.layers and cluster.pattern("api") != "active-passive"
-        yield Problem(("tls",), "passwords and tokens cross the network in plain text",
+        yield Finding(Severity.WARNING, "passwords and tokens cross the network in plain text",
                       "add tls: {}" if possible else
-                      "keep the networks private, or use active-active APIs and add tls: {}")
+                      "keep the networks private, or use active-active APIs and add tls: {}", where="tls")

@@ -16,7 +16,6 @@ from fournines.cluster.document import Problem
 from fournines.cluster.rules.hardware import hardware_risks
 from fournines.cluster.rules.membership import BMC_AGENT
 from fournines.cluster.rules.services import IMAGES_MOUNT, incomplete_services
-from fournines.cluster.rules.tls import tls_warnings
 from fournines.cluster.topology import INTERNAL, PUBLIC, Cluster
 from fournines.findings import Finding, Severity
 
@@ -39,7 +38,7 @@ def usage_errors(cluster: Cluster) -> list[Problem]:
 def usage_warnings(cluster: Cluster) -> Iterator[Finding]:
     """The problems that are only reported."""
     for problem in (*_mistakes(cluster), *_unused_networks(cluster), *incomplete_services(cluster),
-                    *hardware_risks(cluster), *tls_warnings(cluster), *config_warnings(cluster)):
+                    *hardware_risks(cluster), *config_warnings(cluster)):
         setting = "".join(f"[{part}]" if isinstance(part, int) else f".{part}" for part in problem.path)
         yield Finding(Severity.WARNING, problem.what, problem.instead, where=setting.removeprefix("."))
 
