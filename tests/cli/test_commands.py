@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from fournines import __version__, cli
+from tls_cluster import cluster_file
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "three-controllers.yaml"
 COMMANDS = ["check", "schema", "render", "audit", "plan", "apply", "status", "verify", "exporter", "rotate",

@@ -68,7 +68,6 @@ def test_no_request_fails_while_tls_is_turned_on_or_renewed(example_site: Site, 
         "None 192.168.42.200", "http 192.168.42.200"}
     assert told["secure"] == told["renewal"] == [f"{member} https 192.168.42.200" for member in MEMBERS]
     assert told["plain at the end"].startswith("failed")
-    assert told["without a client certificate"] == "refused"
 
     before, after = told["serials"]
     assert len({*before, *after} - {"refused"}) == 4

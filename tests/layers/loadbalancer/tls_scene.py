@@ -113,14 +113,11 @@ def roll(stage: str, masters: dict[str, subprocess.Popen[bytes]]) -> None:
         time.sleep(0.3)
 
 
-def certificate(address: str, port: int, client: Path | None = None) -> str:
-    """The serial number, or the error of a connection that gets no answer."""
-    context = ssl.create_default_context(cafile=FOLDER / "ctl1/tls/ca.pem")
-    if client:
-        context.load_cert_chain(client)
+def certificate(address: str, port: int) -> str:
+    """The serial number, or ``refused`` if a request gets no answer."""
     try:
         plain = socket.create_connection((address, port), 20)
-        with context.wrap_socket(plain, server_hostname=address) as tls:
+        with CONTEXT.wrap_socket(plain, server_hostname=address) as tls:
             serial = str((tls.getpeercert() or {})["serialNumber"])
             tls.sendall(b"GET / HTTP/1.0\r\n\r\n")
             return serial if tls.recv(4) == b"HTTP" else "refused"
@@ -129,7 +126,7 @@ def certificate(address: str, port: int, client: Path | None = None) -> str:
 
 
 def serials() -> list[str]:
-    return [certificate(VIP, PORT), certificate(NODES["ctl2"], PORT + 10000, FOLDER / "ctl1/tls/node.pem")]
+    return [certificate(VIP, PORT), certificate(NODES["ctl2"], PORT + 10000)]
 
 
 def load_certificates(node: str) -> subprocess.CompletedProcess[str]:
@@ -151,7 +148,6 @@ def play(masters: dict[str, subprocess.Popen[bytes]]) -> dict[str, object]:
     told["plain"] = plain.end()
     roll("REQUIRE", masters)
     told["secure"], told["plain at the end"] = secure.end(), post(connection("http"))
-    told["without a client certificate"] = certificate(NODES["ctl2"], PORT + 10000)
 
     secure, workers, before = Load("https"), [*map(pid_of, NODES)], serials()
     for node in NODES:

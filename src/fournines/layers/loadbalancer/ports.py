@@ -23,5 +23,5 @@ def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
     yield Port(alive.ALIVE_PORT, "HAProxy health check", nodes, LOOPBACK, ())
     for listener in requests.listeners if cluster.tls.backends else ():
         if listener.mode == "http":
-            yield Port(tls.backend_port(listener.port), f"{listener.name}, from other HAProxies", nodes,
-                       "management", peers, "client certificate", "TLS")
+            yield Port(tls.backend_port(listener.port), f"{listener.name}, from other controllers", nodes,
+                       "management", peers, "as on the VIP", "TLS")

@@ -1,6 +1,6 @@
 """TLS for the HTTP listeners: on the VIPs, and from one controller to another.
 
-The APIs themselves speak plain HTTP, and only on their own node. Each HAProxy terminates mutual TLS from the
+The APIs themselves speak plain HTTP, and only on their own node. Each HAProxy terminates TLS from the
 others in front of them, so renewing a certificate restarts no API.
 """
 
@@ -114,7 +114,7 @@ def server(site: Site, listener: Listener, node: Node, member: Node) -> Line:
     if _back_stage(site, listener) < Stage.USE or member.name == node.name:
         return (f"{member.management}:{listener.port}",)
     return (f"{member.management}:{tls.backend_port(listener.port)}", "ssl", "verify", "required",
-            "ca-file", NODE.ca, "verifyhost", member.name, "crt", NODE.certificate)
+            "ca-file", NODE.ca, "verifyhost", member.name)
 
 
 def sections(site: Site, listener: Listener, node: Node, options: Line) -> Iterator[haproxy.Section]:
@@ -146,10 +146,13 @@ def _either(site: Site, listener: Listener, options: Line) -> Iterator[Line]:
 
 def _local(site: Site, listener: Listener, node: Node, options: Line) -> Iterator[Line]:
     """TLS in front of this node's API. While the API is down the handshake is refused, which the other
-    HAProxy retries elsewhere for any method, as it does a refused connection."""
+    HAProxy retries elsewhere for any method, as it does a refused connection.
+
+    It asks for no client certificate, because Glance has none when it forwards an import to another
+    controller. The API authenticates each request."""
     name, kind = f"{listener.name}_local", f"haproxy.{listener.kind}"
     yield ("bind", f"{node.management}:{tls.backend_port(listener.port)}", *options, "ssl",
-           "crt", NODE.certificate, "ca-file", NODE.ca, "verify", "required")
+           "crt", NODE.certificate)
     yield ("mode", "tcp")
     yield ("no", "log")
     yield _tunnel_timeout(site, "client")

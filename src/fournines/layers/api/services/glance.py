@@ -60,7 +60,7 @@ def sections(site: Site, node: Node) -> dict[str, Section]:
             "workers": settings.spec_of(site.cluster).workers,
             **settings.public_endpoint(site, PORT),
             # An import must continue on the server that staged its data.
-            "worker_self_reference_url": SERVICE.member_url(site, node),
+            "worker_self_reference_url": SERVICE.peer_url(site, node),
             "enabled_backends": "local:file",
             **messaging.get("DEFAULT", {}),
         },

@@ -9,7 +9,8 @@ from fournines.artifacts import ini
 from fournines.blueprint.contribution import BrokerAccount, RbdClient, SecretKind, SecretNeed, SqlAccount
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.requests import Run
-from fournines.cluster.topology import Node
+from fournines.cluster.topology import Node, Stage
+from fournines.layers import tls
 from fournines.layers.api import settings
 from fournines.layers.api.uwsgi import Application
 from fournines.layers.layer import Site
@@ -196,6 +197,12 @@ class ApiService:
         """Its URL for one of the catalog's interfaces."""
         host = settings.public_host(site) if interface == "public" else settings.internal_host(site)
         return f"{site.cluster.tls.scheme}://{host}:{self.port}{self.endpoint.path if self.endpoint else ''}"
+
+    def peer_url(self, site: Site, node: Node) -> str:
+        """Its URL on one node, for the other controllers."""
+        if site.cluster.tls.backends < Stage.USE:
+            return self.member_url(site, node)
+        return f"https://{node.management}:{tls.backend_port(self.port)}"
 
     def member_url(self, site: Site, node: Node) -> str:
         """Its URL on one node, for clients on that node: TLS ends at HAProxy."""
