@@ -16,6 +16,7 @@ import pytest
 from fournines import api, cli
 from fournines.api.context import labs_of
 from fournines.blueprint.requests import Failed
+from fournines.engine.preflight.facts import gather
 from fournines.errors import Refused
 from fournines.lab.paths import Places
 from fournines.nodes.fake import FakeFile, FakeNode
@@ -44,7 +45,11 @@ def file(tmp_path: Path, world: World, monkeypatch: pytest.MonkeyPatch) -> Path:
     def node_behind(door: object) -> FakeNode:
         return world.nodes[door.name]  # type: ignore[attr-defined]
 
+    async def no_facts(name: str, node: object) -> None:
+        """Fake nodes have none of the preflight's tools."""
+
     monkeypatch.setattr("fournines.nodes.pipe.PipeNode", node_behind)
+    monkeypatch.setattr("fournines.engine.preflight.facts.gather", no_facts)
     monkeypatch.setattr("fournines.layers.LAYERS", (STORE, FRONT))
     monkeypatch.setattr("fournines.layers.SPECS", {layer.name: layer.spec for layer in (STORE, FRONT)})
     monkeypatch.setattr("fournines.api.context.Places", lambda: Places(labs=tmp_path / "labs"))
@@ -337,3 +342,28 @@ def test_a_drill_from_python_needs_confirmation_for_real_hosts(file, world):
     with pytest.raises(Refused, match="real hosts of demo"):
         api.run_drill(api.load(file), "kill-keystone")
     assert not any(node.asked for node in world.nodes.values())
+
+
+def test_the_preflight_blocks_only_new_real_hosts(file, world, capsys, monkeypatch, tmp_path):
+    monkeypatch.setattr("fournines.engine.preflight.facts.gather", gather)
+    world.nodes["ctl2"].script(lambda request: getattr(request, "argv", ("",))[0] == "df",
+                               {"rc": 0, "stdout": "Avail\n4096\n", "stderr": ""})
+    full = "ctl2: /var/lib has less than 1 GiB free"
+    assert run("plan", file, "--via", "ssh") == run("apply", file, "--via", "ssh") == 1
+    shown = capsys.readouterr()
+    assert f"error: {full}" in shown.out
+    assert f"error: {full}" in shown.err
+    assert not any(node.packages for node in world.nodes.values())
+    assert run("plan", file, "--via", "ssh", "--no-preflight") == 2
+
+    monkeypatch.setattr("fournines.api.connection.Places", lambda: Places(labs=tmp_path / "labs"))
+    of_lab = Places(labs=tmp_path / "labs").lab("demo").ssh_config
+    of_lab.parent.mkdir(parents=True)
+    of_lab.touch()
+    assert run("plan", file, "--via", "ssh", "--ssh-config", of_lab) == 2
+
+    world.nodes["ctl2"].files["/etc/fournines"] = FakeFile(None, 0o755, "root", "root")
+    capsys.readouterr()
+    assert run("plan", file, "--via", "ssh", "--json", "--out", "plan.json") == 2
+    assert full in [each["summary"] for each in json.loads(capsys.readouterr().out)["preflight"]]
+    assert run("apply", "plan.json", "--via", "ssh") == 0

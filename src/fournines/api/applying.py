@@ -6,9 +6,9 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from fournines.api import signals, tls_stages
-from fournines.api.connection import Via, connected
+from fournines.api.connection import Via, connected, is_real
 from fournines.api.context import Notify, Opened, ignore
-from fournines.api.planning import snapshot_for_plan
+from fournines.api.planning import check_hosts, snapshot_for_plan
 from fournines.api.rotation import note_keys
 from fournines.engine.apply import ActionOutcome
 from fournines.engine.apply import apply as run_plan
@@ -19,12 +19,13 @@ from fournines.engine.lock import only_one
 from fournines.engine.plan import Plan
 from fournines.engine.plan_file import refuse_stale
 from fournines.engine.planner import make_plan
+from fournines.findings import Severity
 from fournines.nodes.node import Node
 
 
 def apply(opened: Opened, saved: Plan | None = None, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
           on_plan: Callable[[Plan], None] = ignore, on_event: Callable[[Event], None] = ignore,
-          on_notice: Notify = ignore) -> ApplyEnded:
+          on_notice: Notify = ignore, preflight: bool = True) -> ApplyEnded:
     """Bring the nodes to the state in the cluster file, then check every invariant.
 
     With ``saved``, an earlier result of ``plan``, raises ``PlanStale`` if anything that it relied on has
@@ -32,6 +33,7 @@ def apply(opened: Opened, saved: Plan | None = None, *, via: Via = Via.AUTO, ssh
     nothing: check that the result's ``outcome`` is ``done``.
 
     ``on_plan`` gets the plan before it runs, and ``on_event`` each event after it is in the journal.
+    ``preflight`` is as for ``plan``, and ``on_notice`` gets its warnings.
 
     Turning TLS on in a running cluster takes three plans, each with its own events. ``saved`` covers one.
     """
@@ -54,6 +56,11 @@ def apply(opened: Opened, saved: Plan | None = None, *, via: Via = Via.AUTO, ssh
 
         async def run() -> ApplyEnded:
             async with connected(opened, via, ssh_config) as nodes:
+                checked = preflight and is_real(opened, via, ssh_config)
+                findings = await check_hosts(opened, blueprint, nodes) if checked else ()
+                for finding in findings:
+                    if finding.severity is not Severity.ERROR:
+                        on_notice(finding.as_lines())
                 stages = await tls_stages.stages(opened, store, nodes)
                 for stage in stages:
                     staged = blueprint if stage is opened else stage.blueprint(store)
@@ -63,7 +70,7 @@ def apply(opened: Opened, saved: Plan | None = None, *, via: Via = Via.AUTO, ssh
                         refuse_stale(saved, plan)
                     if len(stages) > 1:
                         on_notice(tls_stages.describe(stage))
-                    ended = await carry_out(plan, staged, nodes)
+                    ended = await carry_out(plan.after_preflight(findings), staged, nodes)
                     if stage is not opened and (is_saved or ended.outcome != ActionOutcome.DONE):
                         on_notice("TLS is not fully on yet; the next apply continues")
                         break

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from fournines.api.context import Opened
 from fournines.errors import FourninesError
+from fournines.lab.paths import Places
 
 if TYPE_CHECKING:
     from fournines.nodes.channel import Door
@@ -74,6 +75,12 @@ def is_lab(opened: Opened, via: Via) -> bool:
 def is_cloud_lab(opened: Opened, via: Via) -> bool:
     """Whether ``via`` selects a lab with a whole cloud, which needs most of a small host's CPU itself."""
     return is_lab(opened, via) and "compute" in opened.cluster.layers
+
+
+def is_real(opened: Opened, via: Via, ssh_config: Path | None) -> bool:
+    """Whether the nodes are real hosts. A lab can also be reached over SSH, with its own configuration."""
+    of_lab = Places().lab(opened.cluster.name).ssh_config
+    return not is_lab(opened, via) and (ssh_config is None or Path(ssh_config).resolve() != of_lab.resolve())
 
 
 def _lab_doors(opened: Opened) -> dict[str, Door]:

@@ -20,6 +20,7 @@ from fournines.lab.paths import Places
 if TYPE_CHECKING:   # imported on use, so that commands start quickly
     from fournines.blueprint.contribution import Exchange
     from fournines.blueprint.hardware import Hardware
+    from fournines.blueprint.ports import Port
     from fournines.cluster.needs import SecretNeed
     from fournines.cluster.secrets import SecretStore
     from fournines.cluster.timers import Timers
@@ -116,6 +117,10 @@ class Opened:
         from fournines.lab.lab import Lab
 
         return {LAB_SWITCHES.name: Lab(self.cluster).bmc.password}
+
+    def ports(self) -> tuple[Port, ...]:
+        """The ports that the layers listen on."""
+        return self._exchange().ports
 
     def hardware(self) -> Mapping[str, Hardware]:
         """The hardware that the layers need, by node. Most need none."""

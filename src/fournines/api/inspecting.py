@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from fournines.api.connection import Via, connected, is_cloud_lab
+from fournines.api.connection import Via, connected, is_cloud_lab, is_real
 from fournines.api.context import Notify, Opened, ignore
 
 if TYPE_CHECKING:
@@ -21,25 +21,28 @@ if TYPE_CHECKING:
 
 
 def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
-         on_notice: Notify = ignore) -> Plan:
+         on_notice: Notify = ignore, preflight: bool = True) -> Plan:
     """Compare the nodes with the cluster file. Secrets that do not exist yet are generated and stored.
 
     The plan's ``actions`` are what ``apply`` would do, and ``blocking`` has any reasons why it would refuse.
     While TLS is being turned on in a running cluster, it is the plan of the next stage.
+    With ``preflight``, real hosts are first checked for what would make the deployment fail.
     """
     store = opened.store()
 
     async def run() -> Plan:
         async with _prepared(opened, store, via, ssh_config) as (nodes, blueprint):
             from fournines.api import tls_stages
-            from fournines.api.planning import plan_with_diffs
+            from fournines.api.planning import check_hosts, plan_with_diffs
 
+            checked = preflight and is_real(opened, via, ssh_config)
+            findings = await check_hosts(opened, blueprint, nodes) if checked else ()
             for stage in (await tls_stages.stages(opened, store, nodes))[:-1]:
                 staged = await plan_with_diffs(stage.blueprint(store), nodes, store.mask)
                 if staged.exit_code:
                     on_notice(f"{tls_stages.describe(stage)}; apply continues with the later stages")
-                    return staged
-            return await plan_with_diffs(blueprint, nodes, store.mask)
+                    return staged.after_preflight(findings)
+            return (await plan_with_diffs(blueprint, nodes, store.mask)).after_preflight(findings)
 
     return asyncio.run(run())
 

@@ -17,8 +17,17 @@ from fournines.engine.planner import contents_to_read, make_plan
 from fournines.errors import Unreachable
 
 if TYPE_CHECKING:
+    from fournines.api.context import Opened
     from fournines.engine.diff import Mask
+    from fournines.findings import Finding
     from fournines.nodes.node import Node
+
+
+async def check_hosts(opened: Opened, blueprint: Blueprint, nodes: Mapping[str, Node]) -> tuple[Finding, ...]:
+    """Run the preflight."""
+    from fournines.engine.preflight import preflight
+
+    return await preflight(opened.cluster, blueprint, opened.ports(), nodes)
 
 
 async def snapshot_for_plan(blueprint: Blueprint, nodes: Mapping[str, Node]) -> Snapshot:

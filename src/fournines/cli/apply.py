@@ -12,7 +12,16 @@ import typer
 from fournines.api import inspecting
 from fournines.api.connection import Via
 from fournines.api.context import open_cluster
-from fournines.cli.options import FILE_HELP, Json, JsonEvents, MaybeFile, SshConfig, Verbose, ViaOption
+from fournines.cli.options import (
+    FILE_HELP,
+    Json,
+    JsonEvents,
+    MaybeFile,
+    NoPreflight,
+    SshConfig,
+    Verbose,
+    ViaOption,
+)
 
 rotating = typer.Typer(no_args_is_help=True, help="Rotate keys and certificates.")
 
@@ -29,8 +38,11 @@ def plan(
     out: Annotated[Path | None, typer.Option("--out", metavar="FILE", dir_okay=False,
                                              help="Save the plan to a .json file for `apply`.")] = None,
     as_json: Json = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None,
+    no_preflight: NoPreflight = False,
 ) -> int:
     """Show what `apply` would do, on which nodes, in which order and why. Changes no node.
+
+    On real hosts it begins with a preflight: platform, addresses, disk, memory, clock, ports and upgrades.
 
     Exit code 0: nothing to do; 2: there are changes; 1: an error or an unreachable node. An unreachable
     compute-only node is skipped, and gives 1 only if there are no other changes.
@@ -39,8 +51,10 @@ def plan(
     """
     opened = open_cluster(file)
     opened.tell_warnings()
-    plan = inspecting.plan(opened, via=via, ssh_config=ssh_config,
+    plan = inspecting.plan(opened, via=via, ssh_config=ssh_config, preflight=not no_preflight,
                            on_notice=lambda note: print(f"note: {note}", file=sys.stderr))
+    for finding in plan.preflight:
+        print(f"{finding.severity}: {finding.as_lines()}", file=sys.stderr)
     from fournines.engine import plan_file
 
     if out is not None:
@@ -64,7 +78,7 @@ def apply(
     file: Annotated[Path | None, typer.Argument(
         metavar="[FILE | PLAN.json]", help=f"{FILE_HELP} Or a saved plan.")] = None,
     as_json: JsonEvents = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None,
-    verbose: Verbose = False,
+    verbose: Verbose = False, no_preflight: NoPreflight = False,
 ) -> int:
     """Bring the nodes to the state in the cluster file, then check every invariant.
 
@@ -84,7 +98,7 @@ def apply(
     opened = open_cluster(saved.cluster_file if saved else file)
     opened.tell_warnings()
     return bring_about(opened, via, ssh_config, as_json=as_json, saved=saved.plan if saved else None,
-                       verbose=verbose)
+                       verbose=verbose, preflight=not no_preflight)
 
 
 @rotating.command()

@@ -25,9 +25,10 @@ _READER_GONE = (OSError, SystemExit)
 
 
 def bring_about(opened: Opened, via: Via, ssh_config: Path | None, *, as_json: bool,
-                saved: Plan | None = None, verbose: bool = False) -> int:
+                saved: Plan | None = None, verbose: bool = False, preflight: bool = True) -> int:
     """Apply, print the progress, and return the exit code."""
-    run = partial(apply, opened, saved, via=via, ssh_config=ssh_config, on_notice=_print_note)
+    run = partial(apply, opened, saved, via=via, ssh_config=ssh_config, on_notice=_print_note,
+                  preflight=preflight)
     if as_json:
         return _EXIT_CODES.get(run(on_event=_print_json).outcome, 1)
     from fournines.report.cluster.progress import ApplyView

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 
 from fournines.blueprint.steps import On
-from fournines.findings import Finding
+from fournines.findings import Finding, Severity
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,6 +75,14 @@ class Plan:
     """The observations that it was made from, as (node, fact, value)."""
     skipped: tuple[tuple[str, str], ...] = ()
     """The unreachable compute-only nodes, as (node, reason). It has no actions for them."""
+    preflight: tuple[Finding, ...] = ()
+    """The warnings of the preflight. Its errors are in ``blocking``."""
+
+    def after_preflight(self, findings: Sequence[Finding]) -> Plan:
+        """This plan with the findings of the preflight."""
+        errors = tuple(each for each in findings if each.severity is Severity.ERROR)
+        return replace(self, blocking=(*self.blocking, *errors),
+                       preflight=tuple(each for each in findings if each not in errors))
 
     @property
     def steps(self) -> tuple[PlannedStep, ...]:
