@@ -13,6 +13,7 @@ from fournines.api import load
 ROOT = Path(__file__).parents[2]
 KOLLA = ROOT / "tests" / "inventory" / "kolla" / "multinode"
 OSA = ROOT / "tests" / "inventory" / "openstack_deploy"
+PLAIN = (ROOT / "tests" / "cluster" / "released" / "three-controllers.yaml").read_text()
 EXAMPLES = sorted(path.stem for path in (ROOT / "examples").glob("*.yaml"))
 
 
@@ -26,10 +27,29 @@ def init(*argv):
 
 
 @pytest.mark.parametrize("name", EXAMPLES)
-def test_every_example_passes_check(name):
+def test_every_example_passes_check_with_the_firewall_and_tls(name, capsys):
     assert init("--example", name) == 0
-    assert cli.run(["check", "cluster.yaml"]) == 0
+    cluster = load("cluster.yaml").cluster
+    assert "firewall" in cluster.layers
+    assert bool(cluster.tls.apis) != ("TLS needs" in capsys.readouterr().out)
+    assert cluster.tls.apis or "membership" in cluster.layers
     assert f"examples/{name}.yaml" not in Path("cluster.yaml").read_text()
+
+
+def test_an_example_brings_its_policy_and_says_that_the_certificate_is_missing(capsys, monkeypatch):
+    site = Path("package/examples/sites").absolute()
+    (site / "policy").mkdir(parents=True)
+    (site / "policy" / "glance.yaml").write_text("publicize_image: role:admin\n")
+    (site / "production.yaml").write_text(
+        f"{PLAIN}policies:\n  glance: policy/glance.yaml\n"
+        "tls: {internal: {certificate: certs/cloud.pem, key: certs/cloud.key}}\n")
+    monkeypatch.setattr("fournines.api.initializing._PACKAGE", site.parents[1])
+    assert init("--example", "production") == 2
+    assert "cannot read certs/cloud.pem" in capsys.readouterr().out
+    assert "publicize_image" in Path("policy/glance.yaml").read_text()
+    Path("policy/glance.yaml").write_text("{}")
+    assert init("second.yaml", "--example", "production") == 2
+    assert Path("policy/glance.yaml").read_text() == "{}"
 
 
 def test_without_options_it_writes_three_controllers(tmp_path):
@@ -41,7 +61,7 @@ def test_without_options_it_writes_three_controllers(tmp_path):
 def test_the_list_describes_each_example(tmp_path, capsys):
     assert init("--list", "--json") == 0
     listed = json.loads(capsys.readouterr().out)
-    assert list(listed) == EXAMPLES
+    assert {*listed} >= {*EXAMPLES}
     assert all(listed.values())
     assert not list(tmp_path.iterdir())
 

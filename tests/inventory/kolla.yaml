@@ -7,37 +7,39 @@ recovery:
 networks:
   management:                       # services and their clients
     cidr: 10.20.0.0/24              # TODO: check the prefix length of network management
+    interface: bond0.20
   public:                           # users reach the APIs here
     cidr: 198.51.100.0/24           # TODO: check the prefix length of network public
+    interface: bond0.30
   external:                         # floating IPs and routers
     cidr: 203.0.113.0/24            # TODO: an example; write the subnet of your external Neutron network
     gateway: 203.0.113.1            # TODO: an example; write its router
+    interface: bond1
 vips:
   internal:
     address: 10.20.0.250
+    fqdn: api.example.org
   public:
     address: 198.51.100.10
     fqdn: cloud.example.org
+tls: {}                             # encrypt all traffic; a generated CA issues the missing certificates
 nodes:                              # add rack: and power: as failure domains
   - name: ctl01
     roles: [controller, gateway]
     management: 10.20.0.11
     public: 198.51.100.11           # TODO: a guess; write the node's address in network public
-    external: 203.0.113.11          # TODO: a guess; write the node's address in network external
     reach:
       user: deploy
   - name: ctl02
     roles: [controller, gateway]
     management: 10.20.0.12
     public: 198.51.100.12           # TODO: a guess; write the node's address in network public
-    external: 203.0.113.12          # TODO: a guess; write the node's address in network external
     reach:
       user: deploy
   - name: ctl03
     roles: [controller, gateway]
     management: 10.20.0.13
     public: 198.51.100.13           # TODO: a guess; write the node's address in network public
-    external: 203.0.113.13          # TODO: a guess; write the node's address in network external
     reach:
       user: deploy
   - name: cmp01
@@ -48,36 +50,60 @@ nodes:                              # add rack: and power: as failure domains
   - name: cmp02
     roles: [compute]
     management: 10.20.0.22
+    interfaces:
+      management: eno1
     reach:
       user: deploy
       port: 2222
+    config:
+      nova:
+        DEFAULT:
+          reserved_host_memory_mb: "8192"  # from kolla/config/nova/cmp02/nova.conf:2
 layers:
   host: {}                          # host names, time and kernel settings
+  firewall: {}                      # only the nodes reach the back ends; list other hosts as backend_clients
   database: {}                      # MariaDB with Galera
   messaging: {}                     # RabbitMQ
   cache: {}                         # memcached
   loadbalancer: {}                  # HAProxy and Keepalived
+  etcd: {}                          # the locks of cinder-volume
   ceph:                             # images, volumes and instance disks
     external:
-      config: ceph/ceph.conf        # TODO: copy the ceph.conf of your Ceph cluster there
-      keyrings: ceph                # TODO: copy each ceph.client.USER.keyring there
+      config: kolla/config/glance/ceph.conf
+      keyrings: ceph                # TODO: copy ceph.client.USER.keyring there for glance, cinder and nova; see kolla/config/glance
   ovn:                              # tenant networks, routers and floating IPs
     floating_range: 203.0.113.100-203.0.113.200  # TODO: an example; write the allocation pool of the external network
+    provider_networks:
+      physnet2:
+        roles: [compute, gateway]
+        vlans: "100-199,300-310"
+        interface: bond2
   api:                              # the OpenStack services
-    services: [keystone, glance, placement, nova, neutron]
+    services: [keystone, glance, placement, nova, neutron, cinder]
     region: north
     workers: 4
   compute: {}                       # nova-compute with libvirt
+config:
+  nova:
+    DEFAULT:
+      cpu_allocation_ratio: "4.0"   # from kolla/config/nova.conf:2
+    pci:
+      alias: ["{\"name\": \"a\"}", "{\"name\": \"b\"}"]  # from kolla/config/nova.conf:7
+policies:
+  nova: kolla/config/nova/policy.yaml
 
 # Not translated:
 #   kolla/multinode:15: host mon01 is not in control, network or compute
 #   service horizon: Fournines does not deploy it
+#   kolla/config/octavia.conf: overrides of a service that is not deployed
+#   kolla/config/nova/nova-scheduler.conf: this file: copy the options that you need to config
 #   kolla/multinode:31: ansible_become_password
-#   kolla/multinode:32: network_interface
 #   kolla/globals.yml:2: kolla_base_distro
-#   kolla/globals.yml:8: kolla_external_vip_interface
-#   kolla/globals.yml:9: neutron_external_interface
-#   kolla/globals.yml:15: enable_octavia
-#   kolla/globals.yml:17: docker_registry is a template
-#   kolla/multinode:12: network_interface
-#   storage on local disks, LVM or NFS: Nova and Cinder need Ceph. Use an external cluster, or give three nodes the role storage and list their devices
+#   kolla/globals.yml:20: ceph_cinder_pool_name
+#   kolla/globals.yml:23: enable_octavia
+#   kolla/globals.yml:25: docker_registry is a template
+#   kolla/config/nova.conf:4: transport_url in [DEFAULT]: Fournines sets it itself
+#   the public certificate: cannot read kolla/certificates/haproxy.pem: No such file or directory: give the path of a PEM file, relative to the cluster file
+#   kolla/config/nova.conf:3: nova 2025.1 has no option no_such_option in [DEFAULT]: for a plugin's option, write {unchecked: VALUE}
+#   kolla/config/nova.conf:11: nova 2025.1 has no section [vendor]: correct it, or write each value of a plugin's section as {unchecked: VALUE}
+#   kolla/config/nova.conf:15: [neutron] password of nova is a secret, which must not be in the cluster file: write {secret: NAME}, and store config.NAME with fournines import-secrets

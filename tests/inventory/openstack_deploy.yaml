@@ -7,38 +7,39 @@ recovery:
 networks:
   management:                       # services and their clients
     cidr: 10.30.0.0/22
+    interface: br-mgmt
   public:                           # users reach the APIs here
     cidr: 198.51.100.0/25
   tunnel:                           # tenant traffic between nodes
     cidr: 10.30.4.0/22
+    interface: br-vxlan
   external:                         # floating IPs and routers
     cidr: 203.0.113.0/24            # TODO: an example; write the subnet of your external Neutron network
     gateway: 203.0.113.1            # TODO: an example; write its router
+    interface: bond1
 vips:
   internal:
     address: 10.30.0.9
   public:
     address: 198.51.100.10
     fqdn: cloud.example.org
+tls: {}                             # encrypt all traffic; a generated CA issues the missing certificates
 nodes:                              # add rack: and power: as failure domains
   - name: infra1
     roles: [controller, storage, gateway]
     management: 10.30.0.11
     public: 198.51.100.11           # TODO: a guess; write the node's address in network public
     tunnel: 10.30.4.11              # TODO: a guess; write the node's address in network tunnel
-    external: 203.0.113.11          # TODO: a guess; write the node's address in network external
   - name: infra2
     roles: [controller, storage, gateway]
     management: 10.30.0.12
     public: 198.51.100.12           # TODO: a guess; write the node's address in network public
     tunnel: 10.30.4.12              # TODO: a guess; write the node's address in network tunnel
-    external: 203.0.113.12          # TODO: a guess; write the node's address in network external
   - name: infra3
     roles: [controller, storage, gateway]
     management: 10.30.0.13
     public: 198.51.100.13           # TODO: a guess; write the node's address in network public
     tunnel: 10.30.4.13              # TODO: a guess; write the node's address in network tunnel
-    external: 203.0.113.13          # TODO: a guess; write the node's address in network external
     reach:
       host: 192.168.9.13
   - name: compute1
@@ -52,6 +53,7 @@ nodes:                              # add rack: and power: as failure domains
 layers:
   host:                             # host names, time and kernel settings
     time_servers: [ntp1.example.org, ntp2.example.org]
+  firewall: {}                      # only the nodes reach the back ends; list other hosts as backend_clients
   database: {}                      # MariaDB with Galera
   messaging: {}                     # RabbitMQ
   cache: {}                         # memcached
@@ -62,13 +64,23 @@ layers:
   ovn:                              # tenant networks, routers and floating IPs
     tunnel_network: tunnel
     floating_range: 203.0.113.100-203.0.113.200  # TODO: an example; write the allocation pool of the external network
+    provider_networks:
+      physnet2:
+        roles: [compute, gateway]
+        vlans: "100-199"
+        interface: bond2
   api:                              # the OpenStack services
     services: [keystone, glance, placement, nova, neutron, cinder]
   compute: {}                       # nova-compute with libvirt
+config:
+  nova:
+    DEFAULT:
+      ram_allocation_ratio: "1.0"   # from openstack_deploy/user_variables.yml:7
+    filter_scheduler:
+      enabled_filters: [ComputeFilter, ImagePropertiesFilter]  # from openstack_deploy/user_variables.yml:7
 
 # Not translated:
 #   openstack_deploy/openstack_user_config.yml:2: network storage
+#   openstack_deploy/user_variables.yml:7: reserved_host_cpus in nova_nova_conf_overrides is a template or not a plain value
 #   openstack_deploy/openstack_user_config.yml:37: dashboard_hosts
-#   openstack_deploy/openstack_user_config.yml:10: management_bridge
-#   openstack_deploy/openstack_user_config.yml:10: provider_networks
 #   openstack_deploy/user_variables.yml:6: lxc_container_backing_store

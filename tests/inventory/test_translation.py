@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import shutil
+import subprocess
 from ipaddress import IPv4Address
 from pathlib import Path
 
@@ -53,8 +54,7 @@ def test_the_whole_file(inventory, as_recorded):
 def test_host_names_are_resolved_and_widen_the_network():
     write({"hosts": "[control]\nctl[1:3].example.org\n", "globals.yml": VIP})
     cluster, skipped = translated("hosts")
-    assert [(node.name, node.management) for node in cluster.nodes] == [
-        (name.split(".")[0], address) for name, address in DNS.items()]
+    assert {node.fqdn: node.management for node in cluster.nodes} == DNS
     assert cluster.node("ctl1").reach.host == "ctl1.example.org"
     assert str(cluster.networks["management"].cidr) == "10.20.0.0/23"
     assert "service nova lacks" in skipped
@@ -91,6 +91,26 @@ def test_refused_encrypted_and_templated_values_are_listed():
     for note in ("vmware", "port", "globals.yml:3: openstack_region_name is a template", "token is encrypted",
                  "Nova and Cinder need Ceph", "Fournines uses OVN"):
         assert note in skipped
+
+
+def test_computes_in_other_subnets_are_routed():
+    write({"hosts": CONTROL + "[compute]\ncmp1 ansible_host=10.21.4.9\n", "globals.yml": VIP})
+    assert list(map(str, translated("hosts")[0].networks["management"].routed)) == ["10.21.4.0/24"]
+
+
+@pytest.mark.parametrize(("public", "vip"), [("kolla_external_vip_address: 10.20.0.251\n", "public"),
+                                             ("", "internal")])
+def test_kollas_combined_certificate_is_used(public, vip):
+    write({"hosts": CONTROL, "globals.yml": VIP + public + "kolla_external_fqdn: cloud.example.org\n"
+                                                           "kolla_enable_tls_external: yes\n"})
+    Path("certificates").mkdir()
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+                    "-nodes", "-subj", "/CN=cloud", "-addext", "subjectAltName=DNS:cloud.example.org",
+                    "-keyout", "key", "-out", "certificate"], check=True, capture_output=True)
+    Path("certificates/haproxy.pem").write_text(Path("certificate").read_text() + Path("key").read_text())
+    cluster, _ = translated("hosts")
+    assert cluster.vips[vip].fqdn == "cloud.example.org"
+    assert cluster.tls.own[vip].certificate == cluster.tls.own[vip].key == "certificates/haproxy.pem"
 
 
 def test_disks_are_never_guessed():

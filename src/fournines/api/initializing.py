@@ -6,6 +6,7 @@ import os
 import re
 import socket
 import tempfile
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from difflib import get_close_matches
 from ipaddress import IPv4Address
@@ -22,6 +23,8 @@ if TYPE_CHECKING:
     from fournines.inventory.writer import Outline
 
 DEFAULT_EXAMPLE = "three-controllers"
+_TLS = "tls: {}                         # encrypt traffic, with certificates from a generated CA\n"
+_FIREWALL = "  firewall: {}                  # list other hosts, such as one for drills, as backend_clients\n"
 _PACKAGE = Path(__file__).resolve().parents[1]
 
 
@@ -35,13 +38,14 @@ class Written:
     todo: tuple[Finding, ...] = ()
     """Its values that were guessed or left open."""
     skipped: tuple[Finding, ...] = ()
-    """The parts of the inventory that it does not have."""
+    """What it does not have: parts of the inventory, or TLS."""
 
 
 def examples() -> dict[str, Path]:
     """The examples by name. A wheel has them in the package, and a checkout at its top."""
     directory = (_PACKAGE if (_PACKAGE / "examples").is_dir() else _PACKAGE.parents[1]) / "examples"
-    return {path.stem: path for path in sorted(directory.glob("*.yaml"), key=lambda path: path.stem)}
+    return {path.stem: path for path in sorted(directory.rglob("*.yaml"), key=lambda path: path.stem)
+            if re.search(r"(?m)^cluster:", path.read_text(encoding="utf-8"))}
 
 
 def summary(example: Path) -> str:
@@ -51,7 +55,10 @@ def summary(example: Path) -> str:
 
 
 def from_example(name: str, file: Path) -> Written:
-    """Copy an example. Raises ``FourninesError`` if there is no such example, or if the file exists."""
+    """Copy an example with the files that it names, and turn on TLS and the firewall.
+
+    Raises ``FourninesError`` if there is no such example, or if the file exists.
+    """
     known = examples()
     name = name.removesuffix(".yaml")
     if name not in known:
@@ -62,9 +69,33 @@ def from_example(name: str, file: Path) -> Written:
     text = known[name].read_text(encoding="utf-8")
     if re.fullmatch(r"[\w./-]+", str(file)):   # for the commands in its comments
         text = text.replace(f"examples/{name}.yaml", str(file))
-    errors = _errors(text, file)
+    text, skipped = _secured(text, known[name])
     _create(file, text)
-    return Written(file, errors)
+    _copy_named_files(known[name], text, file.parent)
+    return Written(file, _errors(text, file), skipped=skipped)
+
+
+def _secured(text: str, example: Path) -> tuple[str, tuple[Finding, ...]]:
+    """Add the firewall, and TLS if the example can have it."""
+    if not re.search(r"(?m)^  firewall:", text):
+        text = re.sub(r"(?m)^layers:.*\n", lambda heading: heading[0] + _FIREWALL, text, count=1)
+    if re.search(r"(?m)^tls:", text):
+        return text, ()
+    cluster = open_cluster(example).cluster
+    if {"host", "loadbalancer"} <= cluster.layers.keys() and cluster.pattern("api") != "active-passive":
+        return text + _TLS, ()
+    return text, (Finding(Severity.WARNING, "TLS needs the layer loadbalancer and active-active APIs",
+                          "keep this cluster's networks private"),)
+
+
+def _copy_named_files(example: Path, text: str, directory: Path) -> None:
+    """Copy files such as policies. Those that exist are kept."""
+    for path in example.parent.glob("*/*"):
+        name = path.relative_to(example.parent)
+        if re.search(rf": {re.escape(str(name))}\b", text) and not os.path.lexists(directory / name):
+            with suppress(OSError):   # creating the file reports it
+                (directory / name).parent.mkdir(exist_ok=True)
+            _create(directory / name, path.read_text(encoding="utf-8"))
 
 
 def from_inventory(inventory: Path, file: Path, globals_file: Path | None = None) -> Written:
@@ -86,7 +117,7 @@ def from_inventory(inventory: Path, file: Path, globals_file: Path | None = None
     else:
         raise FourninesError(f"{inventory} is for OpenStack-Ansible, which has no globals.yml",
                              hint="remove --globals")
-    outline = translate(deployment, resolve)
+    outline = translate(deployment, resolve, file.parent)
     errors = _drop_refused(outline, file)
     _create(file, _text(outline))
     todo = tuple(Finding(Severity.WARNING, outline.todo[key], where=Place(str(file), number))
@@ -112,15 +143,15 @@ def _drop_refused(outline: Outline, file: Path) -> tuple[Finding, ...]:
     while True:
         keys = dict(enumerate((key for key, _ in outline.lines()), 1))
         errors = _errors(_text(outline), file)
-        refused = {key[:length]: error for error in errors if isinstance(error.where, Place)
-                   for key in (keys.get(error.where.line, ()),) for length in range(len(key) + 1)
-                   if key[:length] in outline.optional}
+        refused = {key: error for error in errors if isinstance(error.where, Place)
+                   if (key := outline.optional_at(keys.get(error.where.line, ())))}
         if not refused:
             return errors
         for key, error in refused.items():
-            outline.remove(key)
-            note = Finding(Severity.WARNING, error.summary, error.remedy)
-            outline.skipped += [note] if note not in outline.skipped else []
+            if key in outline.optional:   # else it went with the mapping around it
+                note = Finding(Severity.WARNING, error.summary, error.remedy, where=outline.optional[key])
+                outline.skipped += [note] if note not in outline.skipped else []
+                outline.remove(key)
 
 
 def _errors(text: str, file: Path) -> tuple[Finding, ...]:

@@ -39,6 +39,7 @@ def init(
 ) -> int:
     """Write a commented cluster file, from an example or an inventory. Never overwrites a file.
 
+    The firewall is on, and so is TLS where the cluster can have it.
     Values that an inventory does not give are marked TODO, and what could not be translated is listed.
     Exit code 0: the file passes `check`; 2: it was written, but needs editing first; 1: nothing was written.
 
@@ -62,7 +63,7 @@ def init(
         print(json.dumps({"file": str(file), **{name: [each.as_data() for each in findings]
                                                 for name, findings in parts.items()}}, indent=1))
     else:
-        _show("not translated", written.skipped)
+        _show("not translated" if inventory else "left out", written.skipped)
         _show("to review, marked TODO", written.todo)
         _show("to correct before check passes", written.errors)
         print(f"wrote {file}; edit it, then run: fournines check {shlex.quote(str(file))}")

@@ -33,7 +33,8 @@ def add_addresses(outline: Outline, deployment: Deployment, resolve: Resolver) -
                    if address and CONTROLLER in host.roles]
     management = deployment.networks.get("management") or _around((vips[INTERNAL], *controllers))
     _network(outline, deployment, "management", management, "services and their clients")
-    addresses = [address if address and management and address in management else None for address in known]
+    inside = [address if address and management and address in management else None for address in known]
+    addresses = _with_routed(outline, deployment.hosts, known, inside)
     for index, (host, address) in enumerate(zip(deployment.hosts, addresses, strict=True)):
         outline.put(("nodes", index, "management"), str(address or MISSING),
                     "" if ipv4(host.address or host.login) else "from DNS",
@@ -47,15 +48,28 @@ def add_addresses(outline: Outline, deployment: Deployment, resolve: Resolver) -
     for name, address in vips.items():
         outline.put(("vips", name, "address"), str(address or MISSING),
                     todo="" if address else "write an unused address in the management network")
-    if PUBLIC in vips and deployment.vips[PUBLIC].fqdn:
-        outline.put(("vips", PUBLIC, "fqdn"), deployment.vips[PUBLIC].fqdn.lower(), optional=True)
-    guesser = _Guesser(outline, deployment.hosts, addresses, management, set(filter(None, vips.values())))
+        if fqdn := deployment.vips[name].fqdn:
+            outline.put(("vips", name, "fqdn"), fqdn.lower(), optional=True)
+    guesser = _Guesser(outline, deployment.hosts, inside, management, set(filter(None, vips.values())))
     if (public := vips.get(PUBLIC)) and not (management and public in management):
         network = deployment.networks.get(PUBLIC) or IPv4Network((public, _USUAL_PREFIX), strict=False)
         _network(outline, deployment, PUBLIC, network, "users reach the APIs here")
         guesser.add(PUBLIC, network, CONTROLLER)
     if "ovn" in outline.settings["layers"]:
         _tenant_networks(outline, deployment, guesser)
+
+
+def _with_routed(outline: Outline, hosts: list[Host], known: list[IPv4Address | None],
+                 inside: list[IPv4Address | None]) -> list[IPv4Address | None]:
+    """Accept the addresses of other subnets, unless a controller has one: then they are only for logins."""
+    if not all(address for host, address in zip(hosts, inside, strict=True) if CONTROLLER in host.roles):
+        return inside
+    routed = sorted({IPv4Network((address, _USUAL_PREFIX), strict=False)
+                     for address in known if address and address not in inside})
+    if routed:
+        outline.put(("networks", "management", "routed"), list(map(str, routed)),
+                    todo="check that these subnets are routed to the controllers, and their prefix lengths")
+    return known
 
 
 def _network(outline: Outline, deployment: Deployment, name: str, network: IPv4Network | None,
@@ -90,7 +104,8 @@ def _tenant_networks(outline: Outline, deployment: Deployment, guesser: _Guesser
     outline.put(("layers", "ovn", "floating_range"), f"{external[100]}-{external[200]}",
                 todo="an example; write the allocation pool of the external network")
     guesser.taken |= {external[number] for number in (1, *range(100, 201))}
-    guesser.add("external", external, GATEWAY)
+    if not all(host.interfaces.get("external") for host in deployment.hosts if GATEWAY in host.roles):
+        guesser.add("external", external, GATEWAY)
 
 
 class _Guesser:

@@ -5,10 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from ipaddress import IPv4Address, IPv4Network
+from pathlib import Path
 
 from fournines.cluster.notation import one_line
 from fournines.findings import Finding, Place, Severity
 from fournines.inventory.variables import Tagged, Variables
+
+SERVICES = ("keystone", "glance", "placement", "nova", "neutron", "cinder")
 
 
 @dataclass(slots=True)
@@ -26,6 +29,38 @@ class Host:
     port: str = ""
     devices: list[str] = field(default_factory=list)
     """The disks for Ceph's OSDs."""
+    interfaces: dict[str, str] = field(default_factory=dict)
+    """By network or provider network, including networks that the host is not in."""
+
+
+@dataclass(frozen=True, slots=True)
+class Option:
+    """An option of an OpenStack service."""
+
+    service: str
+    section: str
+    name: str
+    value: str | list[str]
+    place: Place | str
+    host: str = ""
+    """Empty for all hosts."""
+
+
+@dataclass(frozen=True, slots=True)
+class Certificate:
+    """The files of a VIP's certificate. The first two may be the same."""
+
+    certificate: Path
+    key: Path
+    ca: Path | None = None
+
+
+@dataclass(slots=True)
+class Provider:
+    """A physical network besides the external one."""
+
+    roles: list[str]
+    vlans: str = ""
 
 
 @dataclass(slots=True)
@@ -51,6 +86,13 @@ class Deployment:
     workers: str = ""
     hypervisor: str = ""
     time_servers: list[str] = field(default_factory=list)
+    providers: dict[str, Provider] = field(default_factory=dict)
+    certificates: dict[str, Certificate] = field(default_factory=dict)
+    """By the name of the VIP."""
+    ceph_config: Path | None = None
+    ceph_keyrings: list[Path] = field(default_factory=list)
+    options: list[Option] = field(default_factory=list)
+    policies: dict[str, Path] = field(default_factory=dict)
     notes: list[Finding] = field(default_factory=list)
 
     def skip(self, where: Place | str, what: str, remedy: str = "") -> None:

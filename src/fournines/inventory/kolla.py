@@ -9,14 +9,18 @@ from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, INTERNAL, P
 from fournines.errors import FourninesError
 from fournines.findings import Place
 from fournines.inventory.ansible import Inventory, read_inventory
-from fournines.inventory.deployment import Deployment, Endpoint, Host, ipv4, login_of
-from fournines.inventory.variables import Variables, is_true, read_all
+from fournines.inventory.deployment import Certificate, Deployment, Endpoint, Host, Provider, ipv4, login_of
+from fournines.inventory.kolla_config import read_overrides
+from fournines.inventory.variables import Variable, Variables, is_true, read_all
 
 SYSTEM_GLOBALS = Path("/etc/kolla/globals.yml")
 _ROLES = {"control": CONTROLLER, "compute": COMPUTE, "network": GATEWAY}
 _ON_CONTROLLERS = ("mariadb", "rabbitmq", "memcached", "keystone", "loadbalancer", "haproxy")
 _ALWAYS_ON = ("haproxy", "keepalived", "loadbalancer", "mariadb", "memcached", "rabbitmq", "keystone", "etcd",
               "placement", "openvswitch", "ovn")
+_CEPH_NAMES = {"ceph_glance_user": "glance", "ceph_cinder_user": "cinder", "ceph_nova_user": "nova",
+               "ceph_glance_pool_name": "images", "ceph_cinder_pool_name": "volumes",
+               "ceph_nova_pool_name": "vms"}   # Fournines has only these
 
 
 def find_globals(inventory: Path) -> Path:
@@ -38,14 +42,24 @@ def read_kolla(path: Path, globals_file: Path | None) -> Deployment:
                              hint="name a kolla-ansible inventory, or an openstack_user_config.yml")
     globals_file = globals_file or find_globals(path)
     extra = read_all((globals_file, *sorted((globals_file.parent / "globals.d").glob("*.yml"))))
-    used: set[tuple[str, Place]] = set()
+    defaults = {name: Variable(value, Place("")) for name, value in {
+        "node_config": str(globals_file.parent), "node_custom_config": "{{ node_config }}/config",
+        "kolla_certificates_dir": "{{ node_config }}/certificates"}.items()}
+    used = {(name, variable.place) for name, variable in defaults.items()}
     # kolla-ansible passes globals.yml as extra variables, which win over the inventory's.
-    scopes = {name: Variables(own | extra, used) for name, own in inventory.variables().items()}
+    scopes = {name: Variables(defaults | own | extra, used) for name, own in inventory.variables().items()}
     cloud = scopes[inventory.members("control")[0]]
     deployment = Deployment("kolla-ansible")
     _hosts(deployment, inventory, scopes)
     _vips(deployment, cloud, globals_file)
     _services(deployment, cloud)
+    _interfaces(deployment, scopes, cloud)
+    _certificates(deployment, cloud)
+    if directory := cloud.text("node_custom_config"):
+        read_overrides(deployment, Path(directory), cloud)
+    if (passwords := globals_file.parent / "passwords.yml").is_file():
+        deployment.skip(Place(str(passwords)), "passwords",
+                        "to keep them, run fournines import-secrets with this file before the first plan")
     deployment.skip_unused(scopes[host.name] for host in deployment.hosts)
     return deployment
 
@@ -71,13 +85,49 @@ def _vips(deployment: Deployment, cloud: Variables, globals_file: Path) -> None:
         raise FourninesError(f"{cloud.place('kolla_internal_vip_address') or globals_file}: "
                              "kolla_internal_vip_address is not set to an IPv4 address",
                              hint="write the address itself, or name another file with --globals")
-    deployment.vips[INTERNAL] = Endpoint(internal)
+    deployment.vips[INTERNAL] = Endpoint(internal, _fqdn(cloud, "internal"))
     written = cloud.text("kolla_external_vip_address")
     if (public := ipv4(written)) and public != internal:
-        fqdn = cloud.text("kolla_external_fqdn")
-        deployment.vips[PUBLIC] = Endpoint(public, "" if ipv4(fqdn) else fqdn)
+        deployment.vips[PUBLIC] = Endpoint(public, _fqdn(cloud, "external"))
     elif written and public is None:
         deployment.skip(cloud.place("kolla_external_vip_address"), "kolla_external_vip_address is not IPv4")
+    elif not deployment.vips[INTERNAL].fqdn:   # one VIP serves all endpoints
+        deployment.vips[INTERNAL].fqdn = _fqdn(cloud, "external")
+
+
+def _fqdn(cloud: Variables, side: str) -> str:
+    name = cloud.text(f"kolla_{side}_fqdn")
+    return "" if ipv4(name) else name
+
+
+def _interfaces(deployment: Deployment, scopes: dict[str, Variables], cloud: Variables) -> None:
+    """The first of Neutron's physical networks becomes the external network."""
+    roles = [COMPUTE, GATEWAY] if cloud.flag("enable_neutron_provider_networks") else [GATEWAY]
+    for host in deployment.hosts:
+        variables = scopes[host.name]
+        usual = variables.text("network_interface")
+        host.interfaces = {"management": variables.text("api_interface", usual),
+                           PUBLIC: variables.text("kolla_external_vip_interface", usual)}
+        names = dict(enumerate(variables.text("neutron_physical_networks").replace(",", " ").split()))
+        for index, interface in enumerate(variables.text("neutron_external_interface").split(",")):
+            name = names.get(index, f"physnet{index + 1}") if index else "external"
+            host.interfaces[name] = interface.strip()
+            if index:
+                deployment.providers.setdefault(name, Provider(roles))
+        if variables.text("tunnel_interface", usual) != host.interfaces["management"]:
+            deployment.skip(variables.place("tunnel_interface"), "the subnet of tunnel_interface is unknown",
+                            "add it under networks, and name it as tunnel_network of layer ovn")
+
+
+def _certificates(deployment: Deployment, cloud: Variables) -> None:
+    directory = Path(cloud.text("kolla_certificates_dir"))
+    root = directory / "ca" / "root.crt"   # from kolla-ansible certificates
+    for name, side, usual in ((INTERNAL, "internal", "haproxy-internal.pem"),
+                              (PUBLIC, "external", "haproxy.pem")):
+        if cloud.flag(f"kolla_enable_tls_{side}"):
+            both = Path(cloud.text(f"kolla_{side}_fqdn_cert") or directory / usual)
+            deployment.certificates[name] = Certificate(both, both, root if root.is_file() else None)
+    cloud.use("kolla_enable_tls_backend", "rabbitmq_enable_tls", "kolla_copy_ca_into_containers")
 
 
 def _services(deployment: Deployment, cloud: Variables) -> None:
@@ -100,6 +150,7 @@ def _services(deployment: Deployment, cloud: Variables) -> None:
     cloud.use("workaround_ansible_issue_8743")
     backends = [cloud.flag(f"{name}_backend_ceph") for name in ("glance", "cinder", "nova")]
     deployment.uses_ceph = any(backends)
+    cloud.use(*(name for name, usual in _CEPH_NAMES.items() if cloud.raw(name) == usual))
     deployment.region = cloud.text("openstack_region_name")
     deployment.workers = cloud.text("openstack_service_workers")
     deployment.hypervisor = cloud.text("nova_compute_virt_type")

@@ -8,7 +8,17 @@ from pathlib import Path
 
 from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, INTERNAL, PUBLIC, STORAGE
 from fournines.errors import FourninesError
-from fournines.inventory.deployment import Deployment, Endpoint, Host, ipv4, login_of
+from fournines.inventory.deployment import (
+    SERVICES,
+    Certificate,
+    Deployment,
+    Endpoint,
+    Host,
+    Option,
+    Provider,
+    ipv4,
+    login_of,
+)
 from fournines.inventory.variables import Variable, Variables, mapping, read_all, read_variables
 
 _ROLES = {"shared-infra": CONTROLLER, "identity": CONTROLLER, "os-infra": CONTROLLER, "compute": COMPUTE,
@@ -18,6 +28,8 @@ _SERVICES = {"image": ("glance",), "os-infra": ("glance", "placement", "nova"), 
 _ON_CONTROLLERS = (*_SERVICES, "placement-infra", "haproxy", "load_balancer", "ceph-mon", "network-northd",
                    "storage", "database", "mq", "memcaching", "coordination")
 _NETWORKS = {"container": "management", "management": "management", "tunnel": "tunnel"}
+_OVERRIDES = {**{f"{name}_{name}_conf_overrides": name for name in SERVICES},
+              "glance_glance_api_conf_overrides": "glance", "neutron_ml2_conf_ini_overrides": "neutron"}
 _FOR_CONTAINERS = ("used_ips", "repo-infra_hosts", "operator_hosts", "no_containers")
 
 
@@ -45,6 +57,11 @@ def read_osa(path: Path) -> Deployment:
     _networks(deployment, config)
     _vips(deployment, cloud)
     deployment.uses_ceph = bool({"ceph_mons", "ceph-mon_hosts"} & {*cloud.defined, *config.defined})
+    _provider_networks(deployment, cloud)
+    _certificate(deployment, cloud)
+    _overrides(deployment, cloud)
+    for host, scope in zip(deployment.hosts, scopes, strict=True):
+        _overrides(deployment, scope, host.name, cloud)
     deployment.region = cloud.text("service_region")
     deployment.hypervisor = cloud.text("nova_virt_type")
     deployment.time_servers = _texts(cloud, "security_ntp_servers")
@@ -105,6 +122,63 @@ def _vips(deployment: Deployment, cloud: Variables) -> None:
                 deployment.networks[PUBLIC] = interface.network
         if name == INTERNAL or (vip != Endpoint() and vip != deployment.vips[INTERNAL]):
             deployment.vips[name] = vip
+
+
+def _provider_networks(deployment: Deployment, cloud: Variables) -> None:
+    """The first flat network becomes the external network."""
+    entries, place = cloud.raw("provider_networks"), cloud.place("provider_networks")
+    interfaces = {"management": cloud.text("management_bridge"), "tunnel": cloud.text("tunnel_bridge"),
+                  PUBLIC: cloud.text("haproxy_keepalived_external_interface")}
+    cloud.use("provider_networks")
+    for entry in entries if isinstance(entries, list) else ():
+        written = mapping(mapping(entry).get("network"))
+        network = {key: cloud.expand(value) or "" for key, value in written.items()}
+        kind, name = network.get("type"), network.get("net_name", "")
+        interface = network.get("network_interface") or network.get("host_bind_override", "")
+        if queue := _NETWORKS.get(network.get("ip_from_q", "")):
+            interfaces[queue] = interfaces[queue] or network.get("container_bridge", "")
+        elif kind not in ("flat", "vlan"):
+            continue   # its subnet is reported with cidr_networks
+        elif not interface or interface in interfaces.values():
+            deployment.skip(place, f"provider network {name} has no network_interface of its own",
+                            "add it under provider_networks of layer ovn")
+        elif kind == "flat" and "external" not in interfaces:
+            interfaces["external"] = interface
+        else:
+            interfaces[name] = interface
+            binds = written.get("group_binds")
+            roles = [GATEWAY] if binds == ["neutron_ovn_gateway"] else [COMPUTE, GATEWAY]
+            deployment.providers[name] = Provider(roles, network.get("range", "").replace(":", "-"))
+    for host in deployment.hosts:
+        host.interfaces = interfaces
+
+
+def _certificate(deployment: Deployment, cloud: Variables) -> None:
+    certificate, key, ca = (cloud.text(f"haproxy_user_ssl_{part}") for part in ("cert", "key", "ca_cert"))
+    if certificate:
+        deployment.certificates[PUBLIC] = Certificate(Path(certificate), Path(key or certificate),
+                                                      Path(ca) if ca else None)
+
+
+def _overrides(deployment: Deployment, scope: Variables, host: str = "",
+               cloud: Variables | None = None) -> None:
+    """Take the options in ``scope``, except those that a host inherits from ``cloud``."""
+    for variable, service in _OVERRIDES.items():
+        if not isinstance(scope.raw(variable), dict) or (cloud and variable in cloud.defined):
+            continue
+        scope.use(variable)
+        place = scope.place(variable)
+        for section, options in mapping(scope.raw(variable)).items():
+            if not isinstance(options, dict):
+                deployment.skip(place, f"{section} in {variable} is not a section with options")
+            for name, value in mapping(options).items():
+                items = [scope.expand(item) for item in (value if isinstance(value, list) else [value])]
+                texts = [item for item in items if item is not None]
+                if len(texts) < len(items):
+                    deployment.skip(place, f"{name} in {variable} is a template or not a plain value")
+                else:
+                    written = texts if isinstance(value, list) else texts[0]
+                    deployment.options.append(Option(service, section, name, written, place, host))
 
 
 def _texts(variables: Variables, name: str) -> list[str]:

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, ROLES, STORAGE
 from fournines.inventory.addressing import MISSING, Resolver, add_addresses
-from fournines.inventory.deployment import Deployment, ipv4
+from fournines.inventory.customizing import add_certificates, add_interfaces, add_options, relative
+from fournines.inventory.deployment import SERVICES, Deployment, ipv4
 from fournines.inventory.writer import Outline
 
-_SERVICES = ("keystone", "glance", "placement", "nova", "neutron", "cinder")
 
-
-def translate(deployment: Deployment, resolve: Resolver) -> Outline:
-    """The cluster file for the deployment. What has no counterpart is added to its notes."""
+def translate(deployment: Deployment, resolve: Resolver, directory: Path) -> Outline:
+    """The cluster file that will be in ``directory``. What has no counterpart is added to the notes."""
     outline = Outline(f"Translated from an inventory of {deployment.tool}. It describes a new cloud of the "
                       "same shape,\nand does not adopt the running one. Review every TODO before the first "
                       "apply.", skipped=deployment.notes)
@@ -19,11 +20,15 @@ def translate(deployment: Deployment, resolve: Resolver) -> Outline:
     outline.put(("release",), 2025.1, "the hosts must run Debian 13")
     outline.put(("recovery", "recover_within"), "30s", "the longest outage after any single failure")
     outline.settings |= {"networks": {}, "vips": {}}
+    outline.put(("tls",), {}, "encrypt all traffic; a generated CA issues the missing certificates")
     services = _services(deployment)
     _nodes(outline, deployment, services)
-    _layers(outline, deployment, services)
+    _layers(outline, deployment, services, directory)
     add_addresses(outline, deployment, resolve)
+    add_interfaces(outline, deployment)
     _logins(outline, deployment)
+    add_certificates(outline, deployment, directory)
+    add_options(outline, deployment, directory)
     return outline
 
 
@@ -33,7 +38,7 @@ def _has(deployment: Deployment, role: str) -> bool:
 
 def _services(deployment: Deployment) -> list[str]:
     """The services that can work with the parts that the deployment has."""
-    services = [name for name in _SERVICES if name in deployment.services]
+    services = [name for name in SERVICES if name in deployment.services]
     if "nova" in services and not ({"glance", "neutron"} <= {*services} and _has(deployment, COMPUTE)):
         services.remove("nova")
         deployment.skip("", "service nova lacks glance, neutron or a compute host")
@@ -53,7 +58,7 @@ def _nodes(outline: Outline, deployment: Deployment, services: list[str]) -> Non
                               key=lambda host: CONTROLLER not in host.roles)
     outline.put(("nodes",), [{} for _ in deployment.hosts], "add rack: and power: as failure domains")
     for index, host in enumerate(deployment.hosts):
-        name = f"node-{host.name.replace('.', '-')}" if ipv4(host.name) else host.name.lower().split(".")[0]
+        name = f"node-{host.name.replace('.', '-')}" if ipv4(host.name) else host.name.lower()
         outline.put(("nodes", index, "name"), name, todo="write its host name" if ipv4(host.name) else "")
         outline.put(("nodes", index, "roles"), host.roles)
 
@@ -67,7 +72,7 @@ def _logins(outline: Outline, deployment: Deployment) -> None:
                 outline.put(("nodes", index, "reach", key), value, optional=True)
 
 
-def _layers(outline: Outline, deployment: Deployment, services: list[str]) -> None:
+def _layers(outline: Outline, deployment: Deployment, services: list[str], directory: Path) -> None:
     def layer(name: str, comment: str, **settings: object) -> None:
         outline.put(("layers", name), {}, comment)
         for key, value in settings.items():
@@ -75,6 +80,7 @@ def _layers(outline: Outline, deployment: Deployment, services: list[str]) -> No
                 outline.put(("layers", name, key), value, optional=key != "services")
 
     layer("host", "host names, time and kernel settings", time_servers=deployment.time_servers)
+    layer("firewall", "only the nodes reach the back ends; list other hosts as backend_clients")
     layer("database", "MariaDB with Galera")
     layer("messaging", "RabbitMQ")
     layer("cache", "memcached")
@@ -86,7 +92,7 @@ def _layers(outline: Outline, deployment: Deployment, services: list[str]) -> No
         _devices(outline, deployment)
     elif {"nova", "cinder"} & {*services} or (deployment.uses_ceph and "glance" in services):
         layer("ceph", "images, volumes and instance disks")
-        _external_ceph(outline, deployment)
+        _external_ceph(outline, deployment, directory)
     elif "glance" in services:
         layer("images", "a replicated directory for Glance")
     if "neutron" in services:
@@ -97,20 +103,24 @@ def _layers(outline: Outline, deployment: Deployment, services: list[str]) -> No
         layer("compute", "nova-compute with libvirt", hypervisor=deployment.hypervisor)
 
 
-def _external_ceph(outline: Outline, deployment: Deployment) -> None:
+def _external_ceph(outline: Outline, deployment: Deployment, directory: Path) -> None:
     if not deployment.uses_ceph:
         deployment.skip("", "storage on local disks, LVM or NFS", "Nova and Cinder need Ceph. Use an "
                         "external cluster, or give three nodes the role storage and list their devices")
-    outline.put(("layers", "ceph", "external", "config"), "ceph/ceph.conf",
-                todo="copy the ceph.conf of your Ceph cluster there")
-    outline.put(("layers", "ceph", "external", "keyrings"), "ceph",
-                todo="copy each ceph.client.USER.keyring there")
+    key, config = ("layers", "ceph", "external"), deployment.ceph_config
+    outline.put((*key, "config"), relative(config, directory) if config else "ceph/ceph.conf",
+                todo="" if config else "copy the ceph.conf of your Ceph cluster there")
+    sources = sorted({relative(path.parent, directory) for path in deployment.ceph_keyrings})
+    hint = f"; see {', '.join(sources)}" if sources else ""
+    outline.put((*key, "keyrings"), "ceph",
+                todo=f"copy ceph.client.USER.keyring there for glance, cinder and nova{hint}")
 
 
 def _devices(outline: Outline, deployment: Deployment) -> None:
     """Disks are never guessed."""
-    devices = {node["name"]: host.devices for node, host in zip(outline.settings["nodes"], deployment.hosts,
-                                                                strict=True) if STORAGE in host.roles}
+    devices = {node["name"].partition(".")[0]: host.devices
+               for node, host in zip(outline.settings["nodes"], deployment.hosts, strict=True)
+               if STORAGE in host.roles}
     first = next(iter(devices.values()))
     same = all(each == first for each in devices.values())
     for name, disks in {"": first}.items() if same else devices.items():

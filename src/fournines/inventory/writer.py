@@ -28,12 +28,12 @@ class Outline:
     comments: dict[Key, str] = field(default_factory=dict)
     todo: dict[Key, str] = field(default_factory=dict)
     """What the operator must check or fill in, at each value that the inventory does not give."""
-    optional: set[Key] = field(default_factory=set)
-    """The settings that can be left out if ``check`` refuses them."""
+    optional: dict[Key, str] = field(default_factory=dict)
+    """The settings that can be left out if ``check`` refuses them, each with its origin."""
     skipped: list[Finding] = field(default_factory=list)
 
     def put(self, key: Key, value: object, comment: str = "", *, todo: str = "",
-            optional: bool = False) -> None:
+            optional: bool = False, origin: str = "") -> None:
         """Set a value. Missing mappings above it are created."""
         parent: Any = self.settings
         for part in key[:-1]:
@@ -41,16 +41,21 @@ class Outline:
         parent[key[-1]] = value
         self.comments |= {key: comment} if comment else {}
         self.todo |= {key: todo} if todo else {}
-        self.optional |= {key} if optional else set()
+        self.optional |= {key: origin} if optional else {}
+
+    def optional_at(self, key: Key) -> Key:
+        """The innermost optional setting that is or contains ``key``, or an empty key."""
+        return next((key[:length] for length in range(len(key), 0, -1) if key[:length] in self.optional), ())
 
     def remove(self, key: Key) -> None:
         """Remove an optional setting, and the mappings that exist only for it."""
         parents: list[Any] = [self.settings]
         for part in key[:-1]:
             parents.append(parents[-1][part])
-        self.optional.discard(key)
+        self.optional = {each: origin for each, origin in self.optional.items() if each[:len(key)] != key}
         for length in range(len(key), 0, -1):
             del parents[length - 1][key[length - 1]]
+            self.optional.pop(key[:length], None)
             if parents[length - 1] or key[:length - 1] in self.comments:
                 return
 
