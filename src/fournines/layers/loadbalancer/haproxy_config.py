@@ -16,7 +16,7 @@ from fournines.blueprint.contribution import Listener, Spread
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Node
 from fournines.layers.layer import Site
-from fournines.layers.loadbalancer import alive, member_tls, tls_config
+from fournines.layers.loadbalancer import alive, member_tls, metrics, tls_config
 from fournines.layers.loadbalancer.source_address import checked_by, connects_from_vip
 from fournines.layers.loadbalancer.spec import LoadbalancerSpec
 from fournines.layers.shipped_library import script
@@ -60,6 +60,7 @@ def _document(site: Site, node: Node, description: Iterable[Line]) -> haproxy.Do
         haproxy.section("peers", _PEERS, (("peer", each.name, f"{each.replication}:{PEERS_PORT}")
                                           for each in site.cluster.controllers)),
         *alive.sections(site, node),
+        *metrics.sections(site.cluster, node),
         *(section for listener in site.exchange.listeners
           for section in _sections(site, listener, node)),
     )

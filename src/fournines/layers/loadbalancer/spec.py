@@ -14,10 +14,12 @@ class LoadbalancerSpec:
 
     connections: the limit of concurrent clients per listener and HAProxy. Further clients wait.
     balance: how API requests are distributed. With leastconn a hung server gets only one request. With
-    roundrobin it gets its share until its check fails, and with source all requests of its clients."""
+    roundrobin it gets its share until its check fails, and with source all requests of its clients.
+    metrics: serve Prometheus metrics on port 9101 of each controller's management address."""
 
     connections: int = 4000
     balance: Literal["leastconn", "roundrobin", "source"] = "leastconn"
+    metrics: bool = False
 
     def __post_init__(self) -> None:
         if not 100 <= self.connections <= 1_000_000:

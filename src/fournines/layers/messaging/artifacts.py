@@ -29,6 +29,9 @@ INETRC, DEFINITIONS = "/etc/rabbitmq/inetrc", "/etc/rabbitmq/definitions.json"
 BROKER_DROP_IN = f"/etc/systemd/system/{BROKER_UNIT}.d/fournines.conf"
 EPMD_DROP_IN = f"/etc/systemd/system/{EPMD_UNIT}.d/fournines.conf"
 LOAD_CODE = "/usr/lib/fournines/rabbitmq_code.erl"
+METRICS_PORT = 15692
+# Not the package's file: a plugin left enabled there after metrics are turned off would listen everywhere.
+PLUGINS = "/etc/rabbitmq/fournines_plugins"
 BROKER_FILES = (COOKIE, CONFIG, ADVANCED, ENVIRONMENT, INETRC, DEFINITIONS, BROKER_DROP_IN)
 TELL_LEADERS = "/usr/lib/fournines/rabbitmq_leaders.erl"   # clustered brokers only
 EPMD_FILES = (EPMD_DROP_IN,)
@@ -76,6 +79,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(ADVANCED, erlang.emit(_advanced(site, node)).encode()),
         NodeFile(ENVIRONMENT, environment.emit(_environment(site, node, spec)).encode()),
         NodeFile(INETRC, _inetrc(site).encode()),
+        *(NodeFile(path, b"[rabbitmq_prometheus].\n") for path in plugin_files(site)),
         NodeFile(DEFINITIONS, accounts.encode(), 0o640, "root", "rabbitmq", secret=True),
         NodeFile(BROKER_DROP_IN, systemd.emit(_broker_drop_in(site)).encode()),
         *(script("messaging", path, 0o644) for path in patches(site)),
@@ -97,6 +101,11 @@ def _tls_files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     return (*IDENTITY.files(site, node), NodeFile(DISTRIBUTION_TLS, erlang.emit(options).encode()),
             NodeFile(RELAY_FILES[0], systemd.emit(_relay_unit(site, node)).encode()),
             script("messaging", RELAY))
+
+
+def plugin_files(site: Site) -> tuple[str, ...]:
+    """The list of enabled plugins, if the cluster file asks for metrics."""
+    return (PLUGINS,) if (site.cluster.spec(MessagingSpec) or MessagingSpec()).metrics else ()
 
 
 def patches(site: Site) -> tuple[str, ...]:
@@ -128,6 +137,8 @@ def _config(site: Site, node: Node, spec: MessagingSpec) -> rabbitmq.Document:
         "net_ticktime": round(site.timers.seconds("rabbitmq.net_ticktime")),
         "heartbeat": round(site.timers.seconds("rabbitmq.heartbeat")),
         **memory,
+        **({"prometheus.tcp.ip": str(node.management), "prometheus.tcp.port": METRICS_PORT}
+           if spec.metrics else {}),
         "disk_free_limit.absolute": f"{spec.disk_reserve_mb}MB",
         # After a clean stop of all brokers, the others wait for the one that stopped last.
         "mnesia_table_loading_retry_limit": LOAD_TABLES_ATTEMPTS,
@@ -174,6 +185,7 @@ def _environment(site: Site, node: Node, spec: MessagingSpec) -> environment.Doc
     return environment.document({
         "NODENAME": member(node.name),
         "ERL_EPMD_ADDRESS": node.replication,
+        **({"ENABLED_PLUGINS_FILE": PLUGINS} if spec.metrics else {}),
         "SERVER_ADDITIONAL_ERL_ARGS": resolver + schedulers,
         # RabbitMQ 4 passes these through ERL_FLAGS, where Erlang removes bare quotes.
         "CTL_ERL_ARGS": resolver.replace('"', '\\"') if site.distro.rabbitmq >= (4, 0) else resolver,

@@ -24,7 +24,8 @@ def services(site: Site) -> tuple[Service, ...]:
     return (
         Service(artifacts.EPMD_UNIT, site.controllers, artifacts.EPMD_FILES,
                 ready=Gate(Fact(health.PORT_MAPPER), timeout_s=10.0)),
-        Service(artifacts.BROKER_UNIT, site.controllers, (*artifacts.BROKER_FILES, *artifacts.patches(site)),
+        Service(artifacts.BROKER_UNIT, site.controllers,
+                (*artifacts.BROKER_FILES, *artifacts.patches(site), *artifacts.plugin_files(site)),
                 ready=Gate(health.well(site), timeout_s=_START_S),
                 others_ok=health.others_enough(site), needs=(f"messaging: restart {artifacts.EPMD_UNIT}",),
                 before_change=(_COMPLETE,) if _all_have_all(site) else (),

@@ -21,6 +21,7 @@ class MessagingSpec:
     memory. 0 uses memory_share.
     disk_reserve_mb: publishers are blocked while the broker's disk has less free space than this.
     schedulers: the number of Erlang scheduler threads; 0 is one per CPU.
+    metrics: for active-active, serve Prometheus metrics on port 15692 of each management address.
     """
 
     pattern: Literal["active-active", "active-passive"] = "active-active"
@@ -30,6 +31,7 @@ class MessagingSpec:
     memory_limit_mb: int = 0
     disk_reserve_mb: int = 1000
     schedulers: int = 0
+    metrics: bool = False
 
     def __post_init__(self) -> None:
         if not 0 < self.memory_share <= 0.8:
@@ -40,6 +42,8 @@ class MessagingSpec:
         if self.disk_reserve_mb < 50:
             raise Wrong(f"has disk_reserve_mb {self.disk_reserve_mb}",
                         "write at least 50: the broker loses messages on a full disk")
+        if self.metrics and self.pattern == "active-passive":
+            raise Wrong("has metrics with pattern active-passive", "remove metrics")
         if not 0 <= self.schedulers <= 1024:
             raise Wrong(f"has schedulers {self.schedulers}",
                         "write a number of threads, or 0 for one per CPU")
