@@ -15,6 +15,7 @@ from fournines.layers.api import (
     active_passive,
     agent_check,
     cloud,
+    credential_keys,
     health,
     ports,
     procedures,
@@ -22,6 +23,7 @@ from fournines.layers.api import (
     rules,
     settings,
     stray_keys,
+    upload_room,
 )
 from fournines.layers.api.services import chosen
 from fournines.layers.api.services.service import ApiService
@@ -39,7 +41,8 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
     asked = Exchange(
         sql_accounts=tuple(database.account for service in services for database in service.databases),
         broker_accounts=tuple(service.broker_account for service in services if service.uses_broker),
-        secrets=(*(need for service in services for need in service.needs), *records.SECRETS),
+        secrets=(*(need for service in services for need in service.needs), *records.SECRETS,
+                 *settings.token_cache_secrets(cluster)),
         rbd_clients=tuple(replace(service.rbd, nodes=members) for service in services if service.rbd))
     if settings.is_active_passive(cluster):
         return replace(asked, service_resources=active_passive.resources(cluster, timers),
@@ -80,8 +83,11 @@ def _contribute(site: Site) -> Contribution:
                for node in site.cluster.controllers},
         services=procedures.services(site),
         steps=(stray_keys.step(site), *procedures.steps(site), *cloud.steps(site)),
-        probes=(*health.probes(site), *cloud.probes(site), stray_keys.probe(site)),
-        invariants=(*health.invariants(site), *cloud.invariants(site), stray_keys.invariant(site)),
+        probes=(*health.probes(site), *cloud.probes(site), stray_keys.probe(site),
+                credential_keys.probe(site), *upload_room.probes(site)),
+        invariants=(*health.invariants(site), *cloud.invariants(site), stray_keys.invariant(site),
+                    *upload_room.invariants(site)),
+        checks=(credential_keys.check(site),),
         members=health.members(site))
 
 

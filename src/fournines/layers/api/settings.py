@@ -7,8 +7,8 @@ from ipaddress import IPv4Address
 from typing import TYPE_CHECKING
 from urllib.parse import quote, urlencode
 
-from fournines.blueprint.contribution import BrokerAccount, SqlAccount
-from fournines.cluster.topology import Cluster, Node, Vip
+from fournines.blueprint.contribution import BrokerAccount, SecretKind, SecretNeed, SqlAccount
+from fournines.cluster.topology import Cluster, Node, Stage, Vip
 from fournines.layers import backends, oslo, tls
 from fournines.layers.backends import CACHE_PORT as CACHE_PORT
 from fournines.layers.layer import Site
@@ -21,6 +21,8 @@ if TYPE_CHECKING:
     from fournines.layers.api.spec import ApiSpec
 
 SQL_PORT = 3306
+MOST_IMAGE_GIB = 1 << 20
+TOKEN_CACHE_SECRET = "api.token-cache"  # noqa: S105 - its name in the secret store
 
 
 def spec_of(cluster: Cluster) -> ApiSpec:
@@ -180,7 +182,21 @@ def authtoken(site: Site, user: str, secret: str) -> Section:
         "service_token_roles_required": True,
         "http_connect_timeout": round(timers.seconds("oslo.auth.http_timeout")),
         **cached,
+        **_token_cache_protection(site),
     }
+
+
+def token_cache_secrets(cluster: Cluster) -> tuple[SecretNeed, ...]:
+    """The key of the cached tokens, in a cluster that has TLS or the firewall."""
+    wanted = "cache" in cluster.layers and (cluster.tls.apis or "firewall" in cluster.layers)
+    return (SecretNeed(TOKEN_CACHE_SECRET, SecretKind.PASSWORD),) if wanted else ()
+
+
+def _token_cache_protection(site: Site) -> Section:
+    """While TLS is being turned on, this waits for the stage that restarts the APIs anyway."""
+    if not token_cache_secrets(site.cluster) or site.cluster.tls.apis is Stage.ACCEPT:
+        return {}
+    return {"memcache_security_strategy": "ENCRYPT", "memcache_secret_key": site.secret(TOKEN_CACHE_SECRET)}
 
 
 def _cache_server(site: Site) -> str:

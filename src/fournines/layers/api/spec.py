@@ -10,6 +10,7 @@ from fournines.cluster.document import Problem
 from fournines.cluster.notation import Wrong
 from fournines.distros import Distro
 from fournines.layers.api.services import SERVICES, descriptions
+from fournines.layers.api.settings import MOST_IMAGE_GIB
 
 if TYPE_CHECKING:
     ServiceName = str
@@ -30,6 +31,8 @@ class ApiSpec:
     of it. region: the region of their endpoints.
     notifications: publish events to the broker, for auditing and billing. Enable it only if something
     consumes them, because the queues keep every message.
+    max_image_gib: the largest image that Glance accepts. verify then checks that such an image cannot fill
+    the database's file system. 0 leaves Glance's limit of 1 TiB, unchecked.
     """
 
     services: tuple[ServiceName, ...] = ("keystone", "glance")
@@ -38,6 +41,7 @@ class ApiSpec:
     workers: int = 2
     region: str = "RegionOne"
     notifications: bool = False
+    max_image_gib: int = 0
 
     def __post_init__(self) -> None:
         if not self.services:
@@ -53,6 +57,10 @@ class ApiSpec:
                         f"write pattern: active-passive, or leave {once[0]} out")
         if not 1 <= self.workers <= 256:
             raise Wrong(f"has workers {self.workers}", "write a number from 1 to 256")
+        if not 0 <= self.max_image_gib <= MOST_IMAGE_GIB:
+            raise Wrong(f"has max_image_gib {self.max_image_gib}", f"write 1 to {MOST_IMAGE_GIB}")
+        if self.max_image_gib and "glance" not in self.services:
+            raise Wrong("has max_image_gib without the service glance", "remove it, or add glance")
         if not self.region.strip() or self.region != self.region.strip():
             raise Wrong(f'has region "{self.region}"', "write a name such as RegionOne")
 

@@ -50,6 +50,7 @@ def _store(site: Site) -> str:
 def sections(site: Site, node: Node) -> dict[str, Section]:
     """Its configuration."""
     messaging = settings.messaging(site, SERVICE.broker_account)
+    limit_gib = settings.spec_of(site.cluster).max_image_gib
     return {
         "DEFAULT": {
             "use_stderr": True,     # into the journal
@@ -62,6 +63,7 @@ def sections(site: Site, node: Node) -> dict[str, Section]:
             # An import must continue on the server that staged its data.
             "worker_self_reference_url": SERVICE.peer_url(site, node),
             "enabled_backends": "local:file",
+            **({"image_size_cap": limit_gib << 30} if limit_gib else {}),
             **messaging.get("DEFAULT", {}),
         },
         **SERVICE.database_sections(site),
