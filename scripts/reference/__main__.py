@@ -16,6 +16,7 @@ import cluster_file
 import commands
 import invariants
 import layout
+import ports
 import services
 import timers
 from example import ROOT, Example, read_example
@@ -28,6 +29,7 @@ PAGES: Mapping[str, Callable[[Example], str]] = {
     "invariants.md": invariants.page,
     "audit-rules.md": lambda example: audit_rules.page(),
     "layout-on-nodes.md": layout.page,
+    "ports.md": lambda example: ports.page(),
 }
 
 

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from firewall_cluster import with_firewall
 from fournines import __version__, cli
 from tls_cluster import cluster_file
 
@@ -52,6 +53,7 @@ def test_a_command_line_that_makes_no_sense_is_an_error_with_a_hint(
 
 def test_check_accepts_a_valid_file(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = cluster_file(tmp_path, "{}", EXAMPLE.stem)
+    file.write_text(with_firewall(file.read_text()))
     assert run("check", file) == 0
     assert capsys.readouterr().out.startswith(f"{file}: good: cluster demo, 3 nodes")
     assert run("check", file, "--json") == 0
@@ -69,7 +71,7 @@ def test_check_counts_the_nodes_of_each_role(capsys: pytest.CaptureFixture[str])
 
 def test_risky_settings_are_warnings(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     unwise = cluster_file(tmp_path, "{}", EXAMPLE.stem)
-    unwise.write_text(unwise.read_text().replace("rack: r2", "rack: r1")
+    unwise.write_text(with_firewall(unwise.read_text()).replace("rack: r2", "rack: r1")
                       + "overrides: {galera.suspect_timeout: 4s}\n")
     assert run("check", unwise, "--json") == 0
     findings = json.loads(capsys.readouterr().out)

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from firewall_cluster import with_firewall
 from fournines.cluster.file import load
 from fournines.cluster.rules import advice
 from fournines.findings import Finding, Severity
@@ -23,8 +24,8 @@ def advised(three_controllers: Path, specs: Mapping[str, type], tmp_path: Path) 
         for before, after in replaced:
             assert before in text
             text = text.replace(before, after)
-        (tmp_path / "cluster.yaml").write_text(text)
-        return advice(load(tmp_path / "cluster.yaml", specs))
+        (tmp_path / "cluster.yaml").write_text(with_firewall(text))
+        return advice(load(tmp_path / "cluster.yaml", {**specs, "firewall": specs["host"]}))
     return of
 
 

@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from functools import partial
+from ipaddress import IPv4Network
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -39,6 +40,26 @@ def refuse_if_nothing_is_allowed(planned: Sequence[Planned], opened: Opened) -> 
         raise Refused(f"{first.name} needs {lacking}, which the cluster file does not allow on real machines",
                       hint=f"write drills: {{allow: [{needed}]}} in {opened.file}, or run it in a lab: "
                            "fournines lab up")
+
+
+def check_firewall(opened: Opened, via: Via, on_notice: Notify) -> None:
+    """The drills' clients use SQL, AMQP and memcached. Raises ``Refused`` if the firewall keeps them out.
+
+    Only in a lab is their source address known: real hosts may be behind NAT.
+    """
+    from fournines.layers.firewall.spec import FirewallSpec
+
+    cluster = opened.cluster
+    spec = cluster.spec(FirewallSpec)
+    if spec is None or not cluster.vips or not cluster.layers.keys() & {"database", "messaging", "cache"}:
+        return
+    if not is_lab(opened, via):
+        on_notice("the drill's clients need this host's address under layers.firewall.backend_clients")
+        return
+    address = cluster.client_address(cluster.networks[cluster.service_vip.network])
+    if not any(address in IPv4Network(entry) for entry in spec.backend_clients):
+        raise Refused(f"the firewall does not admit the drill's clients, which connect from {address}",
+                      hint=f"add {address} to backend_clients of layer firewall in {opened.file}, and apply")
 
 
 @asynccontextmanager

@@ -12,7 +12,13 @@ from typing import TYPE_CHECKING, TypeAlias
 from fournines.api import signals
 from fournines.api.connection import Via, is_lab
 from fournines.api.context import Notify, Opened, ignore
-from fournines.api.drill_environment import may_here, place_of, refuse_if_nothing_is_allowed, remove_tenant
+from fournines.api.drill_environment import (
+    check_firewall,
+    may_here,
+    place_of,
+    refuse_if_nothing_is_allowed,
+    remove_tenant,
+)
 from fournines.api.reporting import leave_series_report, write_report
 from fournines.errors import FourninesError, Refused
 
@@ -154,6 +160,7 @@ def _prepare(planned: Sequence[Planned], opened: Opened, via: Via, confirm: Conf
     from fournines.drills.run.series import seeds
     from fournines.drills.run.tenant import adapted
 
+    check_firewall(opened, via, on_notice)
     if confirm is not True and not is_lab(opened, via):
         refuse_if_nothing_is_allowed(planned, opened)
         if not callable(confirm):

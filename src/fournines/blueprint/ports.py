@@ -8,6 +8,7 @@ from enum import StrEnum
 from fournines.cluster.topology import Cluster, Node, Vip
 
 LOOPBACK = ""
+CERTIFICATE = "client certificate"
 
 
 class Source(StrEnum):
@@ -50,7 +51,18 @@ def replication(cluster: Cluster) -> str:
     return "replication" if "replication" in cluster.networks else "management"
 
 
-def with_vip(cluster: Cluster, port: Port) -> tuple[Port, ...]:
-    """A members' port, and the same port on the service VIP if HAProxy serves it there."""
-    balanced = cluster.vips and "loadbalancer" in cluster.layers
-    return (replace(port, at=cluster.service_vip), port) if balanced else (port,)
+def with_vip(cluster: Cluster, *ports: Port) -> tuple[Port, ...]:
+    """The members' ports, and the same ports on the service VIP if HAProxy serves them there."""
+    balanced = ports if cluster.vips and "loadbalancer" in cluster.layers else ()
+    return (*(replace(port, at=cluster.service_vip) for port in balanced), *ports)
+
+
+def with_tls(cluster: Cluster, port: Port, number: int,
+             authentication: str = CERTIFICATE) -> tuple[Port, ...]:
+    """A plain port, and its counterpart ``number`` in a cluster with TLS behind the VIPs.
+
+    The plain one stays filtered, because its server closes it only after the firewall has been updated."""
+    if not cluster.tls.backends:
+        return (port,)
+    return (replace(port, encryption="none; closed with TLS"),
+            replace(port, number=number, authentication=authentication, encryption="TLS"))

@@ -13,6 +13,7 @@ from typing import Any
 
 from fournines.cluster.config.recovery import config_warnings
 from fournines.cluster.document import Problem
+from fournines.cluster.rules.firewall import firewall_errors, firewall_warnings
 from fournines.cluster.rules.hardware import hardware_risks
 from fournines.cluster.rules.membership import BMC_AGENT
 from fournines.cluster.rules.services import IMAGES_MOUNT, incomplete_services
@@ -32,12 +33,14 @@ _REPLACED_BY = {("host", "time_pool"): "time_servers", ("messaging", "memory_sha
 
 def usage_errors(cluster: Cluster) -> list[Problem]:
     """The problems for which the file is refused."""
-    return [*_unused_fqdns(cluster), *(_mistakes(cluster) if cluster.release != _LENIENT_RELEASE else ())]
+    return [*_unused_fqdns(cluster), *firewall_errors(cluster),
+            *(_mistakes(cluster) if cluster.release != _LENIENT_RELEASE else ())]
 
 
 def usage_warnings(cluster: Cluster) -> Iterator[Finding]:
     """The problems that are only reported."""
     for problem in (*_mistakes(cluster), *_unused_networks(cluster), *incomplete_services(cluster),
+                    *firewall_warnings(cluster),
                     *hardware_risks(cluster), *config_warnings(cluster)):
         setting = "".join(f"[{part}]" if isinstance(part, int) else f".{part}" for part in problem.path)
         yield Finding(Severity.WARNING, problem.what, problem.instead, where=setting.removeprefix("."))

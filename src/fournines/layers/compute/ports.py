@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from fournines.blueprint.contribution import Exchange
-from fournines.blueprint.ports import Port, Source
+from fournines.blueprint.ports import CERTIFICATE, Port, Source
 from fournines.cluster.topology import COMPUTE, Cluster
 from fournines.layers.compute import migration
 
@@ -17,6 +17,7 @@ def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
     """The console proxy on the controllers connects to QEMU. Computes connect to each other to migrate."""
     computes, peers = cluster.with_role(COMPUTE), (Source.COMPUTES,)
     yield Port(_VNC_FIRST, "VNC consoles of instances", computes, "management", (Source.CONTROLLERS,),
-               last=_VNC_LAST)
+               CERTIFICATE, "TLS", last=_VNC_LAST)
     yield Port(migration.PORT, "SSH of Nova for migration", computes, "management", peers, "SSH key", "SSH")
-    yield Port(_MIGRATION_FIRST, "QEMU live migration", computes, "management", peers, last=_MIGRATION_LAST)
+    yield Port(_MIGRATION_FIRST, "QEMU live migration", computes, "management", peers, CERTIFICATE, "TLS",
+               last=_MIGRATION_LAST)

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from fournines.blueprint.contribution import Exchange
-from fournines.blueprint.ports import Port, Source, replication, with_vip
+from fournines.blueprint.ports import CERTIFICATE, Port, Source, replication, with_vip
 from fournines.cluster.topology import Cluster
 from fournines.layers.database import artifacts
 from fournines.layers.database.spec import DatabaseSpec
@@ -18,7 +18,8 @@ def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
     """Computes have no database access."""
     spec, members = cluster.spec(DatabaseSpec) or DatabaseSpec(), cluster.controllers
     peers, network = (Source.CONTROLLERS,), replication(cluster)
-    sql = Port(artifacts.SQL_PORT, "SQL", members, "management", (*peers, Source.BACKEND_CLIENTS), "password")
+    sql = Port(artifacts.SQL_PORT, "SQL", members, "management", (*peers, Source.BACKEND_CLIENTS),
+               "password", "TLS")
     if spec.pattern == "active-passive":
         from fournines.layers.database.active_passive.artifacts import vip_of
 
@@ -26,6 +27,7 @@ def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
         return
     yield from with_vip(cluster, sql)
     yield Port(artifacts.HEALTH_PORT, "Galera health check", members, "management", peers)
-    yield Port(artifacts.GROUP_PORT, "Galera group communication", members, network, peers)
-    yield Port(artifacts.IST_PORT, "Galera incremental state transfer", members, network, peers)
-    yield Port(_SST_PORT, "Galera state snapshot transfer", members, network, peers)
+    for number, purpose in ((artifacts.GROUP_PORT, "group communication"),
+                            (artifacts.IST_PORT, "incremental state transfer"),
+                            (_SST_PORT, "state snapshot transfer")):
+        yield Port(number, f"Galera {purpose}", members, network, peers, CERTIFICATE, "TLS")

@@ -16,5 +16,5 @@ def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
     """Each controller has a brick and mounts the volume."""
     members, network, peers = cluster.controllers, replication(cluster), (Source.CONTROLLERS,)
     first, last = artifacts.PORTS
-    yield Port(_GLUSTERD_PORT, "glusterd", members, network, peers)
-    yield Port(first, "Gluster bricks", members, network, peers, last=last)
+    yield Port(_GLUSTERD_PORT, "glusterd", members, network, peers, "source address")
+    yield Port(first, "Gluster bricks", members, network, peers, "source address", last=last)

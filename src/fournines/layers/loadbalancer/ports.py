@@ -8,7 +8,7 @@ from fournines.blueprint.contribution import Exchange
 from fournines.blueprint.ports import LOOPBACK, Port, Source, replication
 from fournines.cluster.topology import Cluster
 from fournines.layers import tls
-from fournines.layers.loadbalancer import alive, haproxy_config, witness
+from fournines.layers.loadbalancer import alive, haproxy_config, metrics, witness
 
 
 def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
@@ -21,6 +21,9 @@ def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
     yield Port(haproxy_config.PEERS_PORT, "HAProxy peers", nodes, replication(cluster), peers)
     yield Port(alive.REACH_PORT, "HAProxy reachability check", nodes, "management", peers)
     yield Port(alive.ALIVE_PORT, "HAProxy health check", nodes, LOOPBACK, ())
+    if metrics.is_enabled(cluster):
+        yield Port(metrics.PORT, "HAProxy metrics, if enabled", nodes, "management",
+                   (Source.METRICS_CLIENTS,))
     for listener in requests.listeners if cluster.tls.backends else ():
         if listener.mode == "http":
             yield Port(tls.backend_port(listener.port), f"{listener.name}, from other controllers", nodes,

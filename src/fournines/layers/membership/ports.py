@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from fournines.blueprint.contribution import Exchange
-from fournines.blueprint.ports import Port, Source, replication
+from fournines.blueprint.ports import CERTIFICATE, Port, Source, replication
 from fournines.cluster.topology import Cluster
 from fournines.layers.membership import arbitrator
 
@@ -19,4 +19,4 @@ def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
         yield Port(_COROSYNC_PORT + link, f"Corosync link {link}", cluster.controllers, network, peers,
                    "shared key", "AES-256, also without tls", protocol="udp")
     yield Port(arbitrator.PORT, "corosync-qnetd", cluster.arbitrators, "management", peers,
-               "client certificate", "TLS, also without tls")
+               CERTIFICATE, "TLS, also without tls")

@@ -6,8 +6,9 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from fournines.blueprint.contribution import Exchange
-from fournines.blueprint.ports import Port, Source, replication, with_vip
+from fournines.blueprint.ports import CERTIFICATE, LOOPBACK, Port, Source, replication, with_tls, with_vip
 from fournines.cluster.topology import Cluster
+from fournines.layers import backends
 from fournines.layers.messaging import artifacts
 from fournines.layers.messaging.spec import MessagingSpec
 
@@ -23,6 +24,13 @@ def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
 
         yield replace(amqp, at=vip_of(cluster, spec))
         return
-    yield from with_vip(cluster, amqp)
+    yield from with_vip(cluster, *with_tls(cluster, amqp, backends.BROKER_TLS_PORT, "password"))
     yield Port(artifacts.EPMD_PORT, "Erlang port mapper", members, network, peers)
-    yield Port(artifacts.DISTRIBUTION_PORT, "Erlang distribution", members, network, peers, "Erlang cookie")
+    yield Port(artifacts.DISTRIBUTION_PORT, "Erlang distribution", members, network, peers,
+               f"Erlang cookie, {CERTIFICATE}", "TLS")
+    if cluster.tls.backends:
+        yield Port(artifacts.RELAY_PORT, "relay to Erlang distribution", members, LOOPBACK, (),
+                   "Erlang cookie")
+    if spec.metrics:
+        yield Port(artifacts.METRICS_PORT, "RabbitMQ metrics, if enabled", members, "management",
+                   (Source.METRICS_CLIENTS,))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from fournines.blueprint.contribution import Exchange
-from fournines.blueprint.ports import LOOPBACK, Port, Source, replication
+from fournines.blueprint.ports import LOOPBACK, Port, Source, replication, with_tls
 from fournines.cluster.topology import COMPUTE, Cluster
 from fournines.layers import backends
 from fournines.layers.ovn import central, chassis
@@ -21,8 +21,10 @@ def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
         return
     peers, each_chassis = (Source.CONTROLLERS,), (Source.COMPUTES, Source.GATEWAYS)
     for database, clients in ((central.NORTHBOUND, peers), (central.SOUTHBOUND, (*peers, *each_chassis))):
-        yield Port(database.port, f"OVN {database.title} database", members, "management", clients)
-        yield Port(database.raft_port, f"OVN {database.title} Raft", members, replication(cluster), peers)
+        name = f"OVN {database.title}"
+        for port in (Port(database.port, f"{name} database", members, "management", clients),
+                     Port(database.raft_port, f"{name} Raft", members, replication(cluster), peers)):
+            yield from with_tls(cluster, port, backends.ovn_tls_port(port.number))
     yield Port(_GENEVE_PORT, "Geneve tunnels", chassis.nodes(cluster), spec.tunnel_network, each_chassis,
                protocol="udp")
     yield Port(backends.OVSDB_LOCAL_PORT, "Open vSwitch database", cluster.with_role(COMPUTE), LOOPBACK, ())

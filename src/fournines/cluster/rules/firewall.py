@@ -1,0 +1,35 @@
+"""Rules about the firewall layer: a cluster without it, and lists of clients that admit to nothing."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from fournines.cluster.document import Problem
+from fournines.cluster.topology import Cluster
+
+_BACKENDS = {"database": "SQL", "messaging": "AMQP", "cache": "memcached", "etcd": "etcd"}
+
+
+def firewall_errors(cluster: Cluster) -> Iterator[Problem]:
+    """A list of clients for ports that the cluster does not have, or does not close."""
+    layers = cluster.layers
+    unused = {
+        "backend_clients": "" if layers.keys() & {*_BACKENDS, "ceph"} else "the cluster has no back end",
+        "api_clients": "the cluster has no APIs" if "api" not in layers
+        else "" if cluster.vips and cluster.public_vip else "the APIs have one VIP, which anyone may reach",
+        "metrics_clients": "" if any(getattr(settings, "metrics", False) for settings in layers.values())
+        else "neither loadbalancer nor messaging has metrics: true",
+    }
+    for name, reason in unused.items():
+        if reason and getattr(layers.get("firewall"), name, None):
+            yield Problem(("layers", "firewall", name), f"{name} of layer firewall has no effect, because "
+                          f"{reason}", f"remove {name}", at_key=True)
+
+
+def firewall_warnings(cluster: Cluster) -> Iterator[Problem]:
+    """Back ends that share an address with the APIs, or a network with their users, and are not filtered."""
+    exposed = [name for layer, name in _BACKENDS.items() if layer in cluster.layers]
+    if exposed and "api" in cluster.layers and "firewall" not in cluster.layers:
+        cache = "; a client of memcached can take over Keystone" if "cache" in cluster.layers else ""
+        yield Problem(("layers",), f"any host that reaches the internal APIs can also connect to "
+                      f"{', '.join(exposed)}{cache}", "add firewall: {} under layers")

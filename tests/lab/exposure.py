@@ -1,0 +1,57 @@
+"""Which of a lab's listening ports answer a host that is not a node."""
+
+from __future__ import annotations
+
+import errno
+import time
+from collections.abc import Iterable, Iterator
+from contextlib import ExitStack, contextmanager
+
+from fournines.cluster.topology import Cluster
+from fournines.lab.lab import Lab
+from fournines.lab.network.bridges import fabric_socket
+from fournines.lab.process import run
+from lab.conftest import on
+
+SSH = 22
+_SILENCE_S = 5.0
+
+
+def listening(lab: Lab, cluster: Cluster) -> set[tuple[str, int]]:
+    """Every address and TCP port that a node listens on, according to its kernel. Not loopback."""
+    found = set()
+    for node in cluster.nodes:
+        own = [str(each) for each in (*node.addresses.values(), *(v.address for v in cluster.vips.values()))]
+        for line in on(lab, node.name, "ss", "--no-header", "--listening", "--numeric", "--tcp").splitlines():
+            address, _, port = line.split()[3].rpartition(":")
+            is_wildcard = address in ("0.0.0.0", "*", "[::]")  # noqa: S104
+            found |= {(each, int(port)) for each in own if is_wildcard or each == address}
+    return found
+
+
+@contextmanager
+def stranger(lab: Lab, cluster: Cluster, network: str) -> Iterator[str]:
+    """An address in ``network`` that the cluster file does not name, on the lab's bridge."""
+    address = str(cluster.networks[network].cidr[-5])
+    where = (f"{address}/32", "dev", f"net{list(cluster.networks).index(network)}")
+    run([*lab.inside(), "ip", "address", "add", *where])
+    try:
+        yield address
+    finally:
+        run([*lab.inside(), "ip", "address", "delete", *where])
+
+
+def answering(lab: Lab, source: str, targets: Iterable[tuple[str, int]]) -> set[tuple[str, int]]:
+    """The targets that accept a connection from ``source``. The kernel accepts, however busy a daemon is."""
+    with ExitStack() as stack:
+        attempts = {target: stack.enter_context(fabric_socket(lab.fabric.path)) for target in targets}
+        for target, attempt in attempts.items():
+            attempt.bind((source, 0))
+            attempt.setblocking(False)
+            attempt.connect_ex(target)
+        time.sleep(_SILENCE_S)
+        return {target for target, each in attempts.items() if each.connect_ex(target) in (0, errno.EISCONN)}
+
+
+def without_ssh(targets: set[tuple[str, int]]) -> set[tuple[str, int]]:
+    return {(address, port) for address, port in targets if port != SSH}
