@@ -58,11 +58,15 @@ def take_over(bridge: str, address: str, datapath: str) -> None:
             Path(f"/proc/sys/net/ipv4/conf/{interface}/rp_filter").write_text("1\n", encoding="ascii")
 
 
-def attach(bridge: str, interface: str, datapath: str) -> None:
-    """Make ``interface`` the uplink of ``bridge``."""
+def require_unused(bridge: str, interface: str) -> None:
+    """End the script unless ``interface`` exists and has no address."""
     run("ip", "link", "show", "dev", interface)
     if held := addresses().get(interface):
         sys.exit(f"{interface} has the address {held[0]}, which would stop working as a port of {bridge}")
+
+
+def attach(bridge: str, interface: str, datapath: str) -> None:
+    """Make ``interface`` the uplink of ``bridge``."""
     vsctl("--may-exist", "add-br", bridge, "--", "set", "Bridge", bridge, f"datapath_type={datapath}")
     vsctl("--may-exist", "add-port", bridge, interface, "--", "set", "Port", interface, f"{UPLINK}={bridge}")
     run("ip", "link", "set", "dev", interface, "up")
@@ -77,6 +81,9 @@ def remove_uplinks(bridge: str, but: str) -> None:
 
 def configure(settings: dict[str, Any]) -> None:
     """``other_config`` comes first, because it only affects ports that are added later."""
+    ports = settings.get("ports", {})
+    for bridge, interface in ports.items():
+        require_unused(bridge, interface)
     for column in ("other_config", "external_ids"):
         pairs = [f"{column}:{key}={json.dumps(value)}" for key, value in settings[column].items()]
         if pairs:
@@ -84,7 +91,6 @@ def configure(settings: dict[str, Any]) -> None:
     if settings["manager"] and settings["manager"] not in vsctl("get-manager").split():
         vsctl("--", "--id=@new", "create", "Manager", f"target={json.dumps(settings['manager'])}",
               "inactivity_probe=0", "--", "add", "Open_vSwitch", ".", "manager_options", "@new")
-    ports = settings.get("ports", {})
     for bridge in vsctl("list-br").split():   # first, so that an interface can move to another bridge
         remove_uplinks(bridge, but=ports.get(bridge, ""))
     for bridge, address in settings["bridges"].items():
