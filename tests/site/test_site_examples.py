@@ -1,0 +1,51 @@
+"""The examples of real sites pass check, render and audit, once they have the files that they name."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from fournines import api, cli
+
+SITES = Path(__file__).parents[2] / "examples" / "sites"
+NAMES = sorted(path.name for path in SITES.glob("*.yaml"))
+
+
+@pytest.fixture
+def folder(site):
+    """A copy of the examples with a self-signed certificate and the client files of a Ceph cluster."""
+    copy = shutil.copytree(SITES, site.folder / "sites")
+    for name in ("certs", "ceph"):
+        (copy / name).mkdir()
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+                    "-nodes", "-days", "90", "-subj", "/CN=cloud.example.org",
+                    "-addext", "subjectAltName=DNS:cloud.example.org",
+                    "-out", "certs/cloud.pem", "-keyout", "certs/cloud.key"],
+                   cwd=copy, check=True, capture_output=True)
+    shutil.copy(copy / "certs/cloud.pem", copy / "certs/root.pem")
+    (copy / "ceph/ceph.conf").write_text("[global]\nmon_host = 10.10.0.201 10.10.0.202 10.10.0.203\n")
+    for user in ("glance", "cinder", "nova"):
+        (copy / f"ceph/ceph.client.{user}.keyring").write_text(f"[client.{user}]\nkey = {user}-key\n")
+    return copy
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_an_example_passes_without_a_warning(folder, name, capsys):
+    file, out = str(folder / name), str(folder / "rendered")
+    assert cli.run(["check", file, "--json"]) == 0
+    assert [each for each in json.loads(capsys.readouterr().out) if each["severity"] != "info"] == []
+    assert cli.run(["render", file, "--out", out]) == 0
+    assert cli.run(["audit", out]) == 0, capsys.readouterr().out
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_an_example_is_encrypted_and_closed_and_compiles_with_real_secrets(folder, name):
+    opened = api.load(folder / name)
+    assert opened.cluster.tls.backends
+    assert "firewall" in opened.cluster.layers
+    assert not any(b"SECRET-" in file.content for files in opened.blueprint(opened.store()).files.values()
+                   for file in files)
