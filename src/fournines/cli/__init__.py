@@ -20,6 +20,7 @@ from fournines.cli import (
     credentials,
     drill,
     drill_judge,
+    fence,
     init,
     lab,
     lab_faults,
@@ -41,6 +42,7 @@ app.add_typer(lab.app, name="lab")
 lab_faults.add_to(lab.app)
 app.add_typer(drill.app, name="drill")
 drill_judge.add_to(drill.app)
+app.add_typer(fence.app, name="fence")
 app.add_typer(recover.app, name="recover")
 report.add_to(app)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from pathlib import Path
 from typing import Annotated, TypeAlias
 
@@ -9,7 +10,7 @@ import typer
 
 from fournines.api.connection import Via
 from fournines.cluster.notation import Wrong, parse_duration
-from fournines.errors import FourninesError
+from fournines.errors import FourninesError, Refused
 
 FILE_HELP = "Cluster file. Default: that of the only running lab, else ./cluster.yaml."
 
@@ -24,11 +25,21 @@ Verbose: TypeAlias = Annotated[bool, typer.Option(
     "--verbose", "-v", help="Print every step on every node, instead of one line per layer.")]
 NoPreflight: TypeAlias = Annotated[bool, typer.Option(
     "--no-preflight", help="Do not check the hosts' addresses, ports, disk, memory and clock first.")]
+Yes: TypeAlias = Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")]
 ViaOption: TypeAlias = Annotated[Via, typer.Option(
     "--via", help="Use the lab, or real hosts over SSH. auto: the lab if it is running.")]
 SshConfig: TypeAlias = Annotated[Path | None, typer.Option(
     "--ssh-config", metavar="FILE", exists=True, dir_okay=False,
     help="Use this OpenSSH configuration instead of your own, like ssh -F.")]
+
+
+def confirm(question: str, *, yes: bool, hint: str) -> None:
+    """Ask on the terminal, unless ``yes``. Raises ``Refused`` with ``hint`` if there is no terminal."""
+    if yes:
+        return
+    if not sys.stdin.isatty():
+        raise Refused("cannot ask for confirmation: stdin is not a terminal", hint=hint)
+    typer.confirm(question, abort=True, err=True)
 
 
 def duration(option: str, typed: str, longest: str) -> float:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import sys
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -11,8 +10,7 @@ import typer
 from fournines.api.connection import Via
 from fournines.api.context import open_cluster
 from fournines.api.recovery import plan_split_brain_recovery, recover_split_brain
-from fournines.cli.options import Json, MaybeFile, SshConfig, ViaOption
-from fournines.errors import Refused
+from fournines.cli.options import Json, MaybeFile, SshConfig, ViaOption, Yes, confirm
 
 if TYPE_CHECKING:
     from fournines.layers.storage.split import Resolution
@@ -32,7 +30,7 @@ def split_brain(
     discard: Annotated[str, typer.Option("--discard", metavar="NODE",
                                          help="The node whose changes are discarded.")],
     file: MaybeFile = None,
-    yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
+    yes: Yes = False,
     as_json: Json = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None,
 ) -> int:
     """Resolve a DRBD split-brain: discard one node's changes and resynchronise it from its peer.
@@ -47,11 +45,8 @@ def split_brain(
     planned = plan_split_brain_recovery(opened, resource, discard, via=via, ssh_config=ssh_config)
     if not as_json:
         _show(planned)
-    if not yes:
-        if not sys.stdin.isatty():
-            raise Refused("cannot ask for confirmation: stdin is not a terminal",
-                          hint="check what would be lost, then add --yes")
-        typer.confirm(f"Discard the changes to {planned.volume} on {planned.loser}?", abort=True, err=True)
+    confirm(f"Discard the changes to {planned.volume} on {planned.loser}?", yes=yes,
+            hint="check what would be lost, then add --yes")
     connection = recover_split_brain(opened, planned, via=via, ssh_config=ssh_config)
     if as_json:
         print(json.dumps({"volume": planned.volume, "kept": planned.keeper, "discarded": planned.loser,

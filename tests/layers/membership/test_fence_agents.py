@@ -8,6 +8,7 @@ import json
 import pytest
 
 from fournines.api.context import load
+from fournines.errors import ClusterFileError
 from fournines.layers.membership import artifacts, fencing, procedures
 
 FILE = """\
@@ -53,3 +54,24 @@ def test_a_secret_without_a_script_stays_out_of_the_cib(blueprint, agent, name):
     (step,) = (each for each in built.steps if each.name == procedures.TEST_FENCING)
     (request,) = step.do["n1"]
     assert {each["parameters"][name] for each in json.loads(request.stdin)["devices"]} == {value.decode()}
+
+
+def test_a_ca_reaches_pacemaker_before_devices_rely_on_it(tmp_path):
+    (tmp_path / "c.yaml").write_text(FILE % ("fence_redfish", "") + "    fencing_ca: bmc.pem\n")
+    built = load(tmp_path / "c.yaml").blueprint_with_placeholders()
+    files = {each.path: each.content.decode(errors="replace") for each in built.files["n1"]}
+    (request,) = built.step(procedures.TEST_FENCING).do["n1"]
+    path = request.env["REQUESTS_CA_BUNDLE"]
+    assert path in files
+    assert f"Environment=REQUESTS_CA_BUNDLE={path}\n" in files[artifacts.PACEMAKER_DROP_IN]
+    assert procedures.RESTART_PACEMAKER in built.step(procedures.LOAD_RESOURCES).needs
+
+
+@pytest.mark.parametrize(("agent", "said"), [
+    ("fence_ipmilan", "lists no fence_redfish device"),
+    ("fence_redfish, parameters: {ssl_insecure: false}", "ssl_insecure turns verification off")])
+def test_a_ca_that_would_be_ignored_is_refused(tmp_path, agent, said):
+    (tmp_path / "c.yaml").write_text(FILE % (agent, "") + "    fencing_ca: bmc.pem\n")
+    with pytest.raises(ClusterFileError) as refused:
+        load(tmp_path / "c.yaml")
+    assert said in refused.value.findings[0].summary

@@ -52,7 +52,7 @@ def _parameter(agent: str, written: str, value: str, path: Path) -> Iterator[Pro
                       "nodes may write at once", "write method: onoff")
     if name == "ssl_insecure" and value.lower() in _OFF:
         yield Problem(path, f"{written} turns off certificate verification in {agent} even when it is false",
-                      "remove it, and write ssl_secure: true")
+                      "remove it, and write ssl_secure: true; name a private CA in fencing_ca")
     if "\n" in value.rstrip():
         yield Problem(path, f"{one_line(written)} of {agent} contains a line break, where the agent stops "
                       "reading it", "write it on one line")

@@ -33,7 +33,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(AUTHKEY, base64.b64decode(site.secret(KEY_SECRET)), 0o400, secret=True),
         NodeFile(COROSYNC_DROP_IN, units.restarted(site, wants=arbitrator.QDEVICE_UNIT
                                                    if site.cluster.arbitrated else "")),
-        NodeFile(PACEMAKER_DROP_IN, units.restarted(site)),
+        NodeFile(PACEMAKER_DROP_IN, units.restarted(site, environment=fencing.environment(site.cluster))),
         NodeFile(CIB, cib_text(site).encode()),
         *(script("membership", path) for path in (LOAD_SCRIPT, TEST_SCRIPT, SEED_SCRIPT)),
         *fencing.files(site),

@@ -29,6 +29,7 @@ CIB_SECRETS = "/var/lib/pacemaker/lrm/secrets"
 _SUBSTITUTED = "lrm://"   # stands for such a secret in the CIB
 _LONGEST_SUBSTITUTED = 253   # bytes; Pacemaker reads the line into a buffer of 255
 KEY_SECRET = "membership.authkey"  # noqa: S105 - Corosync's key: its name in the secret store
+CA_SECRET = "membership.fencing_ca"  # noqa: S105 - a name in the secret store
 LAB_USER = "fournines"
 _TEST_VERSION = 2   # raised when the fencing test gets stricter, so that deployed clusters repeat it
 
@@ -108,9 +109,10 @@ def digests(site: Site) -> dict[str, str]:
     """A digest of each device's parameters and passwords, so that any change repeats the test. It is an HMAC
     with Corosync's key, so it cannot be used to guess a password."""
     key = site.secret(KEY_SECRET).encode()
+    trusted = [need.name for need in _trusted(site.cluster)]
     return {each.name: hmac.digest(key, json.dumps([
         _TEST_VERSION, each.agent, each.node, sorted(each.parameters.items()),
-        [site.secret(name) for name in each.secrets],
+        [site.secret(name) for name in (*each.secrets, *trusted)],
     ]).encode(), hashlib.sha256).hex() for each in devices(site.cluster)}
 
 
@@ -121,10 +123,24 @@ def secret_name(cluster: Cluster, secret: str) -> str:
 
 
 def secrets(cluster: Cluster) -> tuple[SecretNeed, ...]:
-    """The credentials of the fence agents."""
+    """The credentials of the fence agents, and the certificates that they trust."""
     names = dict.fromkeys(secret_name(cluster, secret) for entry in entries(cluster)
                           for secret in entry.secrets.values())
-    return tuple(SecretNeed(name, SecretKind.GIVEN) for name in names)
+    return (*(SecretNeed(name, SecretKind.GIVEN) for name in names), *_trusted(cluster))
+
+
+def _trusted(cluster: Cluster) -> tuple[SecretNeed, ...]:
+    spec = cluster.spec(MembershipSpec)
+    if spec is None or not spec.fencing_ca:
+        return ()
+    return (SecretNeed(CA_SECRET, SecretKind.GIVEN, file=spec.fencing_ca,
+                       must_contain="-----BEGIN CERTIFICATE-----"),)
+
+
+def environment(cluster: Cluster) -> dict[str, str]:
+    """The agents' environment. ``fence_redfish`` has no parameter for a CA, but its HTTP library has a
+    variable. The system's store would make every program on the node trust the BMCs' CA."""
+    return {"REQUESTS_CA_BUNDLE": _secret_file(CA_SECRET)} if _trusted(cluster) else {}
 
 
 def files(site: Site) -> tuple[NodeFile, ...]:

@@ -29,6 +29,7 @@ CHECK_COROSYNC = "membership: let Corosync check its configuration"
 TEST_FENCING = "membership: try every fencing device"
 SEED = "membership: tell Pacemaker how long to wait for others"
 START_PACEMAKER = f"membership: start {artifacts.PACEMAKER_UNIT}"
+RESTART_PACEMAKER = f"membership: restart {artifacts.PACEMAKER_UNIT}"
 _READY_S, _SETTLED_S = 180.0, 600.0
 
 
@@ -67,8 +68,10 @@ def steps(site: Site) -> tuple[Step, ...]:
     exchange = site.exchange
     # Pacemaker exits if a watchdog is configured and sbd is not running yet.
     armed = (f"membership: restart {artifacts.COROSYNC_UNIT}",) if watchdog.entry(site.cluster) else ()
+    # A device can verify certificates only once Pacemaker runs with the CA in its environment.
+    trusting = (RESTART_PACEMAKER,) if fencing.environment(site.cluster) else ()
     first = _load(site, LOAD_RESOURCES, "early", exchange.resources,
-                  (START_PACEMAKER, *armed, *exchange.before_resources))
+                  (START_PACEMAKER, *armed, *trusting, *exchange.before_resources))
     before = (*arbitrator.steps(site), *watchdog.steps(site), _check_corosync(site), _try_fencing(site),
               _seed(site), *watchdog.disarming(site, OnOthers(site.controllers, health.well(site)), Gate(
                   All((*_joined(site), health.Online())), _READY_S)))
@@ -101,7 +104,8 @@ def _try_fencing(site: Site) -> Step:
     content = json.dumps({"timeout_s": limit_s, "devices": [
         {"name": each.name, "node": each.node, "agent": each.agent, "digest": digests[each.name],
          "parameters": fencing.agent_parameters(site, each)} for each in found]})
-    ask = Run((artifacts.TEST_SCRIPT, "test"), stdin=content, timeout_s=limit_s * (len(found) // 8 + 1))
+    ask = Run((artifacts.TEST_SCRIPT, "test"), stdin=content, env=fencing.environment(site.cluster),
+              timeout_s=limit_s * (len(found) // 8 + 1))
     return Step(TEST_FENCING, On.EACH, {name: (ask,) for name in names},
                 why="an untested device cannot be relied on, so every member first queries the power status "
                     "of every other",

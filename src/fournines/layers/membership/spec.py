@@ -94,12 +94,29 @@ class MembershipSpec:
     required. ``lab`` selects the lab's BMC.
 
     ``arbitrator`` is the address of an external corosync-qnetd, which breaks a tie between the members. To
-    deploy your own, add a node with ``arbitrator: true``."""
+    deploy your own, add a node with ``arbitrator: true``.
+
+    ``fencing_ca`` is a PEM file, relative to the cluster file, with the certificates that ``fence_redfish``
+    trusts instead of the system's: the CA of the BMCs, or each BMC's self-signed certificate."""
 
     fencing: tuple[FencingDevice, ...] | Literal["lab"] = ()
     arbitrator: str = ""
+    fencing_ca: str = ""
 
     def __post_init__(self) -> None:
+        if self.fencing_ca:
+            self._check_ca()
         if self.arbitrator and not re.fullmatch(HOST_PATTERN, self.arbitrator):
             raise Wrong(f"has arbitrator {self.arbitrator}", "write the host name or IPv4 address of a "
                         "corosync-qnetd, or add a node with arbitrator: true")
+
+    def _check_ca(self) -> None:
+        listed = () if isinstance(self.fencing, str) else self.fencing
+        redfish = [each for each in listed if each.agent == "fence_redfish"]
+        if not redfish:
+            raise Wrong("has fencing_ca, but lists no fence_redfish device",
+                        "remove it; other agents use the system's certificates, in /etc/ssl/certs")
+        if any(name.replace("-", "_") == "ssl_insecure" for each in redfish
+               for group in (each.parameters, *each.nodes.values()) for name in group):
+            raise Wrong("has fencing_ca, but ssl_insecure turns verification off, even when it is false",
+                        "remove ssl_insecure")

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from fournines.artifacts import systemd
 from fournines.artifacts.corosync import Entry, Section
 from fournines.artifacts.document import Scalar, text_of
@@ -17,11 +19,13 @@ def drop_in(unit: str) -> str:
     return f"/etc/systemd/system/{unit}.d/fournines.conf"
 
 
-def restarted(site: Site, *, wants: str = "") -> bytes:
+def restarted(site: Site, *, wants: str = "", environment: Mapping[str, str] | None = None) -> bytes:
     """A drop-in that restarts the unit after any failure, and starts ``wants`` with it."""
+    variables = " ".join(f"{name}={value}" for name, value in (environment or {}).items())
     return systemd.emit(systemd.document({
         "Unit": {"StartLimitIntervalSec": 0, **({"Wants": wants} if wants else {})},
-        "Service": {"Restart": "on-failure", "RestartSec": site.timers.seconds("systemd.restart_delay")},
+        "Service": {"Restart": "on-failure", "RestartSec": site.timers.seconds("systemd.restart_delay"),
+                    **({"Environment": variables} if variables else {})},
     })).encode()
 
 
