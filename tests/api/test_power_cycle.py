@@ -33,6 +33,7 @@ layers:
   host: {}
   membership: %s
 """
+pytestmark = pytest.mark.long   # each test runs the agents several times
 LEFT, REJOINED = "node2: stop corosync.service", "node2: start pacemaker.service"
 
 
@@ -126,11 +127,12 @@ def test_each_level_restarts_the_node_after_it_has_left(run, bench, units):
 def test_a_read_only_account_fails_and_the_node_rejoins(run, bench, units):
     bench.bmc.behave({"node2": Behaviour(read_only=True)})
 
-    code, result, _ = run("--yes", levels=(1, 2), power_timeout=1)
+    code, result, _ = run("--yes", levels=(1, 2), power_timeout=5)
 
     (level,) = result["levels"]
     assert code == 1
-    assert "Timed out waiting to power OFF" in level["problem"]
+    assert level["problem"].startswith("fence_node2_1 (fence_")
+    assert "its account may control the power" in level["remedy"]
     assert units == [LEFT, REJOINED]
 
 

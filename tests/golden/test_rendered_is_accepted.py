@@ -143,6 +143,8 @@ def _complete_units(source: Path, target: Path) -> list[Path]:
         if unit.suffix == ".socket":
             unit.write_text("[Socket]\nListenStream=1\n")
             unit.with_suffix(".service").write_text(service)
+        elif unit.suffix == ".target":
+            unit.write_text("[Unit]\nDescription=stub\n")
         elif not unit.exists():
             unit.write_text(service)
     return sorted(path for path in target.iterdir() if path.is_file())

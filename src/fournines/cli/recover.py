@@ -3,25 +3,26 @@
 from __future__ import annotations
 
 import json
+import sys
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
 from fournines.api.connection import Via
 from fournines.api.context import open_cluster
-from fournines.api.recovery import plan_split_brain_recovery, recover_split_brain
+from fournines.api.recovery import (
+    plan_promotion,
+    plan_split_brain_recovery,
+    promote_survivor,
+    recover_split_brain,
+)
 from fournines.cli.options import Json, MaybeFile, SshConfig, ViaOption, Yes, confirm
 
 if TYPE_CHECKING:
     from fournines.layers.storage.split import Resolution
 
 app = typer.Typer(no_args_is_help=True,
-                  help="Recover manually from DRBD split-brain. Discards one node's data.")
-
-
-@app.callback()
-def _group() -> None:
-    """Without a callback, Typer would merge a single subcommand into its group."""
+                  help="Recover a DRBD volume manually, where that may lose data.")
 
 
 @app.command("split-brain")
@@ -53,6 +54,38 @@ def split_brain(
                           "lost_kib": planned.lost_kib, "connection": connection}, indent=1))
     else:
         print(f"{planned.loser} resynchronises {planned.volume} from {planned.keeper}: {connection}")
+    return 0
+
+
+@app.command()
+def promote(
+    resource: Annotated[str, typer.Argument(help="The DRBD resource, as named in the storage layer.")],
+    node: Annotated[str, typer.Option("--node", metavar="NODE", help="The node with the surviving replica.")],
+    file: MaybeFile = None, yes: Yes = False,
+    as_json: Json = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None,
+) -> int:
+    """Promote the only surviving DRBD replica, after a power loss that also destroyed the other.
+
+    Shows what may be lost, then asks for confirmation. Refuses if the other replica still has data, or if
+    Pacemaker does not know that its node is off.
+
+    Examples: `fournines recover promote mysql --node node1` ·
+    `fournines recover promote mysql --node node1 cluster.yaml --yes --json`
+    """
+    from fournines.layers.storage.split import identifiers
+
+    opened = open_cluster(file)
+    planned = plan_promotion(opened, resource, node, via=via, ssh_config=ssh_config)
+    print(f"{node}: {planned.side.disk}, {identifiers(planned.side)}: to be promoted",
+          f"{planned.peer} {planned.peer_state}", planned.risk, sep="\n", flush=True,
+          file=sys.stderr if as_json else sys.stdout)
+    confirm(f"Promote {resource} on {node}?", yes=yes, hint="check what may be lost, then add --yes")
+    promote_survivor(opened, planned, via=via, ssh_config=ssh_config)
+    if as_json:
+        print(json.dumps({"volume": resource, "promoted": node, "disk": planned.side.disk,
+                          "peer": planned.peer, "risk": planned.risk}, indent=1))
+    else:
+        print(f"{resource} is promoted on {node}. Give {planned.peer} a blank disk, then: fournines apply")
     return 0
 
 

@@ -38,7 +38,7 @@ def test_a_read_only_bmc_reports_the_power_and_keeps_it_on(bench: Bench) -> None
     bench.bmc.behave({"node1": Behaviour(read_only=True)})
 
     assert bench.fence("status") == ON
-    assert bench.fence("off", power_timeout=1) == FAILED
+    assert bench.fence("off", power_timeout=5) == FAILED
 
     assert bench.power() == [Power.ON, Power.ON]
     assert {each.outcome for each in bench.bmc.actions()} == {"refused: read-only"}

@@ -189,7 +189,8 @@ def test_changed_settings_are_applied_to_a_running_volume(site: Site) -> None:
     """Not to a StandAlone one, which would reconnect, and not to a diskless one."""
     name = "storage: put the settings of mysql in force"
     wanted = artifacts.options(site, StorageSpec((MYSQL,)))
-    assert wanted == wanted | {"ping-int": "1", "resync-rate": "102400k", "c-plan-ahead": "0"}
+    assert wanted == wanted | {"ping-int": "1", "resync-rate": "102400k", "c-plan-ahead": "0",
+                               "c-min-rate": "25600k"}
     now = replace(USED, settings={**wanted, "sndbuf-size": "0"})
     old, of_before = replace(USED, settings={**wanted, "ping-int": "3"}), USED
     assert verdicts(name, seen(now, BLANK), wanted) == [(True, True), (True, True)]

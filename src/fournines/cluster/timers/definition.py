@@ -29,6 +29,8 @@ class Given:
     """Whether the members can tell which of them lost its client link."""
     power_action_s: float = LAB_BMC_S
     """How long a fencing device needs for one action."""
+    shared_disks: bool = False
+    """Whether volumes are on a SAN, whose paths can fail over."""
 
     def of(self, name: str) -> float:
         """The value of an earlier timer, or the recovery target."""

@@ -58,16 +58,22 @@ def derive(cluster: Cluster) -> Timers:
         raise ClusterFileError(findings)
     warnings = (*broken, *_missed_targets(cluster, fast, after_fast),
                 *_slow_fencing(cluster, timers, after, after_fast))
+    if "san" in cluster.layers:
+        # A hung SAN disk is exempt from the recovery target, because a path failover looks the same at first.
+        timers = _timers(cluster, target_s, overrides, device_s, shared_disks=True)
+        after = _chains(cluster, timers)
+        warnings += tuple(each for each in broken_relations(timers, controllers) if each not in broken)
     return Timers(target_s, timers.values(), after, warnings)
 
 
 def _timers(cluster: Cluster, target_s: float, overrides: Mapping[str, float],
-            device_s: float = LAB_BMC_S) -> Timers:
+            device_s: float = LAB_BMC_S, *, shared_disks: bool = False) -> Timers:
     values: dict[str, float] = {}
     timers = []
     for definition in DEFINITIONS:
         value, formula = definition.value(Given(target_s, len(cluster.controllers), values,
-                                                cluster.arbitrated, cluster.knows_who_is_cut_off, device_s))
+                                                cluster.arbitrated, cluster.knows_who_is_cut_off, device_s,
+                                                shared_disks))
         overridden = definition.name in overrides
         if overridden:
             formula = f"set by the operator; would be {formula}"

@@ -10,6 +10,7 @@ from fournines.cluster.timers.timer import Unit
 SERVICE_S = 7.0     # to promote and mount a volume, and start a database or broker on it
 TAKEOVER_S = 2.0    # from the end of fencing until the address responds elsewhere
 DISK_EVERY_S = 1.0  # how often ocf/disk.py writes to a service's disk
+PATH_FAILOVER_S = 45.0   # iSCSI needs 10 s to notice a dead path, multipath 5 s, and an array up to 30 s
 
 _EXPLAINED = "Pacemaker Explained 2.1"
 
@@ -54,6 +55,20 @@ def _reach_dampen(given: Given) -> tuple[float, str]:
     return 2 * interval_s, f"2 x pacemaker.monitor_interval = 2 x {interval_s:g} s"
 
 
+_WRITE = Share(
+    "pacemaker.write_within", 1 / 5, at_least=2, at_most=30, grain=1,
+    source="the agents' parameter write_within; multipath.conf(5), no_path_retry",
+    because="A disk that takes longer for one write counts as hung. Its node is fenced, because blocked "
+            "processes cannot be killed. Less than the monitor interval gains nothing. With the layer san it "
+            f"is {PATH_FAILOVER_S:g} s whatever the recovery target, to outlast a path failover.")
+
+
+def _write_within(given: Given) -> tuple[float, str]:
+    if given.shared_disks:
+        return PATH_FAILOVER_S, f"{PATH_FAILOVER_S:g} s on a SAN, to outlast a path or controller failover"
+    return _WRITE.value(given)
+
+
 DEFINITIONS: tuple[Definition, ...] = (
     Share("pacemaker.monitor_interval", 1 / 5, at_least=2, at_most=10, grain=1,
           source=f"{_EXPLAINED}, operations: interval (the agents advise 10 to 20 s)",
@@ -65,11 +80,7 @@ DEFINITIONS: tuple[Definition, ...] = (
                source="ocf:openstack:reach: dampen (default 5 s); attrd_updater(8), --delay",
                because="Every member must report before the results are compared. If the switch fails, all "
                        "lose their peers, and the first to notice must not give up its resources."),
-    Share("pacemaker.write_within", 1 / 5, at_least=2, at_most=30, grain=1,
-          source="the agents' parameter write_within; multipath.conf(5), no_path_retry",
-          because="A disk that takes longer for one write counts as hung. Its node is fenced, because "
-                  "blocked processes cannot be killed. Less than the monitor interval gains nothing. An "
-                  "array with a slow controller failover needs more."),
+    Calculated(_WRITE.name, _write_within, unit=_WRITE.unit, source=_WRITE.source, because=_WRITE.because),
     Fixed("pacemaker.operation_timeout", 60, source=f"{_EXPLAINED}, op_defaults: timeout (default 20 s)",
           because="A start or monitor that takes longer has failed, and such a stop leads to fencing. A node "
                   "is busy after a failover, and 20 s were too short for a database."),

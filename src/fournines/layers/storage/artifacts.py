@@ -22,6 +22,7 @@ UNIT = "drbd.service"
 EAGER = "attrd_updater --name=master-p_drbd_$DRBD_RESOURCE --update=10000"
 FENCE, UNFENCE = shlex.join((*NODE_PYTHON, FENCE_SCRIPT)), "/usr/lib/drbd/crm-unfence-peer.sh"
 EXTENT_MIB = 4
+BUSY_RESYNC_DIVISOR = 4
 
 
 def files(site: Site, spec: StorageSpec) -> tuple[NodeFile, ...]:
@@ -77,6 +78,8 @@ def common(site: Site, spec: StorageSpec) -> drbd.Document:
                 # A fixed rate, because the dynamic controller starts slowly each time.
                 ("c-plan-ahead", 0),
                 ("resync-rate", f"{spec.resync_mib_s}M"),
+                # Under application I/O, DRBD throttles a resync to this. Its default is 250 KiB/s.
+                ("c-min-rate", f"{spec.resync_mib_s * 1024 // BUSY_RESYNC_DIVISOR}k"),
                 ("al-extents", spec.activity_log_mib // EXTENT_MIB),
             ]),
             drbd.section("handlers", [

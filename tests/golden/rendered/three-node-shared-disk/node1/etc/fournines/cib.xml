@@ -66,7 +66,7 @@
             <op id="p_mysql-monitor-4s" name="monitor" interval="4s" timeout="60s">
               <instance_attributes id="p_mysql-monitor-4s-instance_attributes">
                 <nvpair id="p_mysql-monitor-4s-instance_attributes-directory" name="directory" value="/var/lib/mysql"/>
-                <nvpair id="p_mysql-monitor-4s-instance_attributes-write_within" name="write_within" value="4"/>
+                <nvpair id="p_mysql-monitor-4s-instance_attributes-write_within" name="write_within" value="45"/>
               </instance_attributes>
             </op>
           </operations>
@@ -111,7 +111,7 @@
             <op id="p_rabbitmq-monitor-4s" name="monitor" interval="4s" timeout="60s">
               <instance_attributes id="p_rabbitmq-monitor-4s-instance_attributes">
                 <nvpair id="p_rabbitmq-monitor-4s-instance_attributes-directory" name="directory" value="/var/lib/rabbitmq/mnesia"/>
-                <nvpair id="p_rabbitmq-monitor-4s-instance_attributes-write_within" name="write_within" value="4"/>
+                <nvpair id="p_rabbitmq-monitor-4s-instance_attributes-write_within" name="write_within" value="45"/>
               </instance_attributes>
             </op>
           </operations>

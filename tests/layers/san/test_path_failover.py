@@ -1,0 +1,22 @@
+"""An ordinary path failover must not fence a node."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from fournines.api.context import load
+
+EXAMPLE = Path(__file__).parents[3] / "examples" / "three-node-shared-disk.yaml"
+
+
+def test_a_write_may_outlast_a_path_failover_whatever_the_recovery_target():
+    timers = load(EXAMPLE).timers
+
+    assert timers.seconds("pacemaker.write_within") == 45
+    assert timers.warnings == ()
+
+
+def test_a_monitor_timeout_below_that_is_a_warning(tmp_path):
+    (tmp_path / "c.yaml").write_text(EXAMPLE.read_text() + "overrides: {pacemaker.operation_timeout: 40s}")
+
+    assert any("pacemaker.write_within" in each.summary for each in load(tmp_path / "c.yaml").timers.warnings)
