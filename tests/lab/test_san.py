@@ -135,6 +135,18 @@ def test_an_agent_runs_the_real_service(plane: ControlPlane, agent: str, seat: s
     plane.wait_healthy()
 
 
+def test_a_stall_like_a_path_failover_fences_no_node(plane: ControlPlane) -> None:
+    (active,), before = holders(plane, "database"), plane.lab.bmc.actions()
+    with loads(plane) as both:
+        stalled = plane.run("lab", "disk", active, "mysql", "stall", "--for", "15s")
+        assert stalled.code == 0, stalled.err
+        both.wait_for_more(FAILOVER_S)
+    both.lose_nothing()
+    assert both.sql.longest_gap_s() > 10   # the stall took effect
+    assert plane.lab.bmc.actions() == before
+    assert holders(plane, "database") == [active]
+
+
 # A node that is frozen, or whose disk hangs, is fenced and so loses power too.
 @pytest.mark.parametrize("loss", ["power", "freeze", "disk"])
 def test_a_lost_node_loses_nothing_and_never_writes_again(plane: ControlPlane, loss: str) -> None:

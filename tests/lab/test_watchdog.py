@@ -15,6 +15,7 @@ import pytest
 from fournines.drills.checkers.majorities import QUESTIONS
 from fournines.drills.observe.node_sampler import COROSYNC
 from fournines.errors import CommandFailed
+from fournines.lab.bmc.behaviour import NORMAL, Behaviour
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, up_and_applied
 
@@ -74,6 +75,27 @@ def test_an_isolated_node_resets_itself_when_the_bmc_is_unreachable(plane: Contr
     taken_at = [float(line.split()[0]) for line in said.splitlines() if "Adding inet address" in line][-1]
     # Both nodes have the lab host's time.
     assert float(on(lab, lost, "sed", "-n", "s/^btime //p", "/proc/stat")) < taken_at
+
+
+@pytest.mark.xfail(reason="Pacemaker before 2.1.6 leaves the watchdog out of the operation's total timeout")
+def test_the_watchdog_level_completes_after_a_silent_bmc(plane: ControlPlane) -> None:
+    """Unlike a BMC that refuses the connection, it uses up the whole timeout of its level."""
+    plane.wait_healthy()
+    lab, (lost,) = plane.lab, holders(plane)
+    (taker,) = (name for name in MEMBERS if name != lost)
+    before = lab.bmc.actions()
+    lab.bmc.behave({lost: Behaviour(silent=True)})
+    try:
+        for network in NETWORKS:
+            lab.machine(lost).cut(network)
+        eventually(lambda: plane.owners(ADDRESS, [taker]) == [taker], f"{taker} has the VIP of {lost}", 300)
+        assert lab.bmc.actions() == before
+    finally:
+        for network in NETWORKS:
+            lab.machine(lost).heal(network)
+        lab.bmc.behave({lost: NORMAL})
+    on(lab, taker, "crm_resource", "--cleanup")
+    plane.wait_healthy()
 
 
 @pytest.mark.parametrize("drill", ["hang-sbd-on-vip-holder", "kill-sbd-on-vip-holder"])

@@ -1,4 +1,4 @@
-"""The ``fournines lab`` commands that inject a fault by hand: power, CPU, links and the BMC."""
+"""The ``fournines lab`` commands that inject a fault by hand: power, CPU, links, disks, clocks and BMCs."""
 
 from __future__ import annotations
 
@@ -15,7 +15,10 @@ from fournines.cli.options import ClusterOption, Json, duration
 from fournines.errors import FourninesError
 
 if TYPE_CHECKING:
+    from fournines.blueprint.volumes import MirroredVolume, SharedVolume
+    from fournines.cluster.topology import Cluster
     from fournines.lab.bmc.behaviour import Behaviour
+    from fournines.lab.drivers.driver import Machine
 
 
 class Power(StrEnum):
@@ -47,9 +50,17 @@ class Cable(StrEnum):
     HEAL = "heal"
 
 
+class DiskFault(StrEnum):
+    """What happens to a disk."""
+
+    STALL = "stall"
+    REPLACE = "replace"
+    SWAP = "swap"
+
+
 def add_to(app: typer.Typer) -> None:
     """Register the commands."""
-    for command in (power, freeze, thaw, throttle, link, bmc):
+    for command in (power, freeze, thaw, throttle, link, delay, disk, clock, bmc):
         app.command()(command)
 
 
@@ -112,14 +123,69 @@ def link(node: MachineName, network: Annotated[str, typer.Argument(metavar="NETW
     Examples: `fournines lab link ctl1 replication cut` · `fournines lab link ctl1 replication heal`
     """
     machine = open_machine(node, cluster)
-    if network not in machine.networks:
-        raise FourninesError(f"{node} has no link to network {network}",
-                             hint=f"it has: {', '.join(machine.networks)}")
+    _check_link(machine, network)
     if what is Cable.CUT:
         machine.cut(network)
     else:
         machine.heal(network)
     print(f"{node}: the link to {network} is {'up' if machine.has_link(network) else 'down'}")
+    return 0
+
+
+def delay(node: MachineName, network: Annotated[str, typer.Argument(metavar="NETWORK", help="A network.")],
+          milliseconds: Annotated[int, typer.Argument(min=0, max=60000, help="0 for no delay.")],
+          cluster: ClusterOption = None) -> int:
+    """Delay the packets that a node sends on a network. The node needs its own kernel.
+
+    Examples: `fournines lab delay node1 replication 200` · `fournines lab delay node1 replication 0`
+    """
+    faults = open_lab(open_cluster(cluster)).faults(node)
+    _check_link(faults.machine, network)
+    faults.delay(network, milliseconds)
+    print(f"{node}: packets on {network} are delayed by {milliseconds} ms")
+    return 0
+
+
+def disk(node: MachineName,
+         volume: Annotated[str, typer.Argument(metavar="VOLUME", help="A DRBD resource or SAN volume.")],
+         what: Annotated[DiskFault, typer.Argument(help="What happens to its disk.")],
+         time: Annotated[str, typer.Option("--for", metavar="TIME", help="For stall: how long.")] = "",
+         other: Annotated[str, typer.Option("--with", metavar="VOLUME", help="For swap: the other.")] = "",
+         cluster: ClusterOption = None) -> int:
+    """Stall a volume's writes, replace its disk with a blank one, or swap two disks on one node.
+
+    `stall` needs the node that has the volume mounted. `replace` and `swap` need the node to be off.
+
+    Examples: `fournines lab disk node1 mysql stall --for 15s` · `fournines lab disk node2 mysql replace` ·
+    `fournines lab disk node2 mysql swap --with rabbitmq`
+    """
+    if bool(time) != (what is DiskFault.STALL) or bool(other) != (what is DiskFault.SWAP):
+        raise FourninesError("stall goes with --for, and swap with --with",
+                             hint="see fournines lab disk --help")
+    opened = open_cluster(cluster)
+    found, faults = _volume(opened.cluster, volume), open_lab(opened).faults(node)
+    if what is DiskFault.STALL:
+        faults.stall(found.mount, duration("--for", time, "10m"))
+        print(f"{node}: writes to {volume} stalled for {time}, and have resumed")
+    elif what is DiskFault.REPLACE:
+        faults.replace_disk(found.disk)
+        print(f"{node}: {found.disk} is blank")
+    else:
+        faults.swap_disks(found.disk, _volume(opened.cluster, other).disk)
+        print(f"{node}: the disks of {volume} and {other} are swapped")
+    return 0
+
+
+def clock(node: MachineName, time: Annotated[str, typer.Argument(metavar="TIME", help="How far it jumps.")],
+          back: Annotated[bool, typer.Option("--back", help="Jump backwards.")] = False,
+          cluster: ClusterOption = None) -> int:
+    """Make a node's clock jump. The node needs its own kernel, so the lab host's clock never changes.
+
+    Examples: `fournines lab clock node1 2m` · `fournines lab clock node1 2m --back`
+    """
+    seconds = duration("TIME", time, "8760h")
+    open_lab(open_cluster(cluster)).faults(node).jump_clock(-seconds if back else seconds)
+    print(f"{node}: the clock jumped {time} {'back' if back else 'ahead'}")
     return 0
 
 
@@ -161,6 +227,22 @@ def bmc(what: Annotated[Bmc | None, typer.Argument(help="Start it, stop it, or s
 
     show_bmc(screen(), status, actions)
     return 0
+
+
+def _check_link(machine: Machine, network: str) -> None:
+    if network not in machine.networks:
+        raise FourninesError(f"{machine.name} has no link to network {network}",
+                             hint=f"it has: {', '.join(machine.networks)}")
+
+
+def _volume(cluster: Cluster, name: str) -> MirroredVolume | SharedVolume:
+    from fournines.blueprint.volumes import MirroredVolume, SharedVolume, volume_named
+
+    found = volume_named(cluster, name)
+    if not isinstance(found, MirroredVolume | SharedVolume):
+        raise FourninesError(f"the cluster {cluster.name} has no volume {name}",
+                             hint="use a name from layers.storage.resources or layers.san.volumes")
+    return found
 
 
 def _check_options(what: Bmc | None, node: str, delay: str, to: str) -> None:

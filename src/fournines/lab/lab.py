@@ -23,6 +23,7 @@ from fournines.lab.bmc.control import Bmc, BmcStatus
 from fournines.lab.drivers import shared_disk, uml_disk
 from fournines.lab.drivers.driver import Machine, Power
 from fournines.lab.events import Event, Progress, silently
+from fournines.lab.hardware_faults import HardwareFaults
 from fournines.lab.image import builder, rootfs
 from fournines.lab.image.apt_sources import archives
 from fournines.lab.image.bare import bare_recipe
@@ -126,6 +127,10 @@ class Lab:
                 return machine
         raise LabError(f"lab {self.name} has no machine {name}",
                        hint=f"it has: {', '.join(node.name for node in self._cluster.nodes)}")
+
+    def faults(self, name: str) -> HardwareFaults:
+        """Injects faults into a machine's disks, clock and network."""
+        return HardwareFaults(self.machine(name), self._layout().machines[name], self._places.node(name))
 
     def make_image(self, hardware: Mapping[str, Hardware] = MappingProxyType({}), *,
                    bare: bool = False) -> Path:
