@@ -38,7 +38,7 @@ async def test_each_member_is_stopped_and_started_once(world: World) -> None:
     world.events.clear()
     wanted = speaking(b"new")
     first = (await world.plan(wanted)).steps[0]
-    assert (first.name, first.why) == (f"front: restart {FRONT_UNIT} on all nodes at once", "no mixed mode")
+    assert (first.name, first.why) == (f"front: stop {FRONT_UNIT} on all nodes", "no mixed mode")
     assert {action.does[0] for action in first.actions} == {f"systemctl stop {FRONT_UNIT}"}
     await applied(world, wanted)
     assert sorted(world.events) == [f"{node} start {FRONT_UNIT}" for node in NODES]

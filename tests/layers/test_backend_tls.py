@@ -80,7 +80,7 @@ def test_the_vip_serves_old_and_new_clients_while_they_move(stages: Stages) -> N
 
 def test_all_brokers_restart_together_only_in_the_first_stage(stages: Stages) -> None:
     assert [stage for stage, blueprint in stages.items()
-            if any("on all nodes at once" in step.name for step in blueprint.steps)] == [Stage.ACCEPT]
+            if any(step.name.endswith("on all nodes") for step in blueprint.steps)] == [Stage.ACCEPT]
 
 
 @pytest.mark.parametrize("node", ["ctl1", "cmp1"])

@@ -52,7 +52,7 @@ class ServiceSteps:
     stamps: Mapping[str, Mapping[str, NodeFile]]
     """For each step in ``changes``: the stamp that it writes after its gate, by node."""
     joint: tuple[Step, ...] = ()
-    """The restart of all members at once, if the service has one."""
+    """The stop and start of all members, if the service has one."""
 
     @property
     def all(self) -> tuple[Step, ...]:
@@ -161,16 +161,21 @@ def _reconfigure_starting(layer: str, service: Service, wanted: _StartFiles,
 
 def _restart_jointly(layer: str, service: Service, install: Mapping[str, Sequence[Request]], ready: Gate,
                      after: str) -> tuple[Step, ...]:
-    """Each member stops before its files change, so an interrupted step leaves a stopped member that the next
-    apply configures and starts."""
+    """Members stop in turn, so that each knows which one has the latest data, and then start together.
+
+    The start does not wait for other rolling steps, which would prolong the outage. If the apply is
+    interrupted in between, the next one configures and starts the stopped members."""
     joint, timeout_s = service.joint_restart, _systemctl_timeout_s(service)
     if joint is None:
         return ()
-    return (Step(f"{layer}: restart {service.unit} on all nodes at once", On.EACH,
-                 {node: (Unit("stop", service.unit, timeout_s), *requests,
-                         Unit("start", service.unit, timeout_s)) for node, requests in install.items()},
-                 why=joint.why, unless=joint.unless, until=ready,
-                 needs=(after, *service.needs, *joint.needs), alone=True),)
+    stop = Step(f"{layer}: stop {service.unit} on all nodes", On.ROLLING,
+                dict.fromkeys(service.nodes, (Unit("stop", service.unit, timeout_s),)),
+                why=joint.why, unless=joint.unless, needs=(after, *service.needs, *joint.needs))
+    return (stop, Step(f"{layer}: start {service.unit} again on all nodes", On.EACH,
+                       {node: (*requests, Unit("start", service.unit, timeout_s))
+                        for node, requests in install.items()},
+                       why="all members start together with their new files", unless=joint.unless,
+                       until=ready, needs=(stop.name,)))
 
 
 def _change(layer: str, service: Service, wanted: _StartFiles, owned: Mapping[str, Sequence[NodeFile]],

@@ -39,8 +39,7 @@ def added_to(plain: Contribution, site: Site) -> Contribution:
     switching = site.cluster.tls.backends is Stage.ACCEPT
     encrypted = replace(
         plain,
-        services=(relay, *(_broker(each, switching=switching) if each.unit == artifacts.BROKER_UNIT else each
-                           for each in plain.services)),
+        services=(relay, *(_adapted(each, switching=switching) for each in plain.services)),
         steps=(*plain.steps, reload.step(site)),
         probes=(*plain.probes, reload.probe(), active(_RELAY, artifacts.RELAY_UNIT, site.controllers)),
         invariants=(*plain.invariants, Invariant(
@@ -49,13 +48,19 @@ def added_to(plain: Contribution, site: Site) -> Contribution:
     return _with_check(encrypted, site) if switching else encrypted
 
 
-def _broker(service: Service, *, switching: bool) -> Service:
+def _adapted(service: Service, *, switching: bool) -> Service:
+    """The watchdog moves to the relay before the brokers switch, so that it watches their start."""
+    relay_runs = f"messaging: restart {artifacts.RELAY_UNIT}"
+    if service.unit == artifacts.GUARD_UNIT and switching:
+        return replace(service, needs=(relay_runs,))
+    if service.unit != artifacts.BROKER_UNIT:
+        return service
     joint = JointRestart(
-        Fact(_CONFIGURED), needs=(_CHECK,),
+        Fact(_CONFIGURED), needs=(_CHECK, f"messaging: restart {artifacts.GUARD_UNIT}"),
         why="Erlang distribution cannot mix TLS and plain text. AMQP is down until the brokers are back; "
             "queues and their messages are kept")
     return replace(service, files=(*service.files, artifacts.DISTRIBUTION_TLS),
-                   needs=(*service.needs, f"messaging: restart {artifacts.RELAY_UNIT}"),
+                   needs=(*service.needs, relay_runs),
                    joint_restart=joint if switching else None)
 
 

@@ -21,6 +21,8 @@ ELECTION_MS = 5000
 """OVSDB's default of 1 s elects a new leader whenever a large transaction or a compaction takes longer."""
 # Neutron's workers and ovn-controller may compute for a long time without answering a probe.
 _CLIENT_PROBE_MS = 60_000
+# Debian's command also stops the node's databases, so a rolling restart would cost them their majority.
+_STOP_NORTHD = (OVN_CTL, "stop_northd", "--ovn-manage-ovsdb=no", "--no-monitor")
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,12 +68,14 @@ def drop_in_path(unit: str) -> str:
     return f"/etc/systemd/system/{unit}.d/fournines.conf"
 
 
-def drop_in(site: Site, unit: str, command: tuple[str, ...] = (), after: str = "") -> NodeFile:
+def drop_in(site: Site, unit: str, command: tuple[str, ...] = (), after: str = "",
+            stop: tuple[str, ...] = ()) -> NodeFile:
     """Makes one of OVN's units start at boot by itself. Debian starts them only through a group unit."""
     document = systemd.document({
         "Unit": {"DefaultDependencies": True, "After": f"network-online.target {after}".strip(),
                  "Wants": "network-online.target", "StartLimitIntervalSec": 0},
         "Service": {**({"ExecStart": ["", systemd.command(command)]} if command else {}),
+                    **({"ExecStop": ["", systemd.command(stop)]} if stop else {}),
                     "Restart": "always", "RestartSec": site.timers.seconds("systemd.restart_delay")},
         "Install": {"WantedBy": "multi-user.target"},
     })
@@ -86,7 +90,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
               *(_certificate_options("northd") if backends.uses_tls(site.cluster) else ()))
     return (*(NodeFile(each.config, _config(site.cluster, each, node)) for each in DATABASES),
             *(drop_in(site, each.unit, _command(site, each, node)) for each in DATABASES),
-            drop_in(site, NORTHD_UNIT, northd),
+            drop_in(site, NORTHD_UNIT, northd, stop=_STOP_NORTHD),
             *((*IDENTITY.files(site, node), script("ovn", REJOIN)) if site.cluster.tls.backends else ()))
 
 
