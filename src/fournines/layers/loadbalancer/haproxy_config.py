@@ -114,7 +114,7 @@ def _defaults(site: Site) -> Iterator[Line]:
 
 def _sections(site: Site, listener: Listener, node: Node) -> Iterator[haproxy.Section]:
     yield haproxy.section("listen", listener.name, _listener(site, listener, node))
-    if connects_from_vip(site, listener):
+    if checked_by(site, listener) != listener.name:
         yield haproxy.section("backend", checked_by(site, listener), _checking_backend(site, listener, node))
     if listener.errand_port:
         yield haproxy.section("backend", _running(listener), _members_running(site, listener, node))
@@ -138,13 +138,15 @@ def _listener(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
         # If no server passes its synthetic check, the fault is in something that all depend on, and refusing
         # every request would only prolong it.
         yield ("use_backend", _running(listener), "if", "{", f"nbsrv({listener.name})", "eq", 0, "}")
-    from_vip = connects_from_vip(site, listener)
-    yield from [("source", str(vip.address))] if from_vip else _check(timers, listener)
-    checks = () if from_vip else _check_options(timers, listener)
+    if connects_from_vip(site, listener):
+        yield ("source", str(vip.address))
+    tracks = checked_by(site, listener) != listener.name
+    yield from () if tracks else _check(timers, listener)
+    checks = () if tracks else _check_options(timers, listener)
     yield ("default-server", *checks, *_maxconn(listener), *_on_failure(timers))
     for number, name in enumerate(listener.members):
         spare = ("backup",) if listener.spread is Spread.ONE_ACTIVE and number else ()
-        track = ("track", f"{checked_by(site, listener)}/{name}") if from_vip else ()
+        track = ("track", f"{checked_by(site, listener)}/{name}") if tracks else ()
         yield (*_server(site, listener, node, name), *spare, *track)
 
 
@@ -155,6 +157,7 @@ def _server(site: Site, listener: Listener, node: Node, name: str) -> Line:
 def _checking_backend(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
     yield ("mode", listener.mode)
     yield from _check(site.timers, listener)
+    yield from member_tls.check_timeouts(site.timers, listener)
     yield ("default-server", *_check_options(site.timers, listener))
     yield from (_server(site, listener, node, name) for name in listener.members)
 
@@ -233,7 +236,7 @@ def _spread(listener: Listener, spec: LoadbalancerSpec) -> Iterator[Line]:
 def _check_options(timers: Timers, listener: Listener) -> Line:
     kind = f"haproxy.{listener.kind}"
     port: Line = ("port", listener.check_port) if listener.check_port else ()
-    return ("check", *port, *member_tls.check_options(listener),
+    return ("check", *port, *member_tls.check_options(timers, listener),
             "inter", _ms(timers, f"{kind}.inter"), "fastinter", _ms(timers, f"{kind}.fastinter"),
             "downinter", _ms(timers, f"{kind}.downinter"), "fall", timers.count(f"{kind}.fall"),
             "rise", timers.count(f"{kind}.rise"), *_agent_check(timers, listener))

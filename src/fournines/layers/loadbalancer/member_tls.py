@@ -6,15 +6,26 @@ from collections.abc import Iterator
 
 from fournines.artifacts import haproxy
 from fournines.blueprint.contribution import Listener
+from fournines.cluster.timers import Timers
 from fournines.layers.layer import Site
 from fournines.layers.loadbalancer.tls_config import NODE, Line
 
 _MUTUAL: Line = ("verify", "required", "ca-file", NODE.ca, "crt", NODE.certificate)
 
 
-def check_options(listener: Listener) -> Line:
-    """The server options for a health check over TLS."""
-    return ("check-ssl", *_MUTUAL) if listener.member_tls else ()
+def check_timeouts(timers: Timers, listener: Listener) -> Iterator[Line]:
+    """``timeout connect`` includes the TLS handshake, for which a busy member needs longer than its kernel
+    needs to accept. HAProxy still limits it to the check's interval."""
+    if listener.member_tls:
+        yield ("timeout", "connect", f"{timers.ms(f'haproxy.{listener.kind}.check')}ms")
+
+
+def check_options(timers: Timers, listener: Listener) -> Line:
+    """The server options for a health check over TLS. With ``tcp-ut``, the kernel gives up on a dead node as
+    soon as a check without TLS would."""
+    if not listener.member_tls:
+        return ()
+    return ("check-ssl", *_MUTUAL, "tcp-ut", f"{timers.ms('haproxy.connect')}ms")
 
 
 def check_connect(listener: Listener) -> Line:
@@ -32,6 +43,7 @@ def tunnels(site: Site, listener: Listener, options: Line) -> Iterator[haproxy.S
         *(("bind", address) for address in listener.tunnel),
         ("mode", "tcp"),
         ("no", "log"),
+        ("timeout", "connect", f"{site.timers.ms(f'haproxy.{listener.kind}.check')}ms"),   # with handshake
         ("retries", 0),   # a write that arrives after its client has given up could undo a newer one
         *(("timeout", side, f"{site.timers.ms(f'haproxy.tunnel.{side}')}ms")
           for side in ("client", "server")),

@@ -20,5 +20,7 @@ def checked_by(site: Site, listener: Listener) -> str:
     """The backend that runs the listener's health checks.
 
     Only the holder can connect from the VIP, so such a listener tracks a separate backend. ACLs must name
-    that backend: ``srv_is_up`` is always true for a server that only tracks another."""
-    return f"{listener.name}_checks" if connects_from_vip(site, listener) else listener.name
+    that backend: ``srv_is_up`` is always true for a server that only tracks another. Checks over
+    TLS are separate too, because they need a longer ``timeout connect`` than clients."""
+    separate = connects_from_vip(site, listener) or listener.member_tls
+    return f"{listener.name}_checks" if separate else listener.name
