@@ -83,6 +83,7 @@ def test_neither_a_file_nor_a_link_is_overwritten(options, capsys):
     (("--globals", "globals.yml"), "--globals needs an inventory"),
     (("--from-inventory", OSA, "--globals", "globals.yml"), "has no globals.yml"),
     (("--from-inventory", "missing"), "missing: No such file"),
+    (("--from-inventory", "x" * 300), "File name too long"),
     (("missing/cluster.yaml",), "missing/cluster.yaml: No such file"),
 ])
 def test_bad_options_write_nothing(argv, message, tmp_path, capsys):

@@ -20,6 +20,7 @@ from fournines.errors import ClusterFileError, FourninesError
 from fournines.findings import Finding, Place, Severity
 
 if TYPE_CHECKING:
+    from fournines.inventory.deployment import Deployment
     from fournines.inventory.writer import Outline
 
 DEFAULT_EXAMPLE = "three-controllers"
@@ -103,26 +104,33 @@ def from_inventory(inventory: Path, file: Path, globals_file: Path | None = None
 
     Raises ``FourninesError`` if the input cannot be read, or if the file exists.
     """
-    from fournines.inventory.kolla import read_kolla
-    from fournines.inventory.osa import is_user_config, read_osa
     from fournines.inventory.translate import translate
 
     _refuse_existing(file)
-    if inventory.is_dir() and (inventory / "openstack_user_config.yml").is_file():
-        inventory /= "openstack_user_config.yml"
-    if not is_user_config(inventory):
-        deployment = read_kolla(inventory, globals_file)
-    elif globals_file is None:
-        deployment = read_osa(inventory)
-    else:
-        raise FourninesError(f"{inventory} is for OpenStack-Ansible, which has no globals.yml",
-                             hint="remove --globals")
-    outline = translate(deployment, resolve, file.parent)
+    try:
+        outline = translate(_read(inventory, globals_file), resolve, file.parent)
+    except OSError as problem:   # a directory that may not be searched
+        raise FourninesError(f"{problem.filename}: {problem.strerror}",
+                             hint="check the path and its permissions") from None
     errors = _drop_refused(outline, file)
     _create(file, _text(outline))
     todo = tuple(Finding(Severity.WARNING, outline.todo[key], where=Place(str(file), number))
                  for number, (key, _) in enumerate(outline.lines(), 1) if key in outline.todo)
     return Written(file, errors, todo, tuple(outline.skipped))
+
+
+def _read(inventory: Path, globals_file: Path | None) -> Deployment:
+    from fournines.inventory.kolla import read_kolla
+    from fournines.inventory.osa import is_user_config, read_osa
+
+    if inventory.is_dir() and (inventory / "openstack_user_config.yml").is_file():
+        inventory /= "openstack_user_config.yml"
+    if not is_user_config(inventory):
+        return read_kolla(inventory, globals_file)
+    if globals_file is not None:
+        raise FourninesError(f"{inventory} is for OpenStack-Ansible, which has no globals.yml",
+                             hint="remove --globals")
+    return read_osa(inventory)
 
 
 def resolve(name: str) -> IPv4Address | None:

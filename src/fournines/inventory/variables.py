@@ -140,7 +140,7 @@ class Variables:
                 return None
             names.append(reference[1])
             text = text[:reference.start()] + str(inner) + text[reference.end():]
-        if "{{" in text or "{%" in text:
+        if "{{" in text or "{%" in text or "\0" in text:
             return None
         self.use(*names)
         return text.strip()
