@@ -20,3 +20,21 @@ def test_a_released_file_passes_check(file):
     opened = open_cluster(file)
     assert opened.cluster.controllers == tuple(node for node in opened.cluster.nodes if not node.arbitrator)
     assert all(opened.blueprint_with_placeholders().files.values())
+
+
+@pytest.mark.parametrize("name", ["roles", "interfaces", "config"])
+def test_a_network_may_have_the_name_of_a_newer_node_setting(name, tmp_path):
+    file = tmp_path / "cluster.yaml"
+    file.write_text(f"""cluster: old
+release: zed
+recovery: {{recover_within: 5s}}
+networks:
+  management: {{cidr: 192.168.42.0/24}}
+  {name}: {{cidr: 10.9.0.0/24}}
+nodes:
+  - {{name: one, management: 192.168.42.11, {name}: 10.9.0.11}}
+layers:
+  host: {{}}
+""")
+    (node,) = open_cluster(file).cluster.controllers
+    assert str(node.addresses[name]) == "10.9.0.11"

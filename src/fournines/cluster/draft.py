@@ -14,12 +14,14 @@ from typing import TypeVar
 from fournines.cluster.document import Data, Path, Problem
 from fournines.cluster.notation import Wrong, parse_address, parse_network
 from fournines.cluster.platforms import parse_distro, parse_release
-from fournines.cluster.schema import USUAL_DOMAINS, NodeSection
+from fournines.cluster.schema import NEWER_NODE_KEYS, USUAL_DOMAINS, NodeSection, is_network_address
 from fournines.cluster.topology import CONTROLLER, ROLES
 from fournines.cluster.wording import closest, proposal, thing
 
 Value = TypeVar("Value")
 NODE_KEYS = tuple(NodeSection.model_fields)
+RESERVED = frozenset(NODE_KEYS) - frozenset(NEWER_NODE_KEYS)
+"""The names that a network cannot have."""
 _SSH_PORT = 22
 
 
@@ -93,7 +95,7 @@ def draft_of(data: Data, layers: Mapping[str, object | None]) -> Draft:
     cluster, section = _group(data).get("cluster"), _group(data).get("nodes")
     written = section if isinstance(section, list) else []
     problems: list[Problem] = []
-    names = tuple(dict.fromkeys([*(name for name in networks if name not in NODE_KEYS), "management"]))
+    names = tuple(dict.fromkeys([*(name for name in networks if name not in RESERVED), "management"]))
     nodes = tuple(_node(("nodes", index), node, data, names if networks else (), problems)
                   for index, node in enumerate(written) if isinstance(node, dict))
     return Draft(cluster if isinstance(cluster, str) else "", networks, gateways, vips, nodes, len(written),
@@ -108,7 +110,7 @@ def _node(path: Path, node: dict[str, Data], data: Data, networks: tuple[str, ..
     addresses: dict[str, IPv4Address] = {}
     meant = set()
     for key, value in node.items():
-        if key in NODE_KEYS:
+        if key in NODE_KEYS and not is_network_address(key, value):
             continue
         if key in networks:
             meant.add(key)

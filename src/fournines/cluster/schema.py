@@ -29,6 +29,7 @@ from fournines.cluster.config.values import Config
 from fournines.distros import DISTROS
 
 DIALECT = "https://json-schema.org/draft/2020-12/schema"
+NEWER_NODE_KEYS = ("roles", "interfaces", "config")
 USUAL_DOMAINS = ("rack", "power", "switch")
 _AN_ADDRESS: dict[str, Any] = {"type": "string", "pattern": notation.ADDRESS_PATTERN,
                                "description": "The node's address in the network of that name."}
@@ -129,6 +130,18 @@ class ReachSection(Section):
         default=None, description="TCP port.", examples=[22])
 
 
+def is_network_address(key: str, value: object) -> bool:
+    """Whether a node's ``key`` is its address in a network of that name, although a setting has the name too.
+    These settings are newer than the first release, whose files may have such a network."""
+    if key not in NEWER_NODE_KEYS:
+        return False
+    try:
+        notation.parse_address(value)
+    except notation.Wrong:
+        return False
+    return True
+
+
 class NodeSection(Section):
     """One machine. Besides these settings it has an address under the name of each of its networks."""
 
@@ -157,6 +170,13 @@ class NodeSection(Section):
     config: Config = Field(
         default={}, description="Options for this node only. They replace those of the top-level config.",
         examples=[{"nova": {"DEFAULT": {"reserved_host_memory_mb": 8192}}}])
+
+    @model_validator(mode="before")
+    @classmethod
+    def _without_network_addresses(cls, written: Any) -> Any:
+        if not isinstance(written, dict):
+            return written
+        return {key: value for key, value in written.items() if not is_network_address(key, value)}
 
 
 class DrillsSection(Section):

@@ -7,7 +7,7 @@ from ipaddress import IPv4Address, IPv4Network
 from itertools import combinations
 
 from fournines.cluster.document import Path, Problem
-from fournines.cluster.draft import NODE_KEYS, Draft, DraftNode, called
+from fournines.cluster.draft import RESERVED, Draft, DraftNode, called
 from fournines.cluster.rules.roles import needs_address
 from fournines.cluster.topology import CONTROLLER
 
@@ -20,7 +20,7 @@ def _networks(draft: Draft) -> Iterator[Problem]:
         yield Problem(("networks",), "networks needs management",
                       "write management: {cidr: 192.168.42.0/24}, or rename the one that services use")
     for name in draft.networks:
-        if name in NODE_KEYS:
+        if name in RESERVED:
             yield Problem(("networks", name), f"a network cannot be named {name}, which is a setting of "
                                               "nodes",
                           "give it another name", at_key=True)
@@ -116,7 +116,7 @@ def _every_network(draft: Draft) -> Iterator[Problem]:
         return   # a network is probably misnamed, which is reported separately
     for node in draft.nodes:
         for name in draft.networks:
-            wanted = name not in NODE_KEYS and needs_address(draft, node, name)
+            wanted = name not in RESERVED and needs_address(draft, node, name)
             if wanted and name not in node.meant:
                 network = draft.networks[name]
                 example = f", from {network[1]} to {network[-2]}" if network else ""
