@@ -9,16 +9,23 @@ import os
 import re
 import sys
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from fournines import api, cli
 from fournines.api.context import labs_of
-from fournines.blueprint.requests import Failed
+from fournines.blueprint.contribution import Contribution
+from fournines.blueprint.files import NodeFile
+from fournines.blueprint.requests import Failed, MakeDirectory
+from fournines.cluster.tls.settings import Stage, Tls
 from fournines.engine.preflight.facts import gather
+from fournines.engine.steps.service_steps import STAMPS
 from fournines.errors import Refused
 from fournines.lab.paths import Places
+from fournines.layers.layer import Site
+from fournines.layers.tls import STAGE_FILE
 from fournines.nodes.fake import FakeFile, FakeNode
 from store_cluster import FRONT, PASSWORD, STATE, STORE, STORE_UNIT, World
 
@@ -367,3 +374,29 @@ def test_the_preflight_blocks_only_new_real_hosts(file, world, capsys, monkeypat
     assert run("plan", file, "--via", "ssh", "--json", "--out", "plan.json") == 2
     assert full in [each["summary"] for each in json.loads(capsys.readouterr().out)["preflight"]]
     assert run("apply", "plan.json", "--via", "ssh") == 0
+
+
+def test_tls_is_turned_on_in_stages(file: Path, world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+    def record_stage(site: Site) -> Contribution:
+        text = f"{site.cluster.tls.apis.name} {site.cluster.tls.backends.name}".encode()
+        files = (NodeFile(STAGE_FILE, text),)
+        return replace(FRONT.contribute(site), files={
+            node: (*own, *files) for node, own in FRONT.contribute(site).files.items()})
+
+    def stages() -> set[bytes]:
+        return {node.files[STAGE_FILE].content.split()[0] for node in world.nodes.values()}
+
+    monkeypatch.setattr("fournines.layers.LAYERS", (STORE, replace(FRONT, contribute=record_stage)))
+    plain, notices, planned_at = api.load(file), [], []
+    secure = replace(plain, cluster=replace(plain.cluster, tls=Tls(Stage.REQUIRE, Stage.REQUIRE)))
+    api.apply(plain)
+    asyncio.run(world.nodes["ctl1"].ask([MakeDirectory(STAMPS)]))   # a real node makes parent directories
+
+    saved = api.plan(secure, on_notice=notices.append)
+    assert "stage 1 of 3" in notices[-1]
+    assert api.apply(secure, saved, on_notice=notices.append).outcome == "done"
+    assert (stages(), notices[-1]) == ({b"ACCEPT"}, "TLS is not fully on yet; the next apply continues")
+
+    assert api.apply(secure, on_plan=lambda plan: planned_at.append(stages())).outcome == "done"
+    assert [*planned_at, stages()] == [{b"ACCEPT"}, {b"ACCEPT"}, {b"USE"}, {b"REQUIRE"}]
+    assert api.plan(secure).exit_code == 0
