@@ -32,6 +32,7 @@ from fournines.cluster.schema import (
     NodeSection,
     ReachSection,
     file_model,
+    is_network_address,
     layers_model,
     schema,
 )
@@ -114,10 +115,20 @@ def _with_settings(data: Data) -> Data:
     return {**data, "layers": {name: {} if value is None else value for name, value in named.items()}}
 
 
+def _only_settings(data: Data) -> Data:
+    """Leave out the nodes' addresses in networks that are named like a setting. A validator of the model
+    cannot do this: it would pass Python values on, and strict mode refuses a list for a tuple."""
+    if not isinstance(data, dict) or not isinstance(nodes := data.get("nodes"), list):
+        return data
+    return {**data, "nodes": [
+        {key: value for key, value in node.items() if not is_network_address(key, value)}
+        if isinstance(node, dict) else node for node in nodes]}
+
+
 def _validated(data: Data, specs: Mapping[str, type]) -> tuple[ClusterFile | None, list[Problem]]:
     """Validate strictly as JSON, so that no value is coerced to another type."""
     try:
-        return file_model(specs).model_validate_json(json.dumps(data), strict=True), []
+        return file_model(specs).model_validate_json(json.dumps(_only_settings(data)), strict=True), []
     except ValidationError as error:
         described = schema(specs)
         return None, problems_of(error.errors(), data, described)

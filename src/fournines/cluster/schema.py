@@ -171,13 +171,6 @@ class NodeSection(Section):
         default={}, description="Options for this node only. They replace those of the top-level config.",
         examples=[{"nova": {"DEFAULT": {"reserved_host_memory_mb": 8192}}}])
 
-    @model_validator(mode="before")
-    @classmethod
-    def _without_network_addresses(cls, written: Any) -> Any:
-        if not isinstance(written, dict):
-            return written
-        return {key: value for key, value in written.items() if not is_network_address(key, value)}
-
 
 class DrillsSection(Section):
     """What drills may do to real hosts. The default is nothing. In a lab everything is allowed."""
