@@ -1,5 +1,5 @@
 # A whole cloud: three controllers that also store data and route tenant traffic, and two computes.
-# `make demo-cloud` builds it in a lab. For real hosts, remove the four settings marked "lab".
+# `make demo-cloud` builds it in a lab. For real hosts, remove the settings marked "lab".
 cluster: cloud
 release: 2025.1
 recovery:
@@ -12,6 +12,7 @@ networks:
 vips:
   internal: 192.168.52.101
   public: {address: 198.51.100.10, fqdn: cloud.example.org}
+tls: {}                         # everywhere, with a CA that Fournines generates
 nodes:
   - {name: ctl1, roles: [controller, storage, gateway], rack: r1,
      management: 192.168.52.11, public: 198.51.100.11, tunnel: 10.0.53.11, external: 172.24.4.11}
@@ -23,6 +24,7 @@ nodes:
   - {name: cmp2, roles: [compute], rack: r2, management: 192.168.52.22, tunnel: 10.0.53.22}
 layers:
   host: {}
+  firewall: {backend_clients: [192.168.52.254]}   # lab: the drills' SQL and AMQP clients
   database: {}
   messaging: {}
   cache: {}

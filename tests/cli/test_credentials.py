@@ -110,5 +110,5 @@ def test_the_public_endpoint_is_the_default(file):
     file.write_text(EXAMPLE.with_name("cloud.yaml").read_text())
     opened = open_cluster(file)
     opened.secrets(opened.store())
-    assert admin_environment(opened)["OS_AUTH_URL"] == "http://cloud.example.org:5000/v3"
-    assert admin_environment(opened, "internal")["OS_AUTH_URL"] == "http://192.168.52.101:5000/v3"
+    assert admin_environment(opened)["OS_AUTH_URL"] == "https://cloud.example.org:5000/v3"
+    assert admin_environment(opened, "internal")["OS_AUTH_URL"] == "https://192.168.52.101:5000/v3"

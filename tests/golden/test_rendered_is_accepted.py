@@ -26,6 +26,7 @@ from fournines.artifacts import (
     systemd,
 )
 from fournines.artifacts.ini import Dialect
+from fournines.cluster.tls import authority
 
 from .test_rendered import EXAMPLES, GOLDEN
 
@@ -87,8 +88,11 @@ def run(argv: Sequence[str]) -> subprocess.CompletedProcess[str]:
 @pytest.mark.tool("haproxy", "haproxy")
 def test_haproxy_accepts_its_configuration(tool: str, example: Path, tmp_path: Path) -> None:
     loading = tmp_path / "haproxy.cfg"
+    certificate = tmp_path / "any.pem"   # the rendered ones are placeholders
+    certificate.write_text(authority.issue(authority.create("test"), "test", ["localhost"]))
     for node in nodes_of(example, "etc/haproxy"):
-        loading.write_text(real_haproxy.loading((node / "etc/haproxy/haproxy.cfg").read_text()))
+        text = real_haproxy.loading((node / "etc/haproxy/haproxy.cfg").read_text())
+        loading.write_text(re.sub(r"/etc/haproxy/tls/\w+\.pem", str(certificate), text))
         checked = run([tool, "-c", "-f", str(loading)])
         assert checked.returncode == 0, checked.stderr
         assert "WARNING" not in checked.stderr

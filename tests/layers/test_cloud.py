@@ -83,8 +83,8 @@ def test_libvirt_gets_the_secret_that_cinder_names(blueprint):
 def test_only_public_endpoints_use_the_public_name(blueprint):
     request = blueprint.step("api: record accounts and catalogue").do["ctl1"][0]
     nova = next(each for each in json.loads(request.stdin)["services"] if each["name"] == "nova")
-    assert (nova["url"], nova["public_url"]) == ("http://192.168.52.101:8774/v2.1",
-                                                 "http://cloud.example.org:8774/v2.1")
+    assert (nova["url"], nova["public_url"]) == ("https://192.168.52.101:8774/v2.1",
+                                                 "https://cloud.example.org:8774/v2.1")
 
 
 def test_kvm_is_required_unless_the_file_asks_for_emulation(tmp_path, blueprint):

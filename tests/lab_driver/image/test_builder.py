@@ -14,7 +14,7 @@ from fournines.lab.image.builder import ensure, prune, root_of
 from fournines.lab.image.recipe import Recipe, image_path, recipe_for
 
 EXAMPLES = sorted((Path(__file__).parents[3] / "examples").glob("*.yaml"))
-COME_ALONG = {"util-linux"}   # an essential package
+COME_ALONG = {"util-linux", "openssl"}   # an essential package, and a dependency of ca-certificates
 ARCHIVES = (Archive("http://mirror.example/debian", "bookworm", ("main",)),)
 
 

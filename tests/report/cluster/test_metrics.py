@@ -66,7 +66,7 @@ def test_the_queries_of_the_dashboard_parse(tool, tmp_path):
 
 def test_only_published_metrics_are_used_and_all_are_documented(exposed):
     def names(text):
-        return set(re.findall(r"\bfournines_\w+", text))
+        return set(re.findall(r"(?<!/)\bfournines_\w+", text))   # not file names
 
     assert names(PAGE.read_text()) == names(exposed)
     for path in MONITORING.iterdir():
