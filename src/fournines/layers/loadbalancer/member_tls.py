@@ -20,12 +20,9 @@ def check_timeouts(timers: Timers, listener: Listener) -> Iterator[Line]:
         yield ("timeout", "connect", f"{timers.ms(f'haproxy.{listener.kind}.check')}ms")
 
 
-def check_options(timers: Timers, listener: Listener) -> Line:
-    """The server options for a health check over TLS. With ``tcp-ut``, the kernel gives up on a dead node as
-    soon as a check without TLS would."""
-    if not listener.member_tls:
-        return ()
-    return ("check-ssl", *_MUTUAL, "tcp-ut", f"{timers.ms('haproxy.connect')}ms")
+def check_options(listener: Listener) -> Line:
+    """The server options for a health check over TLS."""
+    return ("check-ssl", *_MUTUAL) if listener.member_tls else ()
 
 
 def check_connect(listener: Listener) -> Line:
