@@ -20,7 +20,6 @@ from fournines.lab.process import run
 ROOT = Path(__file__).resolve().parents[2]
 EXAMPLE = ROOT / "examples" / "three-controllers.yaml"
 FOURNINES = ROOT / ".venv" / "bin" / "fournines"
-HEAL_S = 75.0   # a drill's own limit is longer, and several of these clusters never heal
 
 
 @dataclass(frozen=True)
@@ -30,6 +29,8 @@ class Case:
     drill: str
     off: str
     on: str
+    heal_s: float = 30.0
+    """How long to wait for health. A drill's own limit is longer, and several clusters never heal."""
 
 
 def _overridden(daemon: str, drill: str, settings: str) -> Case:
@@ -52,7 +53,7 @@ def _agent_checks(verb: str) -> str:
 
 
 CASES = {
-    "galera-guard": _idle("galera-guard", "power-off-two"),
+    "galera-guard": replace(_idle("galera-guard", "power-off-two"), heal_s=90.0),
     "broker-guard": _idle("broker-guard", "memory-alarm-of-broker"),
     "vip-witness": _idle("vip-witness", "partition-halves", "touch /run/fournines/witness/unheard"),
     "errands": Case("wrong-password-of-keystone", _agent_checks("off"), _agent_checks("on")),
@@ -76,7 +77,7 @@ def main() -> int:
 def _fails_without(opened: Opened, name: str) -> bool:
     case = CASES[name]
     selection = select_drill(case.drill)
-    planned = [replace(each, drill=replace(each.drill, converge_s=HEAL_S)) for each in selection.planned]
+    planned = [replace(each, drill=replace(each.drill, converge_s=case.heal_s)) for each in selection.planned]
     try:
         _on_every_node(opened, case.off)
         series, _ = run_series(opened, replace(selection, planned=planned))
