@@ -38,7 +38,8 @@ def clean_environment(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def test_init_has_the_examples_in_the_wheel(clean_environment: Path, tmp_path: Path) -> None:
     fournines = clean_environment / "fournines"
     listed = json.loads(run(fournines, "init", "--list", "--json", cwd=tmp_path))
-    assert listed.keys() >= {path.stem for path in (ROOT / "examples").glob("*.yaml")}
+    assert listed.keys() >= {path.stem for path in (ROOT / "examples").rglob("*.yaml")
+                             if path.parent.name in ("examples", "sites")}
     run(fournines, "init", "--example", "cloud", cwd=tmp_path)
     assert "cluster cloud" in run(fournines, "check", "cluster.yaml", cwd=tmp_path)
 
