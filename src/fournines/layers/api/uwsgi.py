@@ -13,6 +13,9 @@ from fournines.distros.distro import Layout
 from fournines.layers.api import settings
 from fournines.layers.layer import Site
 
+# In the environment, because the service's other processes share its configuration file.
+_NO_HEARTBEATS = "OS_OSLO_MESSAGING_RABBIT__HEARTBEAT_TIMEOUT_THRESHOLD=0"
+
 
 @dataclass(frozen=True, slots=True)
 class Application:
@@ -29,6 +32,9 @@ class Application:
     forks: bool = False
     """Whether the master loads it once and forks, which makes more workers affordable. Neutron and Cinder
     cannot: they open connections or start threads while loading, and workers would share those."""
+    amqp_heartbeats: bool = True
+    """False if it sends them from green threads, which do not run while a worker waits for a request. The
+    broker would close its connections, and with TLS the next request could fail (CPython issue 148594)."""
 
     def processes(self, cluster: Cluster) -> int:
         """The number of workers per controller. Each serves one request at a time."""
@@ -49,6 +55,7 @@ def command(path: str, layout: Layout | None = None) -> tuple[str, ...]:
 def emit(site: Site, node: Node, application: Application) -> bytes:
     """uWSGI's settings file."""
     arguments = {"pyargv": application.arguments} if application.arguments else {}
+    environment = {} if application.amqp_heartbeats else {"env": _NO_HEARTBEATS}
     return ini.emit(ini.uwsgi({"uwsgi": {
         "plugins": "python3",
         "http-socket": f"{settings.listening(site, node)}:{application.port}",
@@ -60,6 +67,7 @@ def emit(site: Site, node: Node, application: Application) -> bytes:
         "so-keepalive": True,
         "wsgi-file": application.script,
         **arguments,
+        **environment,
         "name": application.name,
         "chdir": f"/var/lib/{application.user}",
         "master": True,

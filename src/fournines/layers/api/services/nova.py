@@ -24,9 +24,9 @@ CONFIG = "/etc/nova/nova.conf"
 UWSGI, METADATA_UWSGI = "/etc/nova/fournines-uwsgi.ini", "/etc/nova/fournines-metadata-uwsgi.ini"
 PORT = 8774
 IDENTITY_SECRET = oslo.identity_secret("nova")
-API_WSGI = uwsgi.Application("nova", "nova-api", "/usr/bin/nova-api-wsgi", PORT)
+API_WSGI = uwsgi.Application("nova", "nova-api", "/usr/bin/nova-api-wsgi", PORT, amqp_heartbeats=False)
 METADATA_WSGI = uwsgi.Application("nova", "nova-metadata", "/usr/bin/nova-metadata-wsgi",
-                                  backends.METADATA_PORT)
+                                  backends.METADATA_PORT, amqp_heartbeats=False)
 _DISCOVER_HOSTS_S = 15
 
 # Nova fills these templates from nova.conf, so cell mappings hold no password and follow a changed one.
