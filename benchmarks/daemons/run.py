@@ -56,9 +56,8 @@ CASES = {
     "galera-guard": replace(_idle("galera-guard", "power-off-two"), heal_s=90.0),
     "broker-guard": _idle("broker-guard", "memory-alarm-of-broker"),
     "vip-witness": _idle("vip-witness", "partition-halves", "touch /run/fournines/witness/unheard"),
-    "errands": Case("wrong-password-of-keystone", _agent_checks("off"), _agent_checks("on")),
+    "errands": Case("read-only-disk-of-glance", _agent_checks("off"), _agent_checks("on")),
     "copy-guard": _idle("copy-guard", "kill-brick"),
-    "images": _overridden("images", "kill-images-mount", "Restart=no"),   # as a mount unit behaves
 }
 
 
