@@ -33,17 +33,15 @@ class Case:
     """How long to wait for health. A drill's own limit is longer, and several clusters never heal."""
 
 
-def _overridden(daemon: str, drill: str, settings: str) -> Case:
+def _idle(daemon: str, drill: str, first: str = "true") -> Case:
+    """A drop-in replaces the daemon with the command ``first`` and a sleep."""
     unit = f"fournines-{daemon}.service"
     directory = f"/etc/systemd/system/{unit}.d"
+    settings = ("Type=simple\\nWatchdogSec=0\\nExecStart=\\n"
+                f'ExecStart=/bin/sh -c "{first}; exec sleep infinity"')
     restart = f"systemctl daemon-reload && systemctl restart {unit}"
     return Case(drill, f"mkdir -p {directory} && printf '[Service]\\n{settings}\\n' >{directory}/off.conf "
                        f"&& {restart}", f"rm -f {directory}/off.conf && {restart}")
-
-
-def _idle(daemon: str, drill: str, first: str = "true") -> Case:
-    return _overridden(daemon, drill, "Type=simple\\nWatchdogSec=0\\nExecStart=\\n"
-                                      f'ExecStart=/bin/sh -c "{first}; exec sleep infinity"')
 
 
 def _agent_checks(verb: str) -> str:
