@@ -27,7 +27,7 @@ from fournines.lab.hardware_faults import HardwareFaults
 from fournines.lab.image import builder, rootfs
 from fournines.lab.image.apt_sources import archives
 from fournines.lab.image.bare import bare_recipe
-from fournines.lab.image.recipe import recipe_for
+from fournines.lab.image.recipe import on_demand_packages, recipe_for
 from fournines.lab.layout import Driver, Layout, Made, machines_of, read_layout, write_layout
 from fournines.lab.network.bridges import Fabric, client_address
 from fournines.lab.paths import Places
@@ -207,7 +207,7 @@ class Lab:
         """The image, and the name of its UML system, which is empty if no machine has its own kernel."""
         distro = DISTROS[self._cluster.distro]
         found = archives(distro.codename)
-        recipe = recipe_for(distro, found, self._cluster.layers)
+        recipe = recipe_for(distro, found, self._cluster.layers, on_demand_packages(self._cluster))
         if bare:
             recipe = bare_recipe(recipe, distro)
         made = builder.ensure(self._roots.images, recipe, self._progress, self._images_in_use())

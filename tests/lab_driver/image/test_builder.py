@@ -11,7 +11,7 @@ from fournines.distros import DISTROS
 from fournines.lab.events import Event
 from fournines.lab.image.apt_sources import Archive
 from fournines.lab.image.builder import ensure, prune, root_of
-from fournines.lab.image.recipe import Recipe, image_path, recipe_for
+from fournines.lab.image.recipe import Recipe, image_path, on_demand_packages, recipe_for
 
 EXAMPLES = sorted((Path(__file__).parents[3] / "examples").glob("*.yaml"))
 COME_ALONG = {"util-linux", "openssl"}   # an essential package, and a dependency of ca-certificates
@@ -33,6 +33,7 @@ def test_every_input_changes_the_key() -> None:
     debian = DISTROS["debian12"]
     others = [replace(recipe(), packages=("bash",)), replace(recipe(), files=(("etc/x", "y"),)),
               replace(recipe(), dpkg_options=()), replace(recipe(), format=99),
+              recipe_for(debian, ARCHIVES, on_demand=("heat-api",)),
               recipe_for(debian, (replace(ARCHIVES[0], uri="http://elsewhere.example/debian"),))]
 
     assert recipe().key == recipe_for(debian, ARCHIVES).key
@@ -73,5 +74,6 @@ def test_the_image_has_every_package_that_the_layers_install(example: Path) -> N
     opened = open_cluster(example)
     wanted = {name for names in opened.blueprint_with_placeholders().packages.values() for name in names}
     assert wanted
-    image = recipe_for(DISTROS[opened.cluster.distro], ARCHIVES, opened.cluster.layers)
+    image = recipe_for(DISTROS[opened.cluster.distro], ARCHIVES, opened.cluster.layers,
+                       on_demand_packages(opened.cluster))
     assert not wanted - {*image.packages} - COME_ALONG

@@ -8,9 +8,10 @@ from collections.abc import Collection
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
+from fournines.cluster.topology import Cluster
 from fournines.distros import Distro
 from fournines.lab.image.apt_sources import Archive
-from fournines.layers.api.services import packages_of
+from fournines.layers.api.services import chosen, packages_of
 
 FORMAT = 1   # increase when ``builder.py`` builds a different image from the same recipe
 
@@ -84,12 +85,18 @@ class Recipe:
         return json.dumps(asdict(self), indent=1, sort_keys=True) + "\n"
 
 
-def recipe_for(distro: Distro, archives: tuple[Archive, ...], layers: Collection[str] = ()) -> Recipe:
+def on_demand_packages(cluster: Cluster) -> tuple[str, ...]:
+    """The packages that an image has only for clusters that use them."""
+    return tuple(name for service in chosen(cluster) if service.on_demand for name in service.packages)
+
+
+def recipe_for(distro: Distro, archives: tuple[Archive, ...], layers: Collection[str] = (),
+               on_demand: Collection[str] = ()) -> Recipe:
     """The image of a lab's nodes. Each platform has one for control planes, and a larger one for clusters
-    whose ``layers`` include one of its cloud layers."""
+    whose ``layers`` include one of its cloud layers. Packages ``on_demand`` give a further image."""
     cloud = any(layer in distro.cloud_layers for layer in layers)
     more = [name for names in distro.cloud_layers.values() for name in names] if cloud else []
-    packages = tuple(sorted({*distro.packages, *more, *packages_of(distro.release, cloud=cloud)}))
+    packages = tuple(sorted({*distro.packages, *more, *on_demand, *packages_of(distro.release, cloud=cloud)}))
     return Recipe(FORMAT, distro.name, distro.codename, tuple(map(str, archives)), packages,
                   distro.unwanted, APT_OPTIONS, DPKG_OPTIONS, HOOKS,
                   tuple((FILES | CLOUD_FILES if cloud else FILES).items()), PER_NODE,

@@ -45,7 +45,8 @@ def _variant(service: ApiService, cluster: Cluster) -> ApiService:
 
 
 def packages_of(release: str, *, cloud: bool = False) -> tuple[str, ...]:
-    """The packages of the services that a release supports. Without ``cloud``, only of those that need no
-    further layer."""
+    """The packages of the services that a release supports, except those ``on_demand``. Without ``cloud``,
+    only of those that need no further layer."""
     return tuple(name for service in (*SERVICES, *VARIANTS) for name in service.packages
-                 if release in service.releases and (cloud or not service.needs_layers))
+                 if release in service.releases and not service.on_demand
+                 and (cloud or not service.needs_layers))

@@ -141,6 +141,8 @@ class ApiService:
     """Its Ceph user. The keyring goes to the controllers."""
     client_certificate: bool = False
     """Whether it connects to a back end that demands a certificate; see ``settings.client_identity``."""
+    on_demand: bool = False
+    """Whether a lab's image has its packages only if the cluster file names it."""
 
     def __post_init__(self) -> None:
         if self.migrate and not self.databases:
