@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeAlias
 
+from fournines.cluster import rotation
 from fournines.cluster.topology import ROLES, Cluster
 from fournines.durable import write_durably
 from fournines.errors import FourninesError
@@ -105,8 +106,10 @@ class Opened:
         from fournines.cluster.secrets import given_by, given_by_files
 
         needs = self._exchange().secrets
-        return store.ensure(needs, {**given_by(os.environ, needs), **self._given_by_lab(needs),
-                                    **given_by_files(self.file.resolve().parent, needs)})
+        values = store.ensure(needs, {**given_by(os.environ, needs), **self._given_by_lab(needs),
+                                      **given_by_files(self.file.resolve().parent, needs)})
+        state = store.get(rotation.SECRET)
+        return values if state is None else {**values, rotation.SECRET: state}
 
     def _given_by_lab(self, needs: Iterable[SecretNeed]) -> Mapping[str, str]:
         """The password of the lab's BMC, which only the lab knows."""

@@ -17,6 +17,7 @@ class SecretKind(StrEnum):
     CEPH_KEY = "ceph-key"              # a cephx key, as ceph-authtool prints it
     TLS_AUTHORITY = "tls-authority"    # the key and certificate of the cluster's CA, as PEM
     TLS_CERTIFICATE = "tls-certificate"   # a key with a certificate from that CA, as PEM
+    ROTATION = "rotation"              # the state of password rotation, as JSON; see rotation.py
     GIVEN = "given"                    # external: the operator provides it, by environment or file
 
 

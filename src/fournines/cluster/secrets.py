@@ -33,6 +33,7 @@ from fournines.cluster.identity import (
 )
 from fournines.cluster.masking import Mask
 from fournines.cluster.needs import TLS_AUTHORITY, SecretKind, SecretNeed
+from fournines.cluster.rotation import Rotation
 from fournines.cluster.tls import pem
 from fournines.durable import make_private_directory, write_durably
 from fournines.errors import SecretsError
@@ -77,7 +78,8 @@ _MAKE: Mapping[SecretKind, Callable[[], str]] = {
 }
 
 
-def _made(need: SecretNeed) -> str:
+def generate(need: SecretNeed) -> str:
+    """A new value for a secret that Fournines makes itself. TLS certificates are issued by the store."""
     if need.kind is SecretKind.QUORUM_CERTIFICATES:
         return certificates.made_for(need.subject).as_json()
     if need.kind is SecretKind.TLS_AUTHORITY:
@@ -140,7 +142,7 @@ class SecretStore:
                 held = {**self._stored(), **told}
                 missing = {name: kind for name, kind in wanted.items() if name not in held}
                 _refuse_ungiven([name for name, kind in missing.items() if kind is SecretKind.GIVEN])
-                held |= {name: (kind, _made(asked[name])) for name, kind in missing.items()
+                held |= {name: (kind, generate(asked[name])) for name, kind in missing.items()
                          if kind is not SecretKind.TLS_CERTIFICATE}
                 self._store(_with_issued(_outdated(asked.values(), held), held))
         for name, kind in wanted.items():
@@ -287,6 +289,8 @@ def _mask_of(held: Held) -> Mask:
         values.append(value)
         if kind is SecretKind.FERNET_KEYS:
             values.extend(FernetKeys.from_json(value).keys)
+        elif kind is SecretKind.ROTATION:
+            values.extend(Rotation.from_json(value).other.values())
         elif kind is SecretKind.QUORUM_CERTIFICATES:
             values.extend(certificates.QuorumCertificates.from_json(value).lines)
     return Mask(values)

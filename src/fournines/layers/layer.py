@@ -7,6 +7,8 @@ from dataclasses import dataclass, field
 
 from fournines.blueprint.contribution import Contribution, Exchange, SecretNeed
 from fournines.blueprint.ports import Port
+from fournines.cluster.rotation import SECRET as ROTATION_SECRET
+from fournines.cluster.rotation import Login, Rotation
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster, Vip
 from fournines.distros import DISTROS, Distro
@@ -26,6 +28,21 @@ class Site:
     def secret(self, name: str) -> str:
         """The value of a secret that the layer requested in its ``exchange``."""
         return self.secrets[name]
+
+    @property
+    def rotation(self) -> Rotation:
+        """The state of password rotation."""
+        return Rotation.from_json(self.secrets.get(ROTATION_SECRET))
+
+    def login(self, user: str, secret: str) -> Login:
+        """How a service logs in to the database, the broker or Keystone. A rotation changes both parts."""
+        return Login(self.rotation.user(user, secret), self.secret(secret))
+
+    def logins(self, user: str, secret: str) -> tuple[Login, ...]:
+        """The logins that the server must accept for that account: two during a rotation, else one."""
+        second = self.rotation.second(user, secret)
+        both = (self.login(user, secret), *((second,) if second else ()))
+        return tuple(sorted(both, key=lambda login: login.user))
 
     @property
     def distro(self) -> Distro:

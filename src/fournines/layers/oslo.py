@@ -38,10 +38,22 @@ def _several_brokers(cluster: Cluster) -> list[IPv4Address]:
     return [node.management for node in cluster.controllers]
 
 
+def url_login(site: Site, user: str, secret: str) -> str:
+    """``USER:PASSWORD`` for a URL."""
+    current = site.login(user, secret)
+    return f"{current.user}:{quote(current.password, safe='')}"
+
+
+def password_options(site: Site, user: str, secret: str) -> Section:
+    """keystoneauth's ``username`` and ``password`` for a service user."""
+    current = site.login(user, secret)
+    return {"username": current.user, "password": current.password}
+
+
 def messaging(site: Site, account: BrokerAccount) -> Mapping[str, Section]:
     """The broker's URL, queue types and timeouts."""
     timers = site.timers
-    login = f"{account.user}:{quote(site.secret(account.secret), safe='')}"
+    login = url_login(site, account.user, account.secret)
     one = one_address(site.cluster, "messaging")
     addresses = [one] if one else _several_brokers(site.cluster)
     brokers = ",".join(f"{login}@{address}:{backends.broker_port(site.cluster)}" for address in addresses)
@@ -96,8 +108,7 @@ def login(site: Site, user: str) -> Section:
     return {
         "auth_type": "password",
         "auth_url": f"{site.cluster.tls.login_scheme}://{site.cluster.service_vip.host}:{IDENTITY_PORT}/v3",
-        "username": user,
-        "password": site.secret(identity_secret(user)),
+        **password_options(site, user, identity_secret(user)),
         "user_domain_name": DOMAIN,
         "project_name": SERVICE_PROJECT,
         "project_domain_name": DOMAIN,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from ipaddress import IPv4Address
 from typing import TYPE_CHECKING
-from urllib.parse import quote, urlencode
+from urllib.parse import urlencode
 
 from fournines.blueprint.contribution import BrokerAccount, SecretKind, SecretNeed, SqlAccount
 from fournines.cluster.topology import Cluster, Node, Stage, Vip
@@ -113,7 +113,7 @@ def database_url(site: Site, account: SqlAccount, address: IPv4Address, **limits
     options = urlencode({
         "charset": "utf8", "connect_timeout": round(site.timers.seconds("oslo.db.connect_timeout")),
         **limits, **({"ssl_ca": tls.CA} if backends.uses_tls(site.cluster) else {})}, safe="/")
-    login = f"{account.user}:{quote(site.secret(account.secret), safe='')}"
+    login = oslo.url_login(site, account.user, account.secret)
     return f"mysql+pymysql://{login}@{address}:{SQL_PORT}/{account.database}?{options}"
 
 
@@ -172,8 +172,7 @@ def authtoken(site: Site, user: str, secret: str) -> Section:
         "www_authenticate_uri": f"{site.cluster.tls.scheme}://{public_host(site)}:{IDENTITY_PORT}/v3",
         "auth_url": identity_url(site),
         "auth_type": "password",
-        "username": user,
-        "password": site.secret(secret),
+        **oslo.password_options(site, user, secret),
         "user_domain_name": DOMAIN,
         "project_name": SERVICE_PROJECT,
         "project_domain_name": DOMAIN,

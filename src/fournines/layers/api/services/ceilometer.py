@@ -12,6 +12,7 @@ from __future__ import annotations
 from fournines.artifacts import ini
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.topology import Node
+from fournines.layers import oslo
 from fournines.layers.api import settings, units
 from fournines.layers.api.services.service import ApiService
 from fournines.layers.layer import Site
@@ -40,8 +41,7 @@ def _config(site: Site) -> ini.Document:
         "service_credentials": {
             "auth_type": "password",
             "auth_url": settings.identity_url(site),
-            "username": "ceilometer",
-            "password": site.secret(IDENTITY_SECRET),
+            **oslo.password_options(site, "ceilometer", IDENTITY_SECRET),
             "user_domain_name": settings.DOMAIN,
             "project_name": settings.SERVICE_PROJECT,
             "project_domain_name": settings.DOMAIN,
