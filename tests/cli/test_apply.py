@@ -211,7 +211,7 @@ def test_a_failed_apply_is_reported_and_the_next_resumes_it(
     shown = capsys.readouterr().out
     assert ("failed: timed out after 0.05 s\n      expected: ctl2: store.state is ready\n"
             "      found: ctl2: store.state is joining, expected ready\n") in shown
-    assert "hint: fix the cause and apply again" in shown
+    assert "hint: fix the cause and run the same command again" in shown
     world.asleep.clear()
     assert run("apply") == 0
     assert f"(failed) during: store: start {STORE_UNIT} on ctl2; continuing" in capsys.readouterr().out

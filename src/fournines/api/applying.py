@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Mapping
+from contextlib import nullcontext
 from pathlib import Path
 
 from fournines.api import signals, tls_stages
@@ -10,6 +12,7 @@ from fournines.api.connection import Via, connected, is_real
 from fournines.api.context import Notify, Opened, ignore
 from fournines.api.planning import check_hosts, snapshot_for_plan
 from fournines.api.rotation import note_keys
+from fournines.cluster.secrets import SecretStore
 from fournines.engine.apply import ActionOutcome
 from fournines.engine.apply import apply as run_plan
 from fournines.engine.compile import Blueprint
@@ -37,46 +40,59 @@ def apply(opened: Opened, saved: Plan | None = None, *, via: Via = Via.AUTO, ssh
 
     Turning TLS on in a running cluster takes three plans, each with its own events. ``saved`` covers one.
     """
+    async def run() -> ApplyEnded:
+        async with connected(opened, via, ssh_config) as nodes:
+            return await apply_connected(opened, store, nodes, saved=saved, via=via, on_plan=on_plan,
+                                         on_event=on_event, on_notice=on_notice,
+                                         preflight=preflight and is_real(opened, via, ssh_config))
+
     with only_one(opened.state, f"apply of {opened.cluster.name}"):
         store = opened.store()
-        blueprint = opened.blueprint(store)
-        for note in store.notes:
-            on_notice(note)
+        opened.secrets(store)   # a missing secret is reported before any connection is opened
+        return signals.run(run(), "run the same command to continue")
 
-        async def carry_out(plan: Plan, blueprint: Blueprint, nodes: Mapping[str, Node]) -> ApplyEnded:
-            before = last_run(opened.state)
-            on_plan(plan)
-            with Journal(opened.state) as journal, signals.stop_on_signals() as stop:
-                def tell(event: Event) -> None:
-                    journal.write(event)
-                    on_event(event)
 
-                return await run_plan(plan, blueprint, nodes, tell, store.mask, stop=stop,
-                                      resumes=before.resumes if before else "")
+async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str, Node],
+                          stop: asyncio.Event | None = None, *, via: Via, on_plan: Callable[[Plan], None],
+                          on_event: Callable[[Event], None], on_notice: Notify, preflight: bool,
+                          saved: Plan | None = None,
+                          adapt: Callable[[Blueprint], Blueprint] | None = None) -> ApplyEnded:
+    """``apply`` for a caller that holds the lock. With ``stop``, the caller also handles signals."""
+    def compiled(stage: Opened) -> Blueprint:
+        return adapt(stage.blueprint(store)) if adapt else stage.blueprint(store)
 
-        async def run() -> ApplyEnded:
-            async with connected(opened, via, ssh_config) as nodes:
-                checked = preflight and is_real(opened, via, ssh_config)
-                findings = await check_hosts(opened, blueprint, nodes) if checked else ()
-                for finding in findings:
-                    if finding.severity is not Severity.ERROR:
-                        on_notice(finding.as_lines())
-                stages = await tls_stages.stages(opened, store, nodes)
-                for stage in stages:
-                    staged = blueprint if stage is opened else stage.blueprint(store)
-                    plan = make_plan(staged, await snapshot_for_plan(staged, nodes), store.mask)
-                    is_saved = saved is not None and (stage is opened or plan.exit_code != 0)
-                    if saved is not None and is_saved:
-                        refuse_stale(saved, plan)
-                    if len(stages) > 1:
-                        on_notice(tls_stages.describe(stage))
-                    ended = await carry_out(plan.after_preflight(findings), staged, nodes)
-                    if stage is not opened and (is_saved or ended.outcome != ActionOutcome.DONE):
-                        on_notice("TLS is not fully on yet; the next apply continues")
-                        break
-                return ended
+    async def carry_out(plan: Plan, blueprint: Blueprint) -> ApplyEnded:
+        before = last_run(opened.state)
+        on_plan(plan)
+        with Journal(opened.state) as journal, \
+                nullcontext(stop) if stop else signals.stop_on_signals() as stopping:
+            def tell(event: Event) -> None:
+                journal.write(event)
+                on_event(event)
 
-        ended = signals.run(run(), "run the same command to continue")
-        if ended.outcome in (*CARRIED_OUT, ActionOutcome.PARTIAL):   # every controller has the Fernet keys
-            note_keys(opened, store, via)
-        return ended
+            return await run_plan(plan, blueprint, nodes, tell, store.mask, stop=stopping,
+                                  resumes=before.resumes if before else "")
+
+    blueprint = compiled(opened)
+    for note in store.notes:
+        on_notice(note)
+    findings = await check_hosts(opened, blueprint, nodes) if preflight else ()
+    for finding in findings:
+        if finding.severity is not Severity.ERROR:
+            on_notice(finding.as_lines())
+    stages = await tls_stages.stages(opened, store, nodes)
+    for stage in stages:
+        staged = blueprint if stage is opened else compiled(stage)
+        plan = make_plan(staged, await snapshot_for_plan(staged, nodes), store.mask)
+        is_saved = saved is not None and (stage is opened or plan.exit_code != 0)
+        if saved is not None and is_saved:
+            refuse_stale(saved, plan)
+        if len(stages) > 1:
+            on_notice(tls_stages.describe(stage))
+        ended = await carry_out(plan.after_preflight(findings), staged)
+        if stage is not opened and (is_saved or ended.outcome != ActionOutcome.DONE):
+            on_notice("TLS is not fully on yet; the next apply continues")
+            break
+    if ended.outcome in (*CARRIED_OUT, ActionOutcome.PARTIAL):   # every controller has the Fernet keys
+        note_keys(opened, store, via)
+    return ended

@@ -26,6 +26,7 @@ if TYPE_CHECKING:   # imported on use, so that commands start quickly
     from fournines.cluster.secrets import SecretStore
     from fournines.cluster.timers import Timers
     from fournines.engine.compile import Blueprint
+    from fournines.layers.layer import Site
 
 DEFAULT_FILE = Path("cluster.yaml")
 _NOTE = "cluster_file"
@@ -130,6 +131,12 @@ class Opened:
         from fournines.blueprint.hardware import by_node
 
         return by_node(self._exchange().hardware)
+
+    def site(self, store: SecretStore) -> Site:
+        """What the layers read to contribute their steps."""
+        from fournines.layers.layer import Site
+
+        return Site(self.cluster, self.timers, self.secrets(store), self._exchange())
 
     def blueprint(self, store: SecretStore) -> Blueprint:
         """The desired state of every node."""

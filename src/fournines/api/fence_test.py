@@ -15,15 +15,13 @@ from fournines.api.context import Opened
 from fournines.blueprint.predicate import Judgement
 from fournines.blueprint.requests import Failed, Reply, Request
 from fournines.cluster.fencing_speed import power_action_s
-from fournines.engine.compile import Blueprint, exchange
+from fournines.engine.compile import Blueprint
 from fournines.engine.lock import only_one
 from fournines.engine.observe import observe
 from fournines.engine.verify import missing
 from fournines.engine.wait import wait_until
 from fournines.engine.wait_healthy import check
 from fournines.errors import GateTimeout, Interrupted, Refused, Unreachable
-from fournines.layers import LAYERS
-from fournines.layers.layer import Site
 from fournines.layers.membership import power_cycle
 from fournines.layers.membership.power_cycle import Level, PowerCycles, Switch
 from fournines.nodes.node import Node
@@ -53,8 +51,7 @@ def plan_fence_test(opened: Opened, node: str, *, via: Via = Via.AUTO,
         raise Refused(f"the cluster {opened.cluster.name} has no fencing",
                       hint="only clusters with the layer membership have fencing devices")
     store = opened.store()
-    planned = power_cycle.plan(Site(opened.cluster, opened.timers, opened.secrets(store),
-                                    exchange(opened.cluster, opened.timers, LAYERS)), node)
+    planned = power_cycle.plan(opened.site(store), node)
     blueprint = opened.blueprint(store)
 
     async def run() -> None:

@@ -271,6 +271,27 @@ class OnExactly:
 
 
 @dataclass(frozen=True, slots=True)
+class OnAtLeast:
+    """Holds on ``count`` or more of ``nodes``; unknown while an unknown node could change the answer."""
+
+    count: int
+    nodes: tuple[str, ...]
+    part: Predicate
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        judged = [self.part.judge(snapshot, each) for each in self.nodes]
+        certain = sum(item.truth is True for item in judged)
+        possible = certain + sum(item.truth is None for item in judged)
+        truth = True if certain >= self.count else None if possible >= self.count else False
+        because = [f"{certain} of {len(self.nodes)} qualify, and {self.count} must",
+                   *(item.because for item in judged if not item.truth)]
+        return Judgement(truth, "; ".join(because), tuple(fact for item in judged for fact in item.consulted))
+
+    def __str__(self) -> str:
+        return f"on at least {self.count} of {name_list(self.nodes)}: {self.part}"
+
+
+@dataclass(frozen=True, slots=True)
 class Agree:
     """The field has one value on all ``nodes``. Unknown if one does not answer and the others agree."""
 

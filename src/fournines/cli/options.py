@@ -25,6 +25,11 @@ Verbose: TypeAlias = Annotated[bool, typer.Option(
     "--verbose", "-v", help="Print every step on every node, instead of one line per layer.")]
 NoPreflight: TypeAlias = Annotated[bool, typer.Option(
     "--no-preflight", help="Do not check the hosts' addresses, ports, disk, memory and clock first.")]
+DryRun: TypeAlias = Annotated[bool, typer.Option(
+    "--dry-run", help="Show the plan and change nothing. Exit code 2: there are changes.")]
+JsonOperation: TypeAlias = Annotated[bool, typer.Option(
+    "--json", help="Print each event as one line of JSON. The last, OperationEnded, has the outcome. "
+                   "With --dry-run, print the plan as JSON.")]
 Yes: TypeAlias = Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")]
 ViaOption: TypeAlias = Annotated[Via, typer.Option(
     "--via", help="Use the lab, or real hosts over SSH. auto: the lab if it is running.")]

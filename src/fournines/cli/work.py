@@ -18,31 +18,31 @@ from fournines.engine.events import Event
 from fournines.engine.plan import Plan
 from fournines.errors import Interrupted
 
-_EXIT_CODES = {"done": 0, "interrupted": Interrupted.exit_code}
+EXIT_CODES = {"done": 0, "interrupted": Interrupted.exit_code}
 # The reader may be gone, as after Ctrl-C on `apply | tee` or when the terminal closes. That must not abandon
 # a node in the middle of a step. Rich turns a broken pipe into SystemExit.
-_READER_GONE = (OSError, SystemExit)
+READER_GONE = (OSError, SystemExit)
 
 
 def bring_about(opened: Opened, via: Via, ssh_config: Path | None, *, as_json: bool,
                 saved: Plan | None = None, verbose: bool = False, preflight: bool = True) -> int:
     """Apply, print the progress, and return the exit code."""
-    run = partial(apply, opened, saved, via=via, ssh_config=ssh_config, on_notice=_print_note,
+    run = partial(apply, opened, saved, via=via, ssh_config=ssh_config, on_notice=print_note,
                   preflight=preflight)
     if as_json:
-        return _EXIT_CODES.get(run(on_event=_print_json).outcome, 1)
+        return EXIT_CODES.get(run(on_event=print_json).outcome, 1)
     from fournines.report.cluster.progress import ApplyView
 
     with ApplyView(verbose=verbose) as view:
         def show(event: Event) -> None:
-            with suppress(*_READER_GONE):
+            with suppress(*READER_GONE):
                 view.tell(event)
 
         ended = run(on_plan=view.expect, on_event=show)
     if ended.outcome in ("done", "partial") and has_keystone(opened):
-        with suppress(*_READER_GONE):
+        with suppress(*READER_GONE):
             print(_how_to_log_in(opened, via))
-    return _EXIT_CODES.get(ended.outcome, 1)
+    return EXIT_CODES.get(ended.outcome, 1)
 
 
 def event_data(event: Event) -> dict[str, object]:
@@ -57,10 +57,12 @@ def _how_to_log_in(opened: Opened, via: Via) -> str:
             f"  openstack --os-cloud {opened.cluster.name} catalog list")
 
 
-def _print_json(event: Event) -> None:
-    with suppress(*_READER_GONE):
+def print_json(event: Event) -> None:
+    """Print an event as one line of JSON."""
+    with suppress(*READER_GONE):
         print(json.dumps(event_data(event)), flush=True)
 
 
-def _print_note(note: str) -> None:
+def print_note(note: str) -> None:
+    """Print a notice on standard error."""
     print(f"note: {note}", file=sys.stderr)

@@ -46,7 +46,7 @@ from fournines.nodes.node import Node
 # Some conditions have no gate, such as an agent's next report. They take up to a minute, or two on a slow
 # host.
 COMES_LATE_S = 120.0
-_AGAIN = "fix the cause and apply again; completed steps are kept"
+_AGAIN = "fix the cause and run the same command again; completed steps are kept"
 
 
 class ActionOutcome(StrEnum):
@@ -63,7 +63,8 @@ class ActionOutcome(StrEnum):
 
 async def apply(plan: Plan, blueprint: Blueprint, nodes: Mapping[str, Node], tell: Tell, mask: Mask, *,
                 stop: asyncio.Event | None = None, resumes: str = "",
-                comes_late_s: float = COMES_LATE_S) -> ApplyEnded:
+                comes_late_s: float = COMES_LATE_S, always_wait: bool = False, without: Sequence[str] = (),
+                paced: bool = False) -> ApplyEnded:
     """Run the plan, and pass each event to ``tell`` with secrets masked. Raises ``Refused`` if it is blocked.
 
     Once ``stop`` is set, requests in flight finish and no new one starts. Cancelling does not wait: the
@@ -71,12 +72,12 @@ async def apply(plan: Plan, blueprint: Blueprint, nodes: Mapping[str, Node], tel
     ``interrupted``. ``resumes`` describes where an earlier apply stopped.
 
     After the last action, the invariants get up to ``comes_late_s`` seconds to hold. After an empty plan they
-    are checked once.
+    are checked once, unless ``always_wait``. ``without`` and ``paced`` are as for ``check``.
     """
     if plan.blocking:
         raise Refused("\n".join(finding.summary for finding in plan.blocking), hint=plan.blocking[0].remedy)
     run = _Run(plan, blueprint, nodes, lambda event: tell(masked(event, mask)), stop or asyncio.Event())
-    return await run.execute(resumes, comes_late_s if plan.actions else 0.0)
+    return await run.execute(resumes, comes_late_s if plan.actions or always_wait else 0.0, without, paced)
 
 
 class _Run:
@@ -97,7 +98,8 @@ class _Run:
         self._clock = asyncio.get_running_loop().time
         self._began = self._clock()
 
-    async def execute(self, resumes: str, comes_late_s: float) -> ApplyEnded:
+    async def execute(self, resumes: str, comes_late_s: float, without: Sequence[str],
+                      paced: bool) -> ApplyEnded:
         self._tell(ApplyBegan(self._plan.cluster, len(self._plan.actions), resumes))
         outcome = ActionOutcome.INTERRUPTED
         unmet: tuple[str, ...] = ()
@@ -111,7 +113,7 @@ class _Run:
                 outcome = ActionOutcome.INTERRUPTED
             elif self._failed_steps:
                 outcome = ActionOutcome.FAILED
-            elif unmet := await self._unmet_invariants(comes_late_s):
+            elif unmet := await self._unmet_invariants(comes_late_s, without, paced):
                 outcome = ActionOutcome.NOT_WHOLE
             else:
                 outcome = ActionOutcome.PARTIAL if self._skipped_nodes else ActionOutcome.DONE
@@ -122,13 +124,16 @@ class _Run:
             self._tell(ended)
         return ended
 
-    async def _unmet_invariants(self, within_s: float) -> tuple[str, ...]:
+    async def _unmet_invariants(self, within_s: float, without: Sequence[str],
+                                paced: bool) -> tuple[str, ...]:
         def progress(last_seen: str, elapsed_s: float) -> None:
             self._tell(CheckWaiting(last_seen, elapsed_s, within_s))
 
         self._tell(CheckBegan(len(self._blueprint.invariants)))
+        if not self._blueprint.invariants:
+            return ()
         return missing(await check(self._blueprint, self._nodes, within_s, progress, self._stop,
-                                   without=self._skipped_nodes))
+                                   without={*self._skipped_nodes, *without}, paced=paced))
 
     def _summary(self, outcome: ActionOutcome, unmet: tuple[str, ...]) -> ApplyEnded:
         count = list(self._outcomes.values()).count

@@ -1,8 +1,8 @@
-"""The events of an apply. They are written to the journal and shown as progress."""
+"""The events of an apply or an operation. They are written to the journal and shown as progress."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, fields, replace
 from typing import TypeAlias
 
@@ -143,9 +143,47 @@ class ApplyEnded:
     """The required invariants that fail or are unknown, each with its reason."""
 
 
+@dataclass(frozen=True, slots=True)
+class OperationBegan:
+    """The first event of an operation."""
+
+    cluster: str
+    operation: str
+    stages: int
+    resumes: str = ""
+    """When an unfinished run of it began, as a sentence, or empty if there is none."""
+
+
+@dataclass(frozen=True, slots=True)
+class StageBegan:
+    """A stage of an operation starts. If it is a plan, the events of an apply follow."""
+
+    title: str
+    number: int
+    stages: int
+
+
+@dataclass(frozen=True, slots=True)
+class OperationEnded:
+    """The last event of an operation, and its result."""
+
+    operation: str
+    outcome: str
+    """As in ``ApplyEnded``."""
+    seconds: float
+    changed: bool
+    """Whether there was anything to do."""
+    stage: str
+    """The title of the stage at which it stopped, or empty if it ran to its end."""
+    problem: str
+    """Why that stage was refused. A step's failure is in ``ActionFailed`` instead."""
+    result: Mapping[str, object]
+    """What the operation reports, which depends on the operation."""
+
+
 Event: TypeAlias = (ApplyBegan | StepBegan | ActionBegan | ActionWaiting | ActionDone | ActionSkipped
                     | ActionFailed | StepSkipped | StepEnded | NodeSkipped | CheckBegan | CheckWaiting
-                    | ApplyEnded)
+                    | ApplyEnded | OperationBegan | StageBegan | OperationEnded)
 
 
 def masked(event: Event, mask: Callable[[str], str]) -> Event:

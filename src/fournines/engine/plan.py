@@ -98,3 +98,35 @@ class Plan:
     def exit_code(self) -> int:
         """1 if blocked, else 2 with changes, else 1 with skipped nodes, else 0."""
         return 1 if self.blocking else 2 if self.waves else 1 if self.skipped else 0
+
+
+@dataclass(frozen=True, slots=True)
+class PlannedStage:
+    """One stage of an operation."""
+
+    title: str
+    plan: Plan | None
+    """None if the stage is not a plan, or cannot be planned before it is reached."""
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether it is known to have nothing to do."""
+        return self.plan is not None and not self.plan.waves and not self.plan.blocking
+
+
+@dataclass(frozen=True, slots=True)
+class Preview:
+    """What an operation would do."""
+
+    cluster: str
+    operation: str
+    stages: tuple[PlannedStage, ...]
+    destroys: tuple[str, ...] = ()
+    """What would be lost for good."""
+
+    @property
+    def exit_code(self) -> int:
+        """1 if it would be refused, else 2 with changes, else 0."""
+        if any(stage.plan is not None and stage.plan.blocking for stage in self.stages):
+            return 1
+        return 0 if all(stage.is_idle for stage in self.stages) else 2

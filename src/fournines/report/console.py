@@ -14,9 +14,10 @@ WIDTH_IN_A_PIPE = 120
 GOOD, BAD, DOUBTFUL, QUIET, STRONG = "green", "red", "yellow", "dim", "bold"
 
 
-def screen() -> Console:
-    """Standard output, without Rich markup. A pipe gets no colours."""
-    return Console(markup=False, highlight=False, width=None if sys.stdout.isatty() else WIDTH_IN_A_PIPE)
+def screen(*, stderr: bool = False) -> Console:
+    """Standard output or error, without Rich markup. A pipe gets no colours."""
+    width = None if (sys.stderr if stderr else sys.stdout).isatty() else WIDTH_IN_A_PIPE
+    return Console(markup=False, highlight=False, stderr=stderr, width=width)
 
 
 def plain_screen() -> Console:

@@ -63,7 +63,7 @@ def decide_for(step: Step, node: str, snapshot: Snapshot) -> Decision:
     if step.unless is None:
         if node in snapshot.gone:
             return Decision(node, DecisionKind.UNKNOWN, f"{node}: {snapshot.gone[node]}")
-        return Decision(node, DecisionKind.ACT, f"{node}: runs on every apply")
+        return Decision(node, DecisionKind.ACT, f"{node}: runs every time")
     judgement = step.unless.judge(snapshot, node)
     if judgement.truth is None and cannot_reach(judgement, snapshot):
         return Decision(node, DecisionKind.UNKNOWN, judgement.because, judgement.consulted)

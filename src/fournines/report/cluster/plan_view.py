@@ -24,7 +24,7 @@ def show_plan(console: Console, plan: Plan) -> None:
     for number, wave in enumerate(plan.waves, start=1):
         console.print(line((f"wave {number}", STRONG)))
         for step in wave.steps:
-            _show_step(console, step)
+            show_step(console, step)
     reasons = (f"{node}: {reason}" for node, reason in plan.skipped)
     for reason in grouped(reasons, dict(plan.skipped)):
         console.print(line(("will be skipped: ", DOUBTFUL), reason))
@@ -39,7 +39,8 @@ def show_plan(console: Console, plan: Plan) -> None:
                       f"in {count(len(plan.waves), 'wave')}")
 
 
-def _show_step(console: Console, step: PlannedStep) -> None:
+def show_step(console: Console, step: PlannedStep) -> None:
+    """Print a step and its actions."""
     how = f" ({_HOW[step.on]})" if step.on in _HOW else ""
     if step.batch > 1:
         how = f" (one at a time; compute nodes in batches of up to {step.batch})"

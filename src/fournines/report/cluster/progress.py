@@ -48,9 +48,9 @@ _MAX_RUNNING_ROWS = 8
 _MAX_FAILURES = 20
 _WAIT_NOTICE_S = 15.0
 _CHECK = ("final check", "")
-_OUTCOMES = {"done": ("done", GOOD), "not whole": ("applied, but unhealthy,", BAD),
-             "partial": ("partly applied", DOUBTFUL), "interrupted": ("interrupted", DOUBTFUL),
-             "failed": ("failed", BAD)}
+OUTCOMES = {"done": ("done", GOOD), "not whole": ("applied, but unhealthy,", BAD),
+            "partial": ("partly applied", DOUBTFUL), "interrupted": ("interrupted", DOUBTFUL),
+            "failed": ("failed", BAD)}
 
 
 class ApplyView:
@@ -167,7 +167,7 @@ class ApplyView:
             self._console.print(line((f"{seconds(event.elapsed_s):>12}  ", QUIET), (f"{layer:<13} ", STRONG),
                                      state, f", {share}{count(planned, 'action')}"))
 
-    def _ended(self, event: ApplyEnded) -> None:
+    def _problems(self, event: ApplyEnded) -> None:
         self._running = {}
         self._planned = Counter()
         for problem in event.missing:
@@ -177,13 +177,16 @@ class ApplyView:
         reasons = [f"{node}: {reason}" for node, reason in self._skipped_nodes.items()]
         for reason in reasons if self._verbose else grouped(reasons, self._skipped_nodes):
             self._console.print(line(("skipped: ", DOUBTFUL), reason))
+
+    def _ended(self, event: ApplyEnded) -> None:
+        self._problems(event)
         if event.outcome == "done" and not event.done:
             self._console.print(line(("nothing to do", GOOD), ": everything is as the cluster file says"))
             return
         counts = [f"{number} {what}" for number, what in
                   ((event.done, "done"), (event.already, "already done"), (event.failed, "failed"),
                    (event.skipped, "not started")) if number]
-        self._console.print(line(_OUTCOMES[event.outcome],
+        self._console.print(line(OUTCOMES[event.outcome],
                                  f" in {seconds(event.seconds)}: {', '.join(counts) or 'nothing to do'}"))
         if self._skipped_nodes:
             self._console.print(f"{count(len(self._skipped_nodes), 'compute node')} not up to date: "

@@ -1,0 +1,1 @@
+"""Named operations on a running cluster. ``operation`` defines them, and ``running`` runs them."""

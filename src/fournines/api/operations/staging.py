@@ -1,0 +1,53 @@
+"""Turn the steps of a stage into an ordinary blueprint and plan."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from fournines.api.operations.operation import Context, Steps
+from fournines.blueprint.operation import Work
+from fournines.blueprint.snapshot import Snapshot
+from fournines.engine.compile import Blueprint
+from fournines.engine.observe import consulted, consulted_by
+from fournines.engine.plan import Plan, Wave
+from fournines.engine.planner import make_plan
+from fournines.engine.steps.desired_state import FILES
+from fournines.engine.steps.step_order import refuse_twice
+from fournines.engine.verify import verify_one
+from fournines.findings import Severity
+
+
+def blueprint_of(context: Context, stage: Steps, work: Work) -> Blueprint:
+    """The cluster's blueprint with the steps of the work instead of its own."""
+    base = context.blueprint
+    refuse_twice("step", (step.name for step in work.steps))
+    probes = {probe.name: probe for probe in (*base.probes, *work.probes)}
+    return replace(base, steps=work.steps, probes=tuple(probes.values()), distro=None,
+                   invariants=() if stage.healthy_within_s is None else base.invariants,
+                   computes=base.computes if stage.batched else frozenset())
+
+
+async def plan_now(context: Context, blueprint: Blueprint, work: Work) -> Plan:
+    """Observe and plan. The plan is blocked if it has actions and a required condition does not hold."""
+    # The files tell whether a node was deployed with another secret store.
+    asked = consulted_by(work.steps, blueprint.nodes) | {(node, FILES) for step in work.steps
+                                                         for node in step.do}
+    plan = make_plan(blueprint, await context.observe(blueprint.probes, asked), context.store.mask)
+    if plan.blocking or not plan.actions or not work.requires:
+        return plan
+    snapshot = await context.observe(blueprint.probes,
+                                     consulted((each.holds for each in work.requires), "", blueprint.nodes))
+    mask, found = context.store.mask, [verify_one(each, snapshot).finding for each in work.requires]
+    unmet = [replace(each, detail=mask(each.detail)) for each in found if each is not None]
+    return replace(plan, blocking=tuple(each for each in unmet if each.severity is Severity.ERROR),
+                   preflight=tuple(each for each in unmet if each.severity is not Severity.ERROR))
+
+
+def plan_ahead(context: Context, blueprint: Blueprint) -> Plan:
+    """Every step, for the preview of a later stage. Today's state says nothing about what it will need."""
+    plan = make_plan(blueprint, Snapshot({}, {}), context.store.mask)
+    guards = {step.name: context.store.mask(str(step.only_if or "")) for step in blueprint.steps}
+    return replace(plan, relied_on=(), waves=tuple(
+        Wave(tuple(replace(step, actions=tuple(
+            replace(action, reason="if it is needed then", guard=guards[step.name], changes=())
+            for action in step.actions)) for step in wave.steps)) for wave in plan.waves))

@@ -1,0 +1,1 @@
+"""The commands that run a named operation. ``run`` has what they share."""
