@@ -165,6 +165,18 @@ def test_a_reboot_from_inside_comes_back_by_itself(mixed: Lab) -> None:
     eventually(lambda: pings(mixed, "ctl1", "10.0.42.12"), "its network is back")
 
 
+def test_reinstall_blanks_every_disk_and_changes_the_host_key(mixed: Lab) -> None:
+    host_key = ("cat", "/etc/ssh/ssh_host_ed25519_key.pub")
+    before = on(mixed, "ctl2", *host_key)
+    on(mixed, "ctl2", "sh", "-c", f"touch /root/mark; printf mark | dd of={DISK.path} conv=fsync; sync")
+
+    mixed.reinstall(["ctl2"])
+
+    assert on(mixed, "ctl2", *host_key) != before
+    assert on(mixed, "ctl2", "find", "/root", "-name", "mark") == ""
+    on(mixed, "ctl2", "sh", "-c", f"udevadm settle; cmp -n 4096 {DISK.path} /dev/zero")
+
+
 def test_a_login_interrupted_by_a_reboot_ends(mixed: Lab) -> None:
     """OpenSSH sends no keepalives before the login completes."""
     machine = mixed.machine("ctl2")

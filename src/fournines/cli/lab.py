@@ -93,6 +93,9 @@ def up(file: MaybeFile = None,
     Running machines and a cached image are reused. A failed first boot is rolled back. Nodes are containers,
     or slower User-Mode Linux machines if a layer needs its own kernel.
 
+    A running lab follows the file: a new node gets a machine, and one with other addresses is rebooted with
+    them. The machine of a node that has left the file stays until `fournines node remove`.
+
     Examples: `fournines lab up examples/three-controllers.yaml` · `fournines lab up --machines-only`
     """
     from fournines.lab.lab import Lab
@@ -108,6 +111,24 @@ def up(file: MaybeFile = None,
     from fournines.cli.work import bring_about
 
     return bring_about(opened, Via.LAB, None, as_json=as_json, verbose=verbose)
+
+
+@app.command()
+def reinstall(nodes: Annotated[list[str], typer.Argument(metavar="NODE...", help="The nodes to wipe.")],
+              cluster: ClusterOption = None, as_json: Json = False) -> int:
+    """Cut the nodes' power, and boot them with blank disks and new SSH host keys, as after a disk failure.
+
+    They get the addresses that the cluster file has now. Disks of a SAN keep their data. Nothing is applied.
+
+    Examples: `fournines lab reinstall ctl1` · `fournines lab reinstall ctl1 ctl2 ctl3`
+    """
+    from fournines.lab.lab import Lab
+
+    lab = Lab(open_cluster(cluster).cluster, progress=_show_progress)
+    lab.reinstall(nodes)
+    print(json.dumps(lab.status().as_data(), indent=1) if as_json
+          else f"reinstalled: {', '.join(dict.fromkeys(nodes))}")
+    return 0
 
 
 def _show_progress(event: Event) -> None:

@@ -8,19 +8,20 @@ from __future__ import annotations
 import json
 import shutil
 import time
-from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import asdict, dataclass, replace
+from functools import partial
 from pathlib import Path
 from types import MappingProxyType
 
 from fournines.blueprint.hardware import Hardware
-from fournines.cluster.topology import Cluster
+from fournines.cluster.topology import Cluster, Node
 from fournines.distros import DISTROS
 from fournines.durable import write_durably
 from fournines.errors import LabError
 from fournines.lab import keys, teardown
 from fournines.lab.bmc.control import Bmc, BmcStatus
-from fournines.lab.drivers import shared_disk, uml_disk
+from fournines.lab.drivers import uml_disk
 from fournines.lab.drivers.driver import Machine, Power
 from fournines.lab.events import Event, Progress, silently
 from fournines.lab.hardware_faults import HardwareFaults
@@ -28,9 +29,11 @@ from fournines.lab.image import builder, rootfs
 from fournines.lab.image.apt_sources import archives
 from fournines.lab.image.bare import bare_recipe
 from fournines.lab.image.recipe import on_demand_packages, recipe_for
+from fournines.lab.install import install
 from fournines.lab.layout import Driver, Layout, Made, machines_of, read_layout, write_layout
 from fournines.lab.network.bridges import Fabric, client_address
 from fournines.lab.paths import Places
+from fournines.lab.process import run
 from fournines.lab.requirements import demand, refuse_site_networks
 from fournines.layers.membership import fencing
 
@@ -48,6 +51,8 @@ class MachineStatus:
     """Its address on each network."""
     links: Mapping[str, bool]
     """For each network, whether the link is up and the machine is on."""
+    in_file: bool = True
+    """False for the machine of a node that has left the cluster file, but not yet the cluster."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,11 +85,15 @@ class Lab:
         self._roots = places or Places()
         self._places = self._roots.lab(cluster.name)
         self._progress = progress
-        self.fabric = Fabric(cluster)
 
     @property
     def name(self) -> str:
         return self._cluster.name
+
+    @property
+    def fabric(self) -> Fabric:
+        layout = read_layout(self._places.state)
+        return Fabric(self._cluster, layout.cabled if layout else ())
 
     @property
     def ssh_config(self) -> Path:
@@ -102,8 +111,16 @@ class Lab:
 
     @property
     def machines(self) -> tuple[Machine, ...]:
-        """In the order of the cluster file. Raises ``LabError`` when the lab is not up."""
+        """In the order of the cluster file. Raises ``LabError`` when the lab is not up, or has not yet
+        followed a change of the file."""
         layout = self._layout()
+        if added := self._added(layout):
+            raise LabError(f"lab {self.name} has no machine for {_names(added)} yet",
+                           hint="fournines apply creates it, and so does fournines lab up --machines-only")
+        if moved := self._readdressed(layout):
+            raise LabError(f"the lab machine of {_names(moved)} has other addresses than the file",
+                           hint="fournines lab up --machines-only reboots it with the new ones, and "
+                                f"fournines lab reinstall {moved[0].name} also wipes it")
         return tuple(layout.machine(node.name, self._roots.images, self._places)
                      for node in self._cluster.nodes)
 
@@ -121,12 +138,12 @@ class Lab:
             "ipmitool" in helpers.get(each.agent, ()) for each in fencing.entries(self._cluster)))
 
     def machine(self, name: str) -> Machine:
-        """Raises ``LabError`` for a name that the cluster does not have."""
-        for machine in self.machines:
-            if machine.name == name:
-                return machine
-        raise LabError(f"lab {self.name} has no machine {name}",
-                       hint=f"it has: {', '.join(node.name for node in self._cluster.nodes)}")
+        """Also that of a node that has left the file. Raises ``LabError`` for any other name."""
+        layout = self._layout()
+        if name not in layout.machines:
+            raise LabError(f"lab {self.name} has no machine {name}",
+                           hint=f"it has: {', '.join(layout.machines)}")
+        return layout.machine(name, self._roots.images, self._places)
 
     def faults(self, name: str) -> HardwareFaults:
         """Injects faults into a machine's disks, clock and network."""
@@ -142,7 +159,8 @@ class Lab:
         """Power all machines on and wait until they accept logins.
 
         A running machine is untouched, and one that is off boots from its disk. An interrupted call rolls
-        back.
+        back. A running lab follows the file: a new node gets a machine, and one with other addresses is
+        rebooted with them. The machine of a node that has left the file stays as it is, until ``discard``.
 
         ``hardware`` is what the layers need of each node. A node that needs its own kernel or disks gets
         them, and the others are containers. ``own_kernel`` gives every node a kernel. ``bare`` gives the
@@ -158,9 +176,12 @@ class Lab:
                     self._prepare(wanted, bare)
                 else:
                     self._check_sufficient(wanted, bare)
+                    self._check_followable(self._cluster.nodes)
                 self.fabric.create()
+                self._readdress(timeout_s)
+                self._add(wanted)
                 self.bmc.start()
-                self._boot(started, timeout_s)
+                self._boot(self.machines, started, timeout_s)
             except BaseException:
                 self._progress(Event("lab", "rolling back"))
                 if fresh:
@@ -171,12 +192,59 @@ class Lab:
                 raise
         return self.status()
 
+    def add_machines(self, hardware: Mapping[str, Hardware] = MappingProxyType({})) -> None:
+        """Create and boot a machine for each node that has none. The other machines are untouched."""
+        if not self._added(self._layout()):
+            return
+        refuse_site_networks(self._cluster)
+        wanted = self._needed_machines(hardware)
+        with teardown.alone(self.name, self._roots):
+            added = self._added(self._layout())
+            self._check_followable(added)
+            self._add(wanted)
+            self._boot([self.machine(node.name) for node in added], [], BOOT_TIMEOUT_S)
+
+    def reinstall(self, names: Sequence[str], timeout_s: float = BOOT_TIMEOUT_S) -> None:
+        """Cut the machines' power, and boot them with blank disks, new host keys and the file's addresses.
+
+        All lose power before the first is back. Shared disks keep their data.
+        """
+        machines = [self.machine(name) for name in dict.fromkeys(names)]
+        known = {node.name: node for node in self._cluster.nodes}
+        if gone := [name for name in names if name not in known]:
+            raise LabError(f"{gone[0]} is no longer in the cluster file",
+                           hint=f"put it back to reinstall it, or run fournines node remove {gone[0]}")
+        with teardown.alone(self.name, self._roots):
+            self._check_followable([known[name] for name in names])
+            for machine in machines:
+                self._progress(Event(machine.name, "power off"))
+                machine.power_off()
+            for machine in machines:
+                self._progress(Event(machine.name, "wiping its disks"))
+                machine.reinstall(partial(self._install, known[machine.name]))
+            self.fabric.create()
+            self._boot([self.machine(machine.name) for machine in machines], [], timeout_s, fenceable=True)
+
+    def discard(self, name: str) -> None:
+        """Power off and delete the machine of a node that has left the file, if there is one."""
+        if any(node.name == name for node in self._cluster.nodes):
+            raise LabError(f"{name} is still in the cluster file", hint="remove it there first")
+        with teardown.alone(self.name, self._roots):
+            layout = self._layout()
+            if name in layout.machines:
+                self._progress(Event(name, "power off and delete"))
+                self.machine(name).power_off()
+                self._record(layout.with_machines({other: made for other, made in layout.machines.items()
+                                                   if other != name}))
+                keys.forget_host(self._places.known_hosts, name)
+                shutil.rmtree(self._places.node(name).directory)
+
     def status(self) -> LabStatus:
         """The current state. Also works for a lab that is not up."""
         clients = {network.name: str(client_address(self._cluster, network))
                    for network in self._cluster.networks.values()}
         up = self._places.state.exists()
-        machines = self.machines if up else ()
+        machines = [self.machine(name) for name in self._layout().machines] if up else []
         return LabStatus(self.name, up, self._layout().image if up else "", self.fabric.namespace, clients,
                          tuple(self._status_of(machine) for machine in machines),
                          self.bmc.status(tuple(machine.name for machine in machines)) if up else None)
@@ -190,10 +258,10 @@ class Lab:
         return self.fabric.inside(argv)
 
     def _status_of(self, machine: Machine) -> MachineStatus:
-        node = self._cluster.node(machine.name)
-        return MachineStatus(machine.name, self._layout().machines[machine.name].driver, machine.power,
-                             {name: str(address) for name, address in node.addresses.items()},
-                             {name: machine.has_link(name) for name in machine.networks})
+        made = self._layout().machines[machine.name]
+        return MachineStatus(machine.name, made.driver, machine.power, made.addresses,
+                             {name: machine.has_link(name) for name in machine.networks},
+                             any(node.name == machine.name for node in self._cluster.nodes))
 
     def _needed_machines(self, hardware: Mapping[str, Hardware], *,
                          own_kernel: bool = False) -> Mapping[str, Made]:
@@ -204,68 +272,132 @@ class Lab:
         return wanted
 
     def _bootable(self, wanted: Mapping[str, Made], bare: bool) -> tuple[Path, str]:
-        """The image, and the name of its UML system, which is empty if no machine has its own kernel."""
+        """The image, and the name of its UML system."""
         distro = DISTROS[self._cluster.distro]
-        found = archives(distro.codename)
-        recipe = recipe_for(distro, found, self._cluster.layers, on_demand_packages(self._cluster))
+        recipe = recipe_for(distro, archives(distro.codename), self._cluster.layers,
+                            on_demand_packages(self._cluster))
         if bare:
             recipe = bare_recipe(recipe, distro)
         made = builder.ensure(self._roots.images, recipe, self._progress, self._images_in_use())
-        kernels = any(machine.driver is Driver.UML for machine in wanted.values())
-        if not kernels:
-            return made, ""
-        mirrors = [archive for archive in found if archive.suite == distro.codename]
-        return made, uml_disk.ensure(made, mirrors, self._progress).name
+        return made, self._system(made, wanted.values())
+
+    def _system(self, image: Path, machines: Collection[Made]) -> str:
+        """The name of the image's UML system. Empty if no machine has its own kernel."""
+        if not any(machine.driver is Driver.UML for machine in machines):
+            return ""
+        codename = DISTROS[self._cluster.distro].codename
+        mirrors = [archive for archive in archives(codename) if archive.suite == codename]
+        return uml_disk.ensure(image, mirrors, self._progress).name
 
     def _prepare(self, wanted: Mapping[str, Made], bare: bool) -> None:
         """Write the keys and each node's files. The state file comes last and marks them complete."""
         made, system = self._bootable(wanted, bare)
         shutil.rmtree(self._places.nodes, ignore_errors=True)
+        self._places.known_hosts.unlink(missing_ok=True)
         self.bmc.prepare()
-        trusted = rootfs.trust(builder.root_of(made), self.bmc.authority.encode())
-        login = keys.write_login_key(self._places.key, f"fournines lab {self.name}")
-        known = []
+        keys.write_login_key(self._places.key, f"fournines lab {self.name}")
+        layout = Layout(self.name, made.name, system, tuple(self._cluster.networks), wanted, bare)
         for node in self._cluster.nodes:
-            private, public = keys.make_pair(f"root@{node.name}")
-            known.append(keys.known_host([node.name, *node.addresses.values()], public))
-            files = (*trusted, *rootfs.own_files(self._cluster, node, login_key=login, host_private=private,
-                                                 host_public=public))
-            if wanted[node.name].driver is Driver.UML:
-                uml_disk.prepare(self._places.node(node.name), files, wanted[node.name].disks)
-            else:
-                rootfs.write(self._places.node(node.name), files)
-        shared_disk.prepare({node.name: self._places.node(node.name) for node in self._cluster.nodes},
-                            {name: made.disks for name, made in wanted.items()})
-        write_durably(self._places.known_hosts, "".join(known).encode(), 0o644)
-        config = keys.ssh_config(self._cluster, self.fabric.path, self._places.key, self._places.known_hosts)
-        write_durably(self._places.ssh_config, config.encode(), 0o644)
-        write_layout(self._places.state, Layout(self.name, made.name, system, tuple(self._cluster.networks),
-                                                wanted, bare))
+            install(self._cluster, node, layout, self._roots.images, self._places)
+        self._record(layout)
 
-    def _boot(self, started: list[Machine], timeout_s: float) -> None:
-        begun = time.monotonic()
-        for machine in self.machines:
+    def _add(self, wanted: Mapping[str, Made]) -> None:
+        """Install a machine for each node that has none."""
+        layout = self._layout()
+        if not (added := self._added(layout)):
+            return
+        layout = layout.with_machines({**wanted, **layout.machines})   # those that left come last
+        layout = replace(layout, system=layout.system or self._system(self._roots.images / layout.image,
+                                                                      layout.machines.values()))
+        for node in added:
+            self._progress(Event(node.name, "creating its machine"))
+            install(self._cluster, node, layout, self._roots.images, self._places)
+        self._record(layout)
+
+    def _install(self, node: Node) -> None:
+        layout = self._with_addresses_of(node)
+        install(self._cluster, node, layout, self._roots.images, self._places)
+        self._record(layout)
+
+    def _readdress(self, timeout_s: float) -> None:
+        """Write the file's addresses to each machine that has others, and shut it down."""
+        for node in self._readdressed(self._layout()):
+            machine = self.machine(node.name)
+            if machine.power is not Power.ON:
+                self._boot([machine], [], timeout_s)
+            self._progress(Event(node.name, "shutting down to change its addresses"))
+            run(machine.enter_argv(["tee", f"/{rootfs.INTERFACES}"]), timeout_s=timeout_s,
+                stdin=rootfs.interfaces(self._cluster, node))
+            machine.shut_down(timeout_s)
+            keys.remember_host(self._places.known_hosts, node)
+            self._record(self._with_addresses_of(node))
+
+    def _with_addresses_of(self, node: Node) -> Layout:
+        layout = self._layout()
+        made = replace(layout.machines[node.name], addresses=_addresses(node),
+                       interfaces=rootfs.networks_of(self._cluster, node))
+        return replace(layout, machines={**layout.machines, node.name: made})
+
+    def _record(self, layout: Layout) -> None:
+        """Store the layout. A running BMC is restarted, because it reads the layout once."""
+        if layout == read_layout(self._places.state):
+            return
+        addresses = {name: made.addresses["management"] for name, made in layout.machines.items()}
+        config = keys.ssh_config(addresses, self.fabric.path, self._places.key, self._places.known_hosts)
+        write_durably(self._places.ssh_config, config.encode(), 0o644)
+        write_layout(self._places.state, layout)
+        if self.bmc.running:
+            self.bmc.stop()
+            self.bmc.start()
+
+    def _boot(self, machines: Sequence[Machine], started: list[Machine], timeout_s: float, *,
+              fenceable: bool = False) -> None:
+        """``fenceable``: the cluster may still fence a machine for having been off. It is booted again."""
+        end = time.monotonic() + timeout_s
+        for machine in machines:
             if machine.power is Power.FROZEN:
                 raise LabError(f"{machine.name} is frozen", hint=f"fournines lab power {machine.name} thaw")
             if not machine.power.runs:
                 self._progress(Event(machine.name, "power on"))
                 started.append(machine)
                 machine.power_on()
-        for machine in self.machines:
-            machine.wait_up(timeout_s - (time.monotonic() - begun))
+        for machine in machines:
+            try:
+                machine.wait_up(end - time.monotonic())
+            except LabError:
+                if not (fenceable and machine.power is not Power.ON):
+                    raise
+                machine.power_on()
+                machine.wait_up(end - time.monotonic())
             self._progress(Event(machine.name, "is up"))
 
     def _layout(self) -> Layout:
-        """The layout that the lab was created with. Machines of nodes since removed are left untouched."""
+        """The lab's machines, which may differ from the file's nodes."""
         layout = read_layout(self._places.state)
         if layout is None:
             raise LabError(f"lab {self.name} is not up", hint="fournines lab up CLUSTER_FILE")
-        made = {name: machine.addresses for name, machine in layout.machines.items()}
-        if any(made.get(node.name) != {name: str(address) for name, address in node.addresses.items()}
-               for node in self._cluster.nodes):
-            raise LabError(f"lab {self.name} was created for other nodes or addresses than the file has now",
-                           hint="fournines lab down, then up again")
         return layout
+
+    def _added(self, layout: Layout) -> list[Node]:
+        return [node for node in self._cluster.nodes if node.name not in layout.machines]
+
+    def _readdressed(self, layout: Layout) -> list[Node]:
+        return [node for node in self._cluster.nodes
+                if node.name in layout.machines and layout.machines[node.name].addresses != _addresses(node)]
+
+    def _check_followable(self, nodes: Sequence[Node]) -> None:
+        """Raises ``LabError`` if the networks have changed, or if another running machine has an address that
+        one of these nodes is to get."""
+        layout = self._layout()
+        if layout.networks != tuple(self._cluster.networks) or self.fabric.changed_networks():
+            raise LabError(f"lab {self.name} was created for other networks than the file has now",
+                           hint="fournines lab down, then up again")
+        wanted = {address: node.name for node in nodes for address in _addresses(node).values()}
+        for name, made in layout.machines.items():
+            taken = [address for address in made.addresses.values() if address in wanted]
+            if taken and name not in wanted.values() and self.machine(name).power is not Power.OFF:
+                raise LabError(f"{wanted[taken[0]]} cannot get {taken[0]}, because {name} is running with it",
+                               hint=f"fournines lab power {name} off")
 
     def _check_sufficient(self, wanted: Mapping[str, Made], bare: bool) -> None:
         """An existing lab may have more than is needed, but not less."""
@@ -274,8 +406,8 @@ class Lab:
                            hint="fournines lab down, then up again")
         there = self._layout().machines
         lacking = [name for name, made in wanted.items()
-                   if (made.driver is Driver.UML and there[name].driver is not Driver.UML)
-                   or set(made.disks) - set(there[name].disks)]
+                   if name in there and ((made.driver is Driver.UML and there[name].driver is not Driver.UML)
+                                         or set(made.disks) - set(there[name].disks))]
         if lacking:
             raise LabError(f"lab {self.name} lacks the kernels or disks that are now needed on "
                            f"{', '.join(lacking)}", hint="fournines lab down, then up again")
@@ -284,3 +416,11 @@ class Lab:
         """The keys of the images that labs on this host use."""
         return {str(json.loads(state.read_text())["image"])
                 for state in self._roots.labs.glob("*/lab.json")}
+
+
+def _addresses(node: Node) -> dict[str, str]:
+    return {name: str(address) for name, address in node.addresses.items()}
+
+
+def _names(nodes: Sequence[Node]) -> str:
+    return ", ".join(node.name for node in nodes)

@@ -4,8 +4,9 @@ without the cluster file, which may have changed since."""
 from __future__ import annotations
 
 import json
+import sys
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from enum import StrEnum
 from pathlib import Path
 
@@ -56,14 +57,35 @@ class Layout:
     machines: Mapping[str, Made]
     bare: bool = False
     """Whether the nodes started with only a base system."""
+    slots: tuple[str, ...] = ()
+    """The machine at each index of the fabric's links, or an empty name for a free one. Without any, the
+    machines have their own order."""
+
+    @property
+    def cabled(self) -> tuple[str, ...]:
+        """The ``nodes`` for ``Cables``."""
+        return self.slots or tuple(self.machines)
+
+    def with_machines(self, machines: Mapping[str, Made]) -> Layout:
+        """The layout with these machines instead. Those that stay keep their links' names."""
+        slots = [name if name in machines else "" for name in self.cabled]
+        for name in machines:
+            if name not in slots:
+                slots.append("")
+                slots[slots.index("")] = name
+        while slots and not slots[-1]:
+            slots.pop()
+        return replace(self, machines=machines, slots=tuple(slots))
 
     def machine(self, name: str, images: Path, places: LabPlaces) -> Machine:
         """Raises ``KeyError`` for an unknown name."""
         made = self.machines[name]
-        cables = Cables(self.lab, list(self.machines), self.networks)
+        cables = Cables(self.lab, self.cabled, self.networks)
         if made.driver is Driver.NSPAWN:
+            on_reboot = (sys.executable, "-m", "fournines.lab.reboot", str(images), str(places.directory),
+                         name)
             return NspawnMachine(self.lab, name, made.interfaces, places.node(name), cables,
-                                 builder.root_of(images / self.image), made.disks)
+                                 builder.root_of(images / self.image), made.disks, on_reboot)
         system = images / self.image / self.system
         return UmlMachine(self.lab, name, made.interfaces, places, cables, uml_disk.kernel_of(system),
                           uml_disk.disks_of(places.node(name), system, made.disks))
@@ -106,7 +128,7 @@ def read_layout(path: Path) -> Layout | None:
                                tuple(Disk(**disk) for disk in made["disks"]))
                     for name, made in data["machines"].items()}
         return Layout(data["lab"], data["image"], data["system"], tuple(data["networks"]), machines,
-                      data.get("bare", False))
+                      data.get("bare", False), tuple(data.get("slots", ())))
     except FileNotFoundError:
         return None
     except (ValueError, KeyError, TypeError) as problem:

@@ -132,8 +132,12 @@ class LabPlaces:
 
     @property
     def key(self) -> Path:
-        """The private login key for all nodes. The public key has the suffix ``.pub``."""
+        """The private login key for all nodes."""
         return self.directory / "key"
+
+    @property
+    def public_key(self) -> Path:
+        return self.directory / "key.pub"
 
     @property
     def known_hosts(self) -> Path:

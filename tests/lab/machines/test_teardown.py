@@ -7,6 +7,8 @@ import os
 import signal
 import subprocess
 import sys
+from dataclasses import replace
+from ipaddress import IPv4Network
 from pathlib import Path
 
 import pytest
@@ -104,11 +106,13 @@ def test_two_commands_do_not_change_one_lab_at_the_same_time(name: str) -> None:
             Lab(small_cluster(name)).down()
 
 
-def test_a_lab_made_for_another_cluster_is_refused_but_can_be_taken_down(name: str) -> None:
-    Lab(small_cluster(name, nodes=1)).up()
-    changed = Lab(small_cluster(name, nodes=2))
+def test_a_lab_made_for_other_networks_is_refused_but_can_be_taken_down(name: str) -> None:
+    cluster = small_cluster(name, nodes=1)
+    Lab(cluster).up()
+    wider = replace(cluster.networks["replication"], cidr=IPv4Network("10.0.0.0/16"))
+    changed = Lab(replace(cluster, networks={**cluster.networks, "replication": wider}))
     try:
-        with pytest.raises(LabError, match="other nodes or addresses"):
+        with pytest.raises(LabError, match="other networks"):
             changed.up()
     finally:
         changed.down()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from enum import StrEnum
 from typing import Protocol
 
@@ -64,6 +64,10 @@ class Machine(Protocol):
 
     def power_off(self) -> None:
         """Cut the power. Everything stops at once, and no FIN or RST reaches a peer."""
+        ...
+
+    def reinstall(self, install: Callable[[], None]) -> None:
+        """Cut the power and call ``install``. Nothing can power the machine on meanwhile."""
         ...
 
     def shut_down(self, timeout_s: float = 120.0) -> None:

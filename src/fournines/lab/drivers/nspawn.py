@@ -1,12 +1,13 @@
 """A machine as a systemd-nspawn container: its own systemd, at native speed, on the host's kernel.
 
-It differs from a server in three ways. Unsynced writes survive a power loss, because the page cache is the
-host's. Its clock is the host's and cannot be set. ``reboot`` inside powers it off.
+It differs from a server in two ways. Unsynced writes survive a power loss, because the page cache is the
+host's. Its clock is the host's and cannot be set.
 """
 
 from __future__ import annotations
 
 import os
+import shlex
 import signal
 import socket
 from collections.abc import Mapping, Sequence
@@ -15,6 +16,7 @@ from pathlib import Path
 from fournines.blueprint.hardware import Disk
 from fournines.lab.drivers import shared_disk
 from fournines.lab.drivers.cgroups import ControlGroup
+from fournines.lab.drivers.driver import Power
 from fournines.lab.drivers.pids import ProcessId
 from fournines.lab.drivers.process_machine import ProcessMachine
 from fournines.lab.drivers.state import MachineState
@@ -29,6 +31,8 @@ CAPABILITIES = "CAP_NET_ADMIN,CAP_IPC_LOCK,CAP_SYS_NICE,CAP_SYSLOG"
 # allows.
 ENVIRONMENT = {"SYSTEMD_NSPAWN_TMPFS_TMP": "0"}
 OPEN_FILES = "RLIMIT_NOFILE=1024:1048576"
+REBOOTED = 133   # with --keep-unit, nspawn exits with this code and leaves the next boot to its caller
+REBOOT_TOKEN = "reboot"  # noqa: S105 - the content of the firmware file, and no secret
 
 
 class NspawnMachine(ProcessMachine):
@@ -37,16 +41,33 @@ class NspawnMachine(ProcessMachine):
     firmware_s = 10.0
 
     def __init__(self, lab: str, name: str, interfaces: Mapping[str, str], places: NodePlaces, cables: Cables,
-                 image: Path, disks: Sequence[Disk] = ()) -> None:
-        """``image`` is the overlay's lower directory. ``disks`` are its shared disks."""
+                 image: Path, disks: Sequence[Disk] = (), on_reboot: Sequence[str] = ()) -> None:
+        """``image`` is the overlay's lower directory. ``disks`` are its shared disks. ``on_reboot`` is a lab
+        host command that calls ``finish_reboot``."""
         super().__init__(lab, name, interfaces, places, cables)
         self._image = image
         self._disks = disks
+        self._on_reboot = on_reboot
+
+    def finish_reboot(self) -> None:
+        """Boot again after a reboot from inside, unless the power has been cut or restored since."""
+        with self._locked():
+            if self.power is Power.STARTING and self._places.firmware.read_text() == REBOOT_TOKEN:
+                if self._state().init is None:
+                    self._places.firmware.unlink()
+                else:
+                    self._power_on()
 
     def _start(self, group: ControlGroup) -> MachineState:
         rootfs.mount(self._places, self._image, f"fournines-{self._lab}-{self._name}")
         devices = shared_disk.attach(self._places, self._disks)
-        return self._run(self._cables.inside(self._nspawn_argv(devices)), group, ENVIRONMENT, _leader)
+        return self._run(self._cables.inside(self._nspawn_argv(devices)), group, ENVIRONMENT, _leader,
+                         outside=self._watch_for_reboot())
+
+    def _watch_for_reboot(self) -> tuple[str, ...]:
+        """A shell that waits for nspawn. The firmware file makes a rebooting machine count as on."""
+        return ("sh", "-c", f'"$@"; [ $? = {REBOOTED} ] && set -C && printf {REBOOT_TOKEN} '
+                f">{shlex.quote(str(self._places.firmware))} && exec {shlex.join(self._on_reboot)}", "sh")
 
     def _destroy(self, group: ControlGroup) -> None:
         init = self._state().init

@@ -112,9 +112,13 @@ class ProcessMachine(ABC):
     def power_off(self) -> None:
         """See ``driver.Machine``."""
         with self._locked():
-            self._places.firmware.unlink(missing_ok=True)
-            self._destroy(self._group())
-            self._clean_up()
+            self._power_off()
+
+    def reinstall(self, install: Callable[[], None]) -> None:
+        """See ``driver.Machine``."""
+        with self._locked():
+            self._power_off()
+            install()
 
     def shut_down(self, timeout_s: float = 120.0) -> None:
         """See ``driver.Machine``."""
@@ -177,6 +181,11 @@ class ProcessMachine(ABC):
             return ""
         return "\n".join(text.splitlines()[-lines:])
 
+    def _power_off(self) -> None:
+        self._places.firmware.unlink(missing_ok=True)
+        self._destroy(self._group())
+        self._clean_up()
+
     def _power_on(self) -> None:
         self._clean_up()
         group = self._group()
@@ -230,17 +239,18 @@ class ProcessMachine(ABC):
                 self._cables.set_silent(self._name, network, silent=silent)
 
     def _run(self, argv: Sequence[str], group: ControlGroup, env: Mapping[str, str],
-             init_of: Callable[[socket.socket], ProcessId | None]) -> MachineState:
+             init_of: Callable[[socket.socket], ProcessId | None],
+             outside: Sequence[str] = ()) -> MachineState:
         """Start ``argv`` in the group and wait for its init. ``init_of`` reads the init's PID from the
-        datagram socket at ``NOTIFY_SOCKET``."""
+        datagram socket at ``NOTIFY_SOCKET``. ``outside`` is a command prefix that stays outside the group."""
         address = self._places.directory / "notify"
         address.unlink(missing_ok=True)
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notifications:
             notifications.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
             notifications.bind(os.fspath(address))
             try:
-                start_detached([*script("join"), "start", *map(str, group.directories), "--", *argv],
-                               self._places.console, {**env, "NOTIFY_SOCKET": os.fspath(address)})
+                start_detached([*outside, *script("join"), "start", *map(str, group.directories), "--",
+                                *argv], self._places.console, {**env, "NOTIFY_SOCKET": os.fspath(address)})
                 init = self._await_init(notifications, group, init_of)
             finally:
                 address.unlink(missing_ok=True)

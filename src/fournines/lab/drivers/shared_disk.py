@@ -33,16 +33,17 @@ DEVICES = Path("/dev")   # allows device nodes, whatever the options of other mo
 
 
 def prepare(nodes: Mapping[str, NodePlaces], disks: Mapping[str, Sequence[Disk]]) -> None:
-    """Create one file for each disk, with a hard link for each node that has it."""
-    made: dict[str, Path] = {}
-    for node, places in nodes.items():
-        for number, disk in enumerate(disks[node]):
-            if disk.shared and disk.path in made:
-                places.data(number).hardlink_to(made[disk.path])
-            elif disk.shared:
-                with places.data(number).open("wb") as file:
-                    file.truncate(disk.size_mib << 20)
-                made[disk.path] = places.data(number)
+    """Create one file for each disk, with a hard link for each node that has it. Existing ones stay."""
+    links = [(disk, places.data(number)) for node, places in nodes.items()
+             for number, disk in enumerate(disks[node]) if disk.shared]
+    made = {disk.path: link for disk, link in links if link.exists()}
+    for disk, link in links:
+        if disk.path not in made:
+            with link.open("wb") as file:
+                file.truncate(disk.size_mib << 20)
+            made[disk.path] = link
+        elif not link.exists():
+            link.hardlink_to(made[disk.path])
 
 
 def attach(places: NodePlaces, disks: Sequence[Disk]) -> Mapping[str, Path]:

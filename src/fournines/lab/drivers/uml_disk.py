@@ -80,7 +80,7 @@ def kernel_of(system: Path) -> Kernel:
 
 def prepare(places: NodePlaces, files: Sequence[OwnFile], disks: Sequence[Disk]) -> None:
     """Write one machine's seed archive and create its empty data disks."""
-    places.directory.mkdir(parents=True, mode=0o755)
+    places.directory.mkdir(parents=True, mode=0o755, exist_ok=True)
     write_durably(places.seed, archive((*files, *disk_names(disks))))
     for number, disk in enumerate(disks):
         with places.data(number).open("wb") as file:

@@ -15,6 +15,7 @@ from fournines.lab.paths import NodePlaces
 from fournines.lab.process import run
 
 TRUSTED = "etc/ssl/certs/ca-certificates.crt"
+INTERFACES = "etc/network/interfaces"
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +35,7 @@ def own_files(cluster: Cluster, node: Node, *, login_key: bytes, host_private: b
         OwnFile("etc/hostname", f"{node.name}\n".encode()),
         OwnFile("etc/hosts", hosts(cluster).encode()),
         OwnFile("etc/machine-id", f"{uuid.uuid4().hex}\n".encode(), 0o444),
-        OwnFile("etc/network/interfaces", interfaces(cluster, node).encode()),
+        OwnFile(INTERFACES, interfaces(cluster, node).encode()),
         OwnFile("etc/ssh/ssh_host_ed25519_key", host_private, 0o600),
         OwnFile("etc/ssh/ssh_host_ed25519_key.pub", host_public),
         OwnFile("root/.ssh/authorized_keys", login_key, 0o600),

@@ -119,9 +119,18 @@ class Cables:
 class Fabric(Cables):
     """The links and bridges of one lab. Interface ``net0`` is the first network's bridge."""
 
-    def __init__(self, cluster: Cluster) -> None:
-        super().__init__(cluster.name, [node.name for node in cluster.nodes], list(cluster.networks))
+    def __init__(self, cluster: Cluster, nodes: Sequence[str] = ()) -> None:
+        """``nodes`` replaces the order of the cluster file, for a lab whose nodes have changed."""
+        super().__init__(cluster.name, nodes or [node.name for node in cluster.nodes], list(cluster.networks))
         self._cluster = cluster
+
+    def changed_networks(self) -> list[str]:
+        """The networks whose bridge lacks the clients' address, because the cluster file has changed."""
+        shown = {network: run(self._ip_words("-brief", "address", "show", f"net{number}"), accept=None)
+                 for number, network in enumerate(self._cluster.networks)}
+        return [name for name, network in self._cluster.networks.items() if shown[name].returncode == 0
+                and f"{client_address(self._cluster, network)}/{network.cidr.prefixlen}"
+                not in shown[name].output.split()]
 
     def create(self) -> None:
         """Create the namespace and any missing bridge."""

@@ -28,6 +28,9 @@ def show_lab(console: Console, status: LabStatus) -> None:
                       addresses, Text(down, style=BAD))
     if status.machines:
         console.print(table)
+    for name in (machine.name for machine in status.machines if not machine.in_file):
+        console.print(line((f"{name} has left the cluster file", DOUBTFUL),
+                           f"; its machine stays until: fournines node remove {name}"))
     if status.bmc:
         _show_bmc(console, status.bmc)
 

@@ -1,0 +1,39 @@
+"""Keeps a running lab's machines in step with the operations on its cluster. Real hosts are not affected."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING
+
+from fournines.api.connection import Via, is_lab
+from fournines.api.context import Notify, Opened
+from fournines.lab.paths import Places
+
+if TYPE_CHECKING:
+    from fournines.lab.lab import Lab
+
+
+def boot_added_machines(opened: Opened, via: Via, on_notice: Notify) -> None:
+    """Create and boot a machine for each node that the file has gained."""
+    if is_lab(opened, via):
+        _lab(opened, on_notice).add_machines(opened.hardware())
+
+
+def discard_machine(opened: Opened, via: Via, node: str, on_notice: Notify) -> None:
+    """Delete the machine of a node that has been removed from the file and from the cluster."""
+    if is_lab(opened, via):
+        _lab(opened, on_notice).discard(node)
+
+
+def lab_created(opened: Opened, via: Via) -> datetime | None:
+    """When the lab was created, or None for real hosts. Older records are about other machines."""
+    if not is_lab(opened, via):
+        return None
+    return datetime.fromtimestamp(Places().lab(opened.cluster.name).key.stat().st_mtime, UTC)
+
+
+def _lab(opened: Opened, on_notice: Notify) -> Lab:
+    from fournines.lab.lab import Lab
+
+    return Lab(opened.cluster, progress=lambda event: None if event.detail
+               else on_notice(f"lab machine {event.about}: {event.message}"))
