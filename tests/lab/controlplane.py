@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
 import subprocess
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -14,6 +15,7 @@ from pathlib import Path
 from fournines.api.context import open_cluster
 from fournines.cluster.identity import identity_file
 from fournines.cluster.secrets import open_store
+from fournines.drills.analysis.evaluate import WHOLE_AGAIN
 from fournines.errors import CommandFailed
 from fournines.lab.drivers.driver import Power
 from fournines.lab.lab import Lab
@@ -72,6 +74,24 @@ class ControlPlane:
         process = self.start(*argv, within=within)
         out, err = process.communicate(timeout=timeout_s)
         return Done(process.returncode, out, err)
+
+    def under_load(self, *commands: str, timeout_s: float = 2400.0) -> dict[str, int]:
+        """Run shell commands in turn while the drill's clients work. Each must succeed, no acknowledged write
+        may be lost, and every invariant must hold afterwards. Returns the failed requests of each path.
+
+        Gaps are not compared with the recovery target, which a busy host can miss.
+        """
+        bin_first = f"PATH={shlex.quote(str(Path(sys.executable).parent))}:$PATH"
+        done = self.run("drill", "run", "no-fault", self.file, "--json", "--during",
+                        " && ".join((bin_first, *commands)), timeout_s=timeout_s)
+        assert done.out, done.err
+        result = json.loads(done.out)
+        truths = {each["question"]: each for each in result["verdicts"]
+                  if "recovers within" not in each["question"]}
+        assert [each for each in truths.values() if each["truth"] == "false"] == [], done.err
+        assert truths[WHOLE_AGAIN]["truth"] == "true", truths[WHOLE_AGAIN]
+        assert [row for row in result["rows"] if row["acknowledged"] is not None and row["lost"] != 0] == []
+        return {row["path"]: row["failed"] + row["unknown"] for row in result["rows"]}
 
     def owners(self, address: str, nodes: Iterable[str]) -> list[str]:
         """The running nodes that have the address on an interface, according to their kernels."""

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from fournines.api.connection import Via, doors_of, is_cloud_lab, is_lab, leave
-from fournines.api.context import Notify, Opened, ignore
+from fournines.api.context import Notify, Opened, ignore, open_cluster
 from fournines.errors import Refused
 
 if TYPE_CHECKING:
@@ -107,7 +107,8 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None, tenant: Te
             find=finding(blueprint, nodes), work=working(blueprint, nodes),
             majorities=majorities_of(opened.cluster, blueprint), configuration=configuration_of(blueprint),
             made_of={name: driver.value for name, driver in lab.drivers.items()} if lab else {},
-            mounts=mounts_of(resources), orders=precedences(resources), recheck=recheck_of(blueprint, nodes))
+            mounts=mounts_of(resources), orders=precedences(resources), recheck=recheck_of(blueprint, nodes),
+            reopen=lambda: place_of(open_cluster(opened.file), via, ssh_config, tenant))
     finally:
         await leave(nodes, doors)
 

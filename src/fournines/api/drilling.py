@@ -6,6 +6,7 @@ import secrets
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from difflib import get_close_matches
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeAlias
 
@@ -90,14 +91,17 @@ def select_drill(name: str, *, times: int = 1, on: str = "", seed: int | None = 
     """One drill, ``times`` times with consecutive seeds."""
     from fournines.drills.analysis.expectation import parse
     from fournines.drills.catalog import NAMED
+    from fournines.drills.catalog.no_fault import NO_FAULT, no_fault
     from fournines.drills.run.series import times as repeated
 
-    if name not in NAMED:
-        close = " or ".join(get_close_matches(name, NAMED))
+    if name == NO_FAULT and (on or times > 1):
+        raise FourninesError(f"{NO_FAULT} has no target, and runs once", hint="leave out --on and --times")
+    if name not in (*NAMED, NO_FAULT):
+        close = " or ".join(get_close_matches(name, (*NAMED, NO_FAULT)))
         raise FourninesError(f"there is no drill {name}",
                              hint=f"{f'did you mean {close}? ' if close else ''}see 'fournines drill list'")
-    planned = repeated(replace(NAMED[name], during=during), times, _seed(seed), on,
-                       [parse(sentence) for sentence in expect])
+    drill = no_fault(during) if name == NO_FAULT else replace(NAMED[name], during=during)
+    planned = repeated(drill, times, _seed(seed), on, [parse(sentence) for sentence in expect])
     return Selection(f"{planned[0].name}, {times} times", f"{planned[0].name}-x{times}",
                      _watched(planned, watch_s))
 
@@ -161,7 +165,7 @@ def _prepare(planned: Sequence[Planned], opened: Opened, via: Via, confirm: Conf
     from fournines.drills.run.tenant import adapted
 
     check_firewall(opened, via, on_notice)
-    if confirm is not True and not is_lab(opened, via):
+    if confirm is not True and not is_lab(opened, via) and any(item.drill.injects for item in planned):
         refuse_if_nothing_is_allowed(planned, opened)
         if not callable(confirm):
             raise Refused(f"this drill would inject faults into the real hosts of {opened.cluster.name}",
@@ -184,8 +188,11 @@ async def _run(planned: Planned, opened: Opened, runs: Path, via: Via, ssh_confi
     async with place_of(opened, via, ssh_config, tenant, on_notice) as place:
         with only_one(opened.state, f"drill {planned.name}"):
             await preflight.heal_left_behind(place, runs, on_notice)
-            return await runner.run(planned.drill, place, runs, on_notice, named=planned.named,
-                                    seed=planned.seed, expect=planned.expect)
+            run = partial(runner.run, planned.drill, place, runs, on_notice, named=planned.named,
+                          seed=planned.seed, expect=planned.expect)
+            if planned.drill.injects:
+                return await run()
+        return await run()   # without the lock, which the operation that it watches needs
 
 
 async def _run_series(selection: Selection, opened: Opened, runs: Path, via: Via, ssh_config: Path | None,

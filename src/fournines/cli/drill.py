@@ -86,12 +86,14 @@ def listing(as_json: Json = False) -> int:
         print(json.dumps({name: {**drill.as_data(), "plain_name": plain_name(name)}
                           for name, drill in DRILLS.items()}, indent=1))
         return 0
+    from fournines.drills.catalog.no_fault import no_fault
     from fournines.drills.run.retarget import ROLES
     from fournines.drills.run.suites import SUITES
     from fournines.report.console import screen
-    from fournines.report.drill.result_view import show_drills, show_roles, show_suites
+    from fournines.report.drill.result_view import show_drills, show_no_fault, show_roles, show_suites
 
     show_drills(screen(), DRILLS.values())
+    show_no_fault(screen(), no_fault())
     show_roles(screen(), ROLES)
     show_suites(screen(), SUITES.values())
     return 0
@@ -112,7 +114,7 @@ def run(name: Annotated[str, typer.Argument(metavar="NAME", help="A drill from `
         during: Annotated[str, typer.Option(
             "--during", metavar="COMMAND",
             help="Run this shell command here once the fault is injected. The fault stays until it ends, "
-                 "for at most 30 minutes, and it must succeed.")] = "",
+                 "for at most 30 minutes, and it must succeed. See also the drill no-fault.")] = "",
         server: _Server = "", ssh_key: _SshKey = None, ssh_user: _SshUser = "", volume_device: _Device = "",
         image: _Image = "", flavor: _Flavor = "", skip: _Skip = None) -> int:
     """Inject a fault while clients work, undo it, and report whether the recovery target was met.
@@ -129,11 +131,15 @@ def run(name: Annotated[str, typer.Argument(metavar="NAME", help="A drill from `
     The recovery target applies to single failures. With several (`--on majority`), every path must recover
     unattended and no acknowledged write may be lost.
 
+    The drill `no-fault` injects nothing. It measures a planned operation, which `--during` runs and which may
+    reboot, replace, add or remove nodes.
+
     With `--times`, the summary has the median, the 95th percentile, the worst gap and the flake rate. Ctrl-C
     undoes the fault and summarizes the completed runs.
 
     Examples: `fournines drill run power-off-vip-holder` · `fournines drill run kill-broker --times 20` ·
     `fournines drill run kill-keystone --on all` ·
+    `fournines drill run no-fault --during 'fournines apply cluster.yaml'` ·
     `fournines drill run power-off-active-gateway --server web --ssh-key web.key`
     """
     watch_s = _watch_s(watch)

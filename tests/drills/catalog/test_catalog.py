@@ -107,7 +107,7 @@ def test_every_fault_target_and_effect_is_used() -> None:
     faults = [fault for drill in DRILLS.values() for fault in drill.faults]
     assert {fault.inject for fault in faults} == set(UNDO)
     assert {fault.target for fault in faults} | set(ROLES) == set(Target)
-    assert {fault.effect for fault in faults} == set(Effect)
+    assert {fault.effect for fault in faults} == set(Effect) - {Effect.NONE}
 
 
 def test_two_nodes_have_active_passive_chains() -> None:

@@ -53,11 +53,14 @@ WHOLE_AGAIN = "the cluster becomes healthy again"
 INSERTS = (SQL_STANDING, SQL_NEW)
 WRITING = (*INSERTS, AMQP)
 POOLED = (SQL_STANDING,)   # paths with a connection pool
+TURNS = 2   # how often a planned operation may take each controller away
 SILENT_AFTER_S = 2.0   # samples from a machine that lost power may arrive this late
 
 
 def took_effect(evidence: Evidence) -> Verdict:
     """Whether the targets had their role just before the fault, and then showed its effect."""
+    if not evidence.injected:
+        return Verdict(f"{evidence.target} was watched", True, evidence.effect.because)
     question = f"{evidence.target} were hit, each of which {evidence.role}" if len(evidence.targets) > 1 \
         else f"{evidence.target} {evidence.role} and was hit"
     served = evidence.served or _held_it(evidence)
@@ -112,10 +115,10 @@ def judge(evidence: Evidence, *, recover_within_s: float, slow_s: float,
     verdicts += _keeping(evidence, store_of)
     verdicts += _checked(evidence)
     verdicts += _of_tenant(evidence)
-    verdicts += [_if_kept(evidence, verdict) for verdict in (
-        left_as_found(evidence.traces_before, evidence.traces_after),
-        nothing_broke(evidence.traces_before, evidence.traces_after,
-                      [fault.unit.partition("*")[0] for fault in evidence.faults if fault.unit]))]
+    if evidence.injected:   # an operation is meant to change files
+        verdicts.append(_if_kept(evidence, left_as_found(evidence.traces_before, evidence.traces_after)))
+    units = [fault.unit.partition("*")[0] for fault in evidence.faults if fault.unit]
+    verdicts.append(_if_kept(evidence, nothing_broke(evidence.traces_before, evidence.traces_after, units)))
     verdicts += _owners(evidence)
     verdicts += [saturation.of_timeouts(no_deaf_connection(path, evidence.history.pooled.get(path)), evidence)
                  for path in evidence.history.paths if path in POOLED]
@@ -166,6 +169,8 @@ def _owners(evidence: Evidence) -> list[Verdict]:
     window = Window(evidence.timeline.began_s, evidence.timeline.ended_s)
     faulty = Window(evidence.timeline.injected_s, evidence.timeline.ended_s)
     excused = dict.fromkeys({*evidence.targets, *evidence.others}, faulty) if evidence.silences else {}
+    if not evidence.injected:
+        excused = dict.fromkeys(evidence.samples, faulty)
     used = {what: samples for what, samples in evidence.elsewhere.items() if was_held(samples)}
     found = [one_owner(what, samples, window, excused, evidence.off_s)
              for what, samples in {evidence.address: evidence.samples, **used}.items()]
@@ -232,11 +237,12 @@ def _checked(evidence: Evidence) -> list[Verdict]:
     history, found = evidence.history, []
     inserts = [item for path in INSERTS for item in history.of(path)]
     if inserts:
-        writers = one_writer(inserts, MOST_CHANGES * len(evidence.faults))
+        causes = len(evidence.faults) if evidence.injected else TURNS * len(evidence.controllers)
+        writers = one_writer(inserts, MOST_CHANGES * causes)
         found.append(_seen_later(saturation.of_timeouts(writers, evidence), inserts, evidence))
     if evidence.views:   # a single database server has no views
         found.append(_of_majority(DATABASE, evidence.views, evidence.views_apart_s, evidence))
-        if not evidence.beyond:   # without a majority, the view changes many times
+        if evidence.injected and not evidence.beyond:   # otherwise the view may change many times
             found.append(saturation.of_timeouts(calm(evidence.faults, evidence.views), evidence))
     if operations := history.of(SQL_REGISTER):
         found.append(_seen_later(register(SQL_REGISTER, operations), operations, evidence))

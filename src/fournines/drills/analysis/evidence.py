@@ -83,6 +83,8 @@ class Evidence:
     """False for an old run without ``rows``, ``bank`` and the traces."""
     processors: Sequence[Reading] = ()
     """The lab host's CPU readings."""
+    injected: bool = True
+    """False if there was no fault, but a planned operation that may have changed or rebooted any node."""
 
     @property
     def target(self) -> str:

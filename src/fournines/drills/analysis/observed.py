@@ -52,7 +52,8 @@ class Observed:
         """Plain data. Equal digests become equal numbers."""
         numbers: dict[str, str] = {}
         before, after = (_numbered(traces, numbers) for traces in (self.before, self.after))
-        changed = {node: traces for node, traces in after.items() if traces != before[node]}
+        changed = {node: traces for node, traces in after.items() if node not in before
+                   or traces != before[node]}
         return {
             "targets": self.targets, "effect": asdict(self.effect), "whole_again": word(self.whole_again),
             "convergence": self.convergence, "finished": self.finished, "during_status": self.during_status,

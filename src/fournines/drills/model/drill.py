@@ -57,6 +57,7 @@ class Act(StrEnum):
     REACH = "reach"
     FALSIFY = "falsify"     # make the fence devices' passwords wrong
     RECTIFY = "rectify"
+    NOTHING = "nothing"     # the drill without a fault
 
 
 MACHINE_ACTS = frozenset({Act.POWER_OFF, Act.POWER_ON, Act.FREEZE, Act.THAW, Act.THROTTLE, Act.UNTHROTTLE})
@@ -158,6 +159,7 @@ class Effect(StrEnum):
     IS_SUSPENDED = "is suspended"           # a write to the volume blocks
     NO_ROUTE = "has no route"
     WRONG_PASSWORDS = "has wrong passwords"   # another file is mounted over each password
+    NONE = "none"                           # the drill without a fault
 
 
 SILENCING = frozenset({Effect.IS_OFF, Effect.IS_FROZEN})
@@ -218,6 +220,11 @@ class Drill:
     def is_orderly(self) -> bool:
         """Whether it only stops or restarts units gracefully."""
         return all(fault.inject in (Act.STOP, Act.RESTART) for fault in self.faults)
+
+    @property
+    def injects(self) -> bool:
+        """False for the drill that only watches, while a planned operation changes the cluster."""
+        return self.fault.inject is not Act.NOTHING
 
     name: str
     summary: str

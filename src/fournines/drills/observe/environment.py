@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, field, replace
 from typing import Protocol, TypeAlias
 
@@ -160,6 +161,8 @@ class Place:
     """None if there are no tenant paths."""
     rpc: RpcSettings | None = None
     """None if there is no RPC path."""
+    reopen: Callable[[], AbstractAsyncContextManager[Place]] | None = None
+    """Reads the cluster file again, after a command that may have changed it or replaced nodes."""
 
     @property
     def has_pacemaker(self) -> bool:

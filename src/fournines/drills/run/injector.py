@@ -101,6 +101,18 @@ class Striker:
             await to_its_end(self._heal(undos))
         return effect, healed_s
 
+    async def watch(self) -> float:
+        """Inject nothing: run the drill's command, if any, and wait. Returns the time of the end."""
+        began_s, during = time.monotonic(), self.drill.during
+        self.tell(f"running: {during}" if during else f"watching the clients for {self.drill.observe_s:g} s")
+        if during:
+            self.during_status = await command.run_command(during)
+        await asyncio.sleep(began_s + self.drill.observe_s - time.monotonic())
+        ended_s = time.monotonic()
+        self.deeds.append(Deed(f"run {during}" if during else "watch", "end", self.place.cluster.name,
+                               began_s, ended_s))
+        return ended_s
+
     def _wherever_it_went(self, undos: Sequence[Intervention]) -> tuple[Intervention, ...]:
         """Pacemaker may have moved a filled volume, so the undo and its timer also go to the other
         controllers.

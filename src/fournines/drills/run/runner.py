@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
-from dataclasses import asdict, replace
+from contextlib import AsyncExitStack, contextmanager
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
 from fournines.drills.analysis.expectation import Expectation
@@ -34,8 +34,8 @@ from fournines.drills.observe.host_cpu import (
     watching_processors,
 )
 from fournines.drills.observe.journals import Told, told_by_pacemaker
-from fournines.drills.observe.leftovers import Traces, traces
-from fournines.drills.observe.liveness import Work
+from fournines.drills.observe.leftovers import Everywhere, Traces, traces
+from fournines.drills.observe.liveness import Work, no_work
 from fournines.drills.observe.readback import books_everywhere, drop, rows_everywhere
 from fournines.drills.observe.roles import draw, role
 from fournines.drills.observe.sampling import START_TIMEOUT_S, Sampling, sampling
@@ -58,6 +58,7 @@ PATIENCE_S = 60.0           # for a healthy start: a member may be busy, or stil
 CLOUD_PATIENCE = 5          # times as long: a cloud has many more probes, and its daemons start slowly
 TRANSFER_LEAD_S = 10.0      # the large transfer begins this long before the fault
 TURN_TIMEOUT_S = 120.0      # for recovery between two turns of a rolling drill
+FAILED_COMMAND_S = 15.0     # for recovery without a fault, if the command failed
 SETTLE_S = 5.0              # clients continue after the undo and the last failed check, to end gaps
 
 
@@ -84,6 +85,15 @@ async def run(drill: Drill, place: Place, runs: Path, progress: Progress = silen
         "majorities": list(place.majorities), "orders": [asdict(order) for order in place.orders]})
     with terminated_is_cancelled():
         return await _Run(drill, place, folder, progress, node, seed).run(whole)
+
+
+@dataclass(frozen=True, slots=True)
+class _Baseline:
+    """The nodes' state at the start of the baseline."""
+
+    work: Work
+    traces: Everywhere
+    began_s: float
 
 
 class _Run:
@@ -160,21 +170,44 @@ class _Run:
                 async with (crowd(self._place.client_prefix, self._settings, asked,
                                   self._folder.clients_log) as clients,
                             rpc_calls(self._place, clients)):
-                    return await self._inject_and_recover(samples, clients, processors)
+                    if self._drill.injects:
+                        return await self._inject_and_recover(samples, clients, processors)
+                    return await self._watch_and_recover(samples, clients, processors)
+
+    async def _watch_and_recover(self, samples: Sampling, clients: Crowd,
+                                 processors: Sequence[Reading]) -> float:
+        """Without a fault. The checks at the end are of the cluster that the file describes then."""
+        self._tell("waiting until every client path is served")
+        await clients.ready()
+        before = await self._baseline(clients)
+        injected_s = time.monotonic()
+        healed_s = await self._striker.watch()
+        if self._striker.during_status:   # the verdict is settled, and a half-done operation does not heal
+            self._drill = replace(self._drill, converge_s=FAILED_COMMAND_S)
+        async with AsyncExitStack() as stack:
+            nodes = set(self._place.nodes)
+            if self._place.reopen is not None:
+                self._place = await stack.enter_async_context(self._place.reopen())
+            if not nodes <= set(self._place.nodes):   # their consumers and agents are gone too
+                before = replace(before, work=await no_work())
+            return await self._recover(samples, clients, processors, before, (self._place.cluster.name,),
+                                       Sight(True, "no fault was injected"), injected_s, healed_s)
+
+    async def _baseline(self, clients: Crowd) -> _Baseline:
+        before = _Baseline(await self._place.work(), await self._traces(0.0), time.monotonic())
+        self._tell(f"measuring a baseline for {self._drill.baseline_s:g} s")
+        lead_s = min(TRANSFER_LEAD_S, self._drill.baseline_s)
+        await asyncio.sleep(self._drill.baseline_s - lead_s)
+        self._start_task(clients, TRANSFER)
+        await asyncio.sleep(lead_s)
+        return before
 
     async def _inject_and_recover(self, samples: Sampling, clients: Crowd,
                               processors: Sequence[Reading]) -> float:
         self._tell("waiting until every client path is served")
         await clients.ready()
         at_first = await self._find_patiently(samples)
-        work = await self._place.work()
-        traces_before = await self._traces(0.0)
-        began_s = time.monotonic()
-        self._tell(f"measuring a baseline for {self._drill.baseline_s:g} s")
-        lead_s = min(TRANSFER_LEAD_S, self._drill.baseline_s)
-        await asyncio.sleep(self._drill.baseline_s - lead_s)
-        self._start_task(clients, TRANSFER)
-        await asyncio.sleep(lead_s)
+        before = await self._baseline(clients)
         targets = self._checked(await self._find_patiently(samples), at_first, self._fault)
         blows = [await self._blow(name, self._fault, self._role.which) for name in targets]
         beside = await self._beside(samples, targets[0])
@@ -188,10 +221,17 @@ class _Run:
         turns = [node.name for node in self._place.cluster.controllers
                  if self._drill.rolling and node.name not in targets]
         for name in turns:
-            second, healed_s = await self._strike_in_turn(name, work, healed_s)
+            second, healed_s = await self._strike_in_turn(name, before.work, healed_s)
             effect = effect.then(second)
+        return await self._recover(samples, clients, processors, before, targets, effect, injected_s,
+                                   healed_s)
+
+    async def _recover(self, samples: Sampling, clients: Crowd, processors: Sequence[Reading],
+                       before: _Baseline, targets: tuple[str, ...], effect: Sight, injected_s: float,
+                       healed_s: float) -> float:
+        began_s = before.began_s
         self._tell(f"waiting up to {self._drill.converge_s:g} s until the cluster is healthy again")
-        converged = await converge(self._place, self._settings, work, healed_s, self._drill.converge_s)
+        converged = await converge(self._place, self._settings, before.work, healed_s, self._drill.converge_s)
         if self._settings.tenant is not None and converged.truth:   # instances may still be booting
             self._start_task(clients, SERVER)
             await clients.settled(self._drill.converge_s, self._tell)
@@ -208,7 +248,7 @@ class _Run:
         told = Told()
         if self._place.has_pacemaker:
             told = await told_by_pacemaker(self._place.nodes, samples, timeline)
-            if not_forgiven := await actions.forgive(self._place):
+            if self._drill.injects and (not_forgiven := await actions.forgive(self._place)):
                 self._tell(not_forgiven)
         for name in targets:
             await keep_console(self._place.machines.get(name), self._folder, name)
@@ -216,7 +256,7 @@ class _Run:
                                       "deeds": self._striker.deeds})
         self._folder.write(OBSERVED, Observed(
             targets, effect, converged.truth, converged.because, finished, converged.redundancy(timeline),
-            rows, bank, traces_before, traces_after, told.steps, tuple(processors),
+            rows, bank, before.traces, traces_after, told.steps, tuple(processors),
             told.actions, self._striker.during_status).as_data(), indent=None)
         return began_s
 

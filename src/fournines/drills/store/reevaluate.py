@@ -71,7 +71,8 @@ def _judged(path: Path, observed: Observed, *, complete: bool) -> Result:
                 [item for item in verdicts if item.question.startswith((SQL_BANK, IMAGES))],
                 {name: record.sampling.samples(address) for name, address in _vips(record).items()})
     if observed.during_status is not None:
-        verdicts.append(Verdict(f"`{drill.during}` succeeds during the fault", observed.during_status == 0,
+        when = " during the fault" if drill.injects else ""
+        verdicts.append(Verdict(f"`{drill.during}` succeeds{when}", observed.during_status == 0,
                                 f"its exit status was {observed.during_status}"))
     verdicts += _expected(record.spec.expect, verdicts[0], seen)
     return Result(drill.name, evidence.target, target_s, merge(drill.name, verdicts), tuple(verdicts),
@@ -138,7 +139,7 @@ def _evidence(record: Record, drill: Drill, observed: Observed, said_meanwhile: 
         majorities={group: record.sampling.views(group) for group in spec.majorities if group != DATABASE},
         actions=observed.actions, orders=spec.orders,
         controllers=[node.name for node in spec.cluster.controllers], complete=complete,
-        processors=observed.processors)
+        processors=observed.processors, injected=drill.injects)
 
 
 def _silent_until_s(record: Record, healed_s: float, *, blocks: bool) -> float:

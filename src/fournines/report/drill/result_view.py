@@ -40,6 +40,12 @@ def show_drills(console: Console, drills: Iterable[Drill]) -> None:
         console.print(line((f"    target {drill.fault.target.value}; needs {needs}{also}", QUIET)))
 
 
+def show_no_fault(console: Console, drill: Drill) -> None:
+    """The drill that has no target and needs nothing."""
+    console.print(line((drill.name, STRONG), f"  {drill.summary}"))
+    console.print(line(("    with --during COMMAND, or --watch TIME", QUIET)))
+
+
 def show_roles(console: Console, roles: Mapping[str, str]) -> None:
     """The values of ``--on``. ``roles`` maps each to its meaning."""
     for word, meaning in {"NODE": "the node of that name", **roles}.items():

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from fournines.cluster.timers import Chain
 from fournines.drills.analysis.prediction import CHAIN_PATHS
+from fournines.drills.model.drill import Act
 from fournines.drills.store.reader import Recorded
 
 CONTAINERS_CANNOT_SHOW = (
@@ -90,7 +91,8 @@ def untested(run: Recorded, chains: Sequence[Chain]) -> Untested:
         limits(run.spec.machines),
         tuple(NotInjected(fault, tuple(chain.path for chain in chains if chain.fault == fault))
               for fault in faults),
-        tuple(_elsewhere(what, run) for what in dict.fromkeys(deed.what for deed in run.deeds)),
+        tuple(_elsewhere(what, run) for what in dict.fromkeys(deed.what for deed in run.deeds)
+              if run.spec.act != Act.NOTHING),
         tuple(chain.path for chain in chains if chain.fault == injected and chain.path not in watched))
 
 
