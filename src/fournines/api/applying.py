@@ -10,6 +10,7 @@ from pathlib import Path
 from fournines.api import signals, tls_stages
 from fournines.api.connection import Via, connected, is_real
 from fournines.api.context import Notify, Opened, ignore
+from fournines.api.operations.lab_nodes import boot_added_machines, predates_lab
 from fournines.api.planning import check_hosts, snapshot_for_plan
 from fournines.api.rotation import note_keys
 from fournines.cluster.secrets import SecretStore
@@ -49,6 +50,7 @@ def apply(opened: Opened, saved: Plan | None = None, *, via: Via = Via.AUTO, ssh
     with only_one(opened.state, f"apply of {opened.cluster.name}"):
         store = opened.store()
         opened.secrets(store)   # a missing secret is reported before any connection is opened
+        boot_added_machines(opened, via, on_notice)
         return signals.run(run(), "run the same command to continue")
 
 
@@ -63,6 +65,7 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
 
     async def carry_out(plan: Plan, blueprint: Blueprint) -> ApplyEnded:
         before = last_run(opened.state)
+        resumes = before.resumes if before and not predates_lab(opened, via, before.began) else ""
         on_plan(plan)
         with Journal(opened.state) as journal, \
                 nullcontext(stop) if stop else signals.stop_on_signals() as stopping:
@@ -70,8 +73,7 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
                 journal.write(event)
                 on_event(event)
 
-            return await run_plan(plan, blueprint, nodes, tell, store.mask, stop=stopping,
-                                  resumes=before.resumes if before else "")
+            return await run_plan(plan, blueprint, nodes, tell, store.mask, stop=stopping, resumes=resumes)
 
     blueprint = compiled(opened)
     for note in store.notes:

@@ -38,6 +38,8 @@ from fournines.lab.requirements import demand, refuse_site_networks
 from fournines.layers.membership import fencing
 
 BOOT_TIMEOUT_S = 300.0   # a container takes about a second on an idle host
+FENCING_TARGETS = 2      # how many recovery targets a reinstallation waits for the fencing of the former node
+POLL_S, AGENT_S = 0.2, 2.0   # a fence agent reads the power state once more after its last action
 
 
 @dataclass(frozen=True, slots=True)
@@ -216,9 +218,11 @@ class Lab:
                            hint=f"put it back to reinstall it, or run fournines node remove {gone[0]}")
         with teardown.alone(self.name, self._roots):
             self._check_followable([known[name] for name in names])
+            running = [machine for machine in machines if machine.power.runs]
             for machine in machines:
                 self._progress(Event(machine.name, "power off"))
                 machine.power_off()
+            self._await_fencing(running)
             for machine in machines:
                 self._progress(Event(machine.name, "wiping its disks"))
                 machine.reinstall(partial(self._install, known[machine.name]))
@@ -313,6 +317,18 @@ class Lab:
             self._progress(Event(node.name, "creating its machine"))
             install(self._cluster, node, layout, self._roots.images, self._places)
         self._record(layout)
+
+    def _await_fencing(self, lost: Sequence[Machine]) -> None:
+        """A real installation takes longer than fencing. Here the BMC would hit the new system."""
+        members = [node.name for node in self._cluster.controllers if node.name in self._layout().machines]
+        lost = [machine for machine in lost if machine.name in members]
+        if (lost and "membership" in self._cluster.layers and self.bmc.running
+                and any(self.machine(name).power is Power.ON for name in members)):
+            self._progress(Event("lab", "waiting for Pacemaker to fence"))
+            end = time.monotonic() + FENCING_TARGETS * self._cluster.recovery.recover_within_s
+            while time.monotonic() < end and any(machine.power is Power.OFF for machine in lost):
+                time.sleep(POLL_S)
+            time.sleep(AGENT_S)
 
     def _install(self, node: Node) -> None:
         layout = self._with_addresses_of(node)

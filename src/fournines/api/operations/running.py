@@ -15,6 +15,7 @@ from fournines.api.applying import apply_connected
 from fournines.api.connection import Via, connected, is_cloud_lab, is_lab, is_real
 from fournines.api.context import Notify, Opened, ignore
 from fournines.api.operations import staging
+from fournines.api.operations.lab_nodes import predates_lab
 from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage, Steps
 from fournines.api.planning import plan_with_diffs
 from fournines.blueprint.operation import Work
@@ -105,18 +106,22 @@ class _Unfinished:
     """A file that exists from an operation's first change until it is done."""
 
     path: Path
+    outdated: Callable[[str], bool]
+    """Whether a run that began then was on machines that no longer exist."""
 
     @staticmethod
     def of(opened: Opened, operation: Operation, via: Via) -> _Unfinished:
         where = Via.LAB if is_lab(opened, via) else Via.SSH
         name = quote(operation.name, safe="")[:200]
-        return _Unfinished(opened.state / "operations" / f"{name}.{where}.json")
+        return _Unfinished(opened.state / "operations" / f"{name}.{where}.json",
+                           lambda began: predates_lab(opened, via, began))
 
     def read(self) -> tuple[str, dict[str, object]]:
         """When the unfinished run began, and what it remembered. Both are empty if there is none."""
         try:
             data = json.loads(self.path.read_bytes())
-            return str(data["began"]), dict(data["remembered"])
+            began = str(data["began"])
+            return ("", {}) if self.outdated(began) else (began, dict(data["remembered"]))
         except FileNotFoundError:
             return "", {}
         except (OSError, ValueError, KeyError, TypeError) as problem:

@@ -25,11 +25,12 @@ def discard_machine(opened: Opened, via: Via, node: str, on_notice: Notify) -> N
         _lab(opened, on_notice).discard(node)
 
 
-def lab_created(opened: Opened, via: Via) -> datetime | None:
-    """When the lab was created, or None for real hosts. Older records are about other machines."""
+def predates_lab(opened: Opened, via: Via, began: str) -> bool:
+    """Whether a run that began at this UTC time, in ISO format, was on the machines of an earlier lab."""
     if not is_lab(opened, via):
-        return None
-    return datetime.fromtimestamp(Places().lab(opened.cluster.name).key.stat().st_mtime, UTC)
+        return False
+    created = datetime.fromtimestamp(int(Places().lab(opened.cluster.name).key.stat().st_mtime), UTC)
+    return began < created.strftime("%Y-%m-%dT%H:%M:%S")
 
 
 def _lab(opened: Opened, on_notice: Notify) -> Lab:
