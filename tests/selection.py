@@ -17,7 +17,7 @@ RELEASES = ("2025.1", "zed")
 AREAS = {
     "three-controllers": "controllers",
     **dict.fromkeys(("building", "control-groups", "requirements"), "machines"),
-    **dict.fromkeys(("active-passive", "arbitrator", "services-together"), "pacemaker"),
+    **dict.fromkeys(("active-passive", "arbitrator", "faulty-bmc", "services-together"), "pacemaker"),
     **dict.fromkeys(("existing-data", "guide-two-node", "san", "shared-disk"), "storage"),
     "watchdog": "uml",
 }

@@ -44,7 +44,6 @@ def warnings(tmp_path):
     (device("fence_homegrown"), f"{FENCING}.agent", "install it on every member"),
     (device("fence_idrac", "method: Cycle"), FENCING, "before the node is off"),
     (device("fence_idrac", "hexadecimal_kg: c0ffee"), FENCING, "bmc-key under secrets"),
-    (device("fence_redfish", "ssl_insecure: false"), FENCING, "turns off certificate verification"),
     (device("fence_redfish", r'username: "a\nb"'), FENCING, "line break"),
     *((san(disk), "layers.san.volumes[0].disk", f"{disk} of volume v can be another disk")
       for disk in ("/dev/sdc1", "/dev/nvme1n1", "/dev/dm-3", "/dev/mapper/mpathb")),

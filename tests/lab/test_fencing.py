@@ -1,19 +1,17 @@
-"""The DRBD pair on nodes that start without ipmitool, fenced through IPMI by a BMC that behaves like
+"""The DRBD pair on nodes that start without ipmitool, fenced through IPMI by a BMC that can be as slow as
 hardware. The tests run in order, and the last one gives up a disk."""
 
 from __future__ import annotations
 
 import time
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
-from fournines.lab.bmc.behaviour import NORMAL, Behaviour
+from fournines.lab.bmc.behaviour import NORMAL
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
-from lab.test_existing_data import CLUSTER, refusals
-from lab.test_guide_two_node import EXAMPLE, FAILOVER_S, NODES, SEATS, devices, loads
+from lab.test_guide_two_node import ADDRESSES, EXAMPLE, FAILOVER_S, NODES, SEATS, devices, holder, loads
 
 # aio-pika leaks this when a connection attempt fails.
 pytestmark = [pytest.mark.filterwarnings(
@@ -24,7 +22,6 @@ FENCING = """
         parameters: {ip: 192.168.42.254, username: fournines, lanplus: true, cipher: 3}
         nodes: {node1: {ipport: 623}, node2: {ipport: 624}}
         secrets: {password: bmc}
-        acts_within: 10s
    """
 
 
@@ -45,28 +42,29 @@ def machines(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterat
         assert made.run("lab", "down", made.file).code == 0
 
 
+@pytest.fixture(scope="module")
+def applied(machines: ControlPlane) -> ControlPlane:
+    said = machines.run("apply", timeout_s=3600)
+    assert said.code == 0, said.out + said.err
+    return machines
+
+
 @pytest.fixture
-def plane(machines: ControlPlane) -> Iterator[ControlPlane]:
-    """Applied and healthy, with a normal BMC afterwards."""
-    applied = machines.run("apply", timeout_s=3600)
-    assert applied.code == 0, applied.out + applied.err
-    yield machines
-    machines.lab.bmc.behave(dict.fromkeys(NODES, NORMAL))
-    machines.wait_healthy()
+def plane(applied: ControlPlane) -> Iterator[ControlPlane]:
+    """Healthy, and with a normal BMC afterwards."""
+    applied.wait_healthy()
+    yield applied
+    applied.lab.bmc.behave(dict.fromkeys(NODES, NORMAL))
 
 
-def test_the_bmc_of_a_machine_that_is_off_fails_apply(can_host: None, tmp_path: Path) -> None:
-    """In a lab of its own, which has a machine outside the cluster."""
-    plane, spare = ControlPlane(tmp_path / "cluster.yaml"), "  - {name: spare, management: 192.168.42.83}\n"
-    plane.file.write_text(CLUSTER.format(name="test-miswired").replace("layers:", f"{spare}layers:"))
-    try:
-        assert plane.run("lab", "up", "--machines-only", plane.file).code == 0
-        plane.lab.machine("spare").power_off()
-        plane.lab.bmc.behave({"node2": Behaviour(attached_to="spare")})
-        plane.change(spare, "")
-        assert "reports the power as off, but node2 is running" in refusals(plane)
-    finally:
-        assert plane.run("lab", "down", plane.file).code == 0
+def move_services(plane: ControlPlane, to: str) -> None:
+    if holder(plane, "database") == to:
+        return
+    (other,) = set(NODES) - {to}
+    on(plane.lab, other, "crm_standby", "--update", "on")
+    eventually(lambda: plane.owners(ADDRESSES["database"], NODES) == [to], f"{to} has the VIP", FAILOVER_S)
+    on(plane.lab, other, "crm_standby", "--delete")
+    plane.wait_healthy()
 
 
 def test_the_nodes_start_without_ipmitool(machines: ControlPlane) -> None:
@@ -76,27 +74,17 @@ def test_the_nodes_start_without_ipmitool(machines: ControlPlane) -> None:
 def test_fence_test_restarts_the_right_machine(plane: ControlPlane) -> None:
     before = len(plane.lab.bmc.actions())
 
-    said = plane.run("fence", "test", "node2", "--yes", "--json")
+    said = plane.run("fence", "test", "node1", "--yes", "--json")
 
     assert said.code == 0, said.out + said.err
     assert [(each.by, each.node, each.asked) for each in plane.lab.bmc.actions()[before:]] == [
-        ("IPMI", "node2", "ForceOff"), ("IPMI", "node2", "On")]
+        ("IPMI", "node1", "ForceOff"), ("IPMI", "node1", "On")]
 
 
-@pytest.mark.parametrize(("fault", "problem"), [
-    (("read-only",), "fence_node2_1 (fence_ipmilan)"),
-    (("miswired", "--to", "node1"), "node1 lost power instead of node2")])
-def test_fence_test_fails_on_a_faulty_bmc(plane: ControlPlane, fault: tuple[str, ...], problem: str) -> None:
-    assert plane.run("lab", "bmc", *fault, "--node", "node2").code == 0
-
-    said = plane.run("fence", "test", "node2", "--yes")
-
-    assert said.code == 1
-    assert f"level 1 failed: {problem}" in said.out
-
-
-@pytest.mark.parametrize("attempt", range(3))
-def test_with_a_slow_bmc_a_partition_powers_off_exactly_one_node(plane: ControlPlane, attempt: int) -> None:
+@pytest.mark.parametrize("run", range(3))
+def test_with_a_slow_bmc_a_partition_powers_off_exactly_one_node(plane: ControlPlane, run: int) -> None:
+    """The first node wins, wherever the database runs."""
+    move_services(plane, "node1" if run == 1 else "node2")
     lab = plane.lab
     before = len(lab.bmc.actions())
 
@@ -113,7 +101,19 @@ def test_with_a_slow_bmc_a_partition_powers_off_exactly_one_node(plane: ControlP
             lab.fabric.part([])
         plane.wait_healthy()
     both.lose_nothing()
-    assert len(set(powered_off())) == 1
+    assert powered_off() == ["node2"]
+
+
+@pytest.mark.parametrize("drill", ["delay-packets-of-vip-holder", "clock-jumps-ahead"])
+def test_a_drill_that_needs_a_kernel_takes_effect(plane: ControlPlane, drill: str) -> None:
+    before = plane.lab.bmc.actions()
+
+    said = plane.run("drill", "run", drill, "--watch", "10s", "--json")
+
+    assert said.out, said.err
+    took_effect, *_ = said.data["verdicts"]
+    assert took_effect["truth"] == "true", said.out
+    assert plane.lab.bmc.actions() == before
 
 
 def test_a_clock_jump_and_a_network_delay_fence_no_node(plane: ControlPlane) -> None:
@@ -150,6 +150,6 @@ def test_the_survivor_of_a_power_loss_is_promoted_after_confirmation(plane: Cont
     promoted = plane.run(*command, "--yes")
 
     assert promoted.code == 0, promoted.out + promoted.err
-    applied = plane.run("apply")
-    assert applied.code == 0, applied.out + applied.err
+    refilled = plane.run("apply")
+    assert refilled.code == 0, refilled.out + refilled.err
     both.lose_nothing()

@@ -6,6 +6,7 @@ The watchdog gives the members their own kernels. The arbitrator is a container.
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -77,19 +78,21 @@ def test_an_isolated_node_resets_itself_when_the_bmc_is_unreachable(plane: Contr
     assert float(on(lab, lost, "sed", "-n", "s/^btime //p", "/proc/stat")) < taken_at
 
 
-@pytest.mark.xfail(reason="Pacemaker before 2.1.6 leaves the watchdog out of the operation's total timeout")
 def test_the_watchdog_level_completes_after_a_silent_bmc(plane: ControlPlane) -> None:
     """Unlike a BMC that refuses the connection, it uses up the whole timeout of its level."""
     plane.wait_healthy()
     lab, (lost,) = plane.lab, holders(plane)
     (taker,) = (name for name in MEMBERS if name != lost)
-    before = lab.bmc.actions()
+    before, began = lab.bmc.actions(), time.time()
     lab.bmc.behave({lost: Behaviour(silent=True)})
     try:
         for network in NETWORKS:
             lab.machine(lost).cut(network)
         eventually(lambda: plane.owners(ADDRESS, [taker]) == [taker], f"{taker} has the VIP of {lost}", 300)
         assert lab.bmc.actions() == before
+        said = on(lab, taker, "journalctl", "--quiet", "--unit=pacemaker", f"--since=@{began:.0f}")
+        assert f"Self-fencing (reboot) by {lost}" in said
+        assert "did not complete within a total timeout" not in said
     finally:
         for network in NETWORKS:
             lab.machine(lost).heal(network)
@@ -110,3 +113,19 @@ def test_a_node_that_stops_feeding_its_watchdog_is_reset(plane: ControlPlane, dr
     assert truths[f"never two owners of {ADDRESS}"] != "false", said.out
     plane.wait_healthy()
     assert booted(plane, hit) != before
+
+
+def test_the_token_is_raised_and_lowered_without_stopping_pacemaker(plane: ControlPlane) -> None:
+    """sbd's timeout goes from 8 to 25 s, which is beyond the 16 s that Pacemaker waited for it."""
+    plane.wait_healthy()
+    before = [booted(plane, name) for name in MEMBERS]
+    longer = "overrides: {corosync.token: 10s}\nlayers:"
+    for old, new, wait in (("layers:", longer, "50s"), (longer, "layers:", "16s")):
+        plane.change(old, new)
+        applied = plane.run("apply")
+        assert applied.code == 0, applied.out + applied.err
+        assert on(plane.lab, MEMBERS[0], "crm_attribute", "--name", "stonith-watchdog-timeout", "--query",
+                  "--quiet") == wait
+    assert [booted(plane, name) for name in MEMBERS] == before
+    for name in MEMBERS:
+        assert "too short" not in on(plane.lab, name, "journalctl", "--quiet", "--unit=pacemaker")

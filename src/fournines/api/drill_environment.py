@@ -23,11 +23,14 @@ if TYPE_CHECKING:
 
 
 def may_here(opened: Opened, via: Via) -> frozenset[Capability]:
-    """The capabilities that are available and allowed. A lab's machines share the host's clock."""
+    """The capabilities that are available and allowed. A lab's containers share the host's clock."""
     from fournines.drills.model.drill import Capability
+    from fournines.lab.lab import Lab
+    from fournines.lab.layout import Driver
 
     if is_lab(opened, via):
-        return frozenset(Capability) - {Capability.CLOCK}
+        own_clocks = set(Lab(opened.cluster).drivers.values()) == {Driver.UML}
+        return frozenset(Capability) - (set() if own_clocks else {Capability.CLOCK})
     return frozenset(map(Capability, opened.cluster.drills.allow))
 
 

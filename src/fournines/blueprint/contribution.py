@@ -187,6 +187,6 @@ class Contribution:
     members: tuple[Members, ...] = ()
     proofs: tuple[Proof, ...] = ()
     checks: tuple[Step, ...] = ()
-    """Preconditions that must pass before the layer writes any file."""
+    """Preconditions and other steps that must complete before the layer writes any file."""
     before_packages: Mapping[str, tuple[NodeFile, ...]] = field(default_factory=dict)
     """Further files, which are written before any package is installed, such as apt's sources."""

@@ -69,9 +69,21 @@ def test_a_ca_reaches_pacemaker_before_devices_rely_on_it(tmp_path):
 
 @pytest.mark.parametrize(("agent", "said"), [
     ("fence_ipmilan", "lists no fence_redfish device"),
-    ("fence_redfish, parameters: {ssl_insecure: false}", "ssl_insecure turns verification off")])
+    ("fence_redfish, parameters: {ssl_insecure: true}", "ssl_insecure turns verification off")])
 def test_a_ca_that_would_be_ignored_is_refused(tmp_path, agent, said):
     (tmp_path / "c.yaml").write_text(FILE % (agent, "") + "    fencing_ca: bmc.pem\n")
     with pytest.raises(ClusterFileError) as refused:
         load(tmp_path / "c.yaml")
     assert said in refused.value.findings[0].summary
+
+
+@pytest.mark.parametrize(("written", "told"), [
+    ("ssl_insecure: false", {"ssl_secure": "1"}), ("ssl-insecure: 'No'", {"ssl_secure": "1"}),
+    ("ssl_insecure: 0", {"ssl_secure": "1"}), ("ssl_insecure: true", {"ssl_insecure": "1"}), ("", {})])
+def test_only_a_true_ssl_insecure_reaches_the_agent(blueprint, written, told):
+    built = blueprint(f"fence_redfish, parameters: {{{written}}}")
+    (request,) = built.step(procedures.TEST_FENCING).do["n1"]
+    for device in json.loads(request.stdin)["devices"]:
+        assert {name: value for name, value in device["parameters"].items() if "ssl" in name} == told
+    (cib,) = (each.content for each in built.files["n1"] if each.path == artifacts.CIB)
+    assert (b"insecure" in cib) == ("ssl_insecure" in told)

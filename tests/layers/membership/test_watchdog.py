@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 from dataclasses import replace
 from pathlib import Path
@@ -33,7 +34,7 @@ from fournines.layers.membership.spec import FencingDevice, MembershipSpec
 from .test_arbitrator import EXAMPLE, MEMBERS, site_of
 
 BMC = FencingDevice("fence_redfish", nodes={name: {"ip": "192.168.43.1"} for name in MEMBERS},
-                    secrets={"password": "bmc"})
+                    secrets={"password": "bmc"}, acts_within="1s")
 
 
 def guarded_by(*devices: FencingDevice) -> Site:
@@ -149,3 +150,49 @@ def test_pacemaker_takes_the_levels(tool: str, guarded: Site, tmp_path: Path) ->
     said = subprocess.run([tool, "--xml-file", tmp_path / "cib.xml", "-V"], capture_output=True, text=True,
                           check=False)
     assert (said.returncode, said.stderr) == (0, "")
+
+
+def test_the_wait_for_the_watchdog_fits_into_pacemakers_total_timeout() -> None:
+    """The total is 1.2 times the timeouts of the power devices, and silent devices use theirs up."""
+    site = guarded_by(BMC, replace(BMC, level=2), FencingDevice("fence_watchdog", level=3))
+    first_s, last_s = (int(each.parameters["pcmk_reboot_timeout"].removesuffix("s"))
+                       for each in configuration.whole(site).resources.primitives
+                       if each.id.startswith("fence_node1"))
+    assert first_s == site.timers.seconds("pacemaker.fence_timeout")
+    assert first_s + last_s + 16 + 2 < int(1.2 * (first_s + last_s))
+
+
+@pytest.mark.parametrize(("in_cib", "done"), [
+    ("10s", False), ("-1", False), ("15000ms", False), ("16s", True), ("1min", True), ("0", True)])
+def test_the_wait_is_raised_before_any_file_changes(guarded: Site, in_cib: str, done: bool) -> None:
+    (step,) = LAYER.contribute(guarded).checks
+    seen = Snapshot({"node1": {answers.WATCHDOG_WAIT: answers.parse_seconds({"stdout": in_cib})}}, {})
+    assert step.unless is not None
+    assert step.unless.judge(seen, "node1").truth is done
+    assert step.do["node1"][0].describe().endswith("--name stonith-watchdog-timeout --update 16s")
+
+
+@pytest.mark.tool("crm_attribute", "pacemaker-cli-utils")
+def test_the_wait_of_a_stopped_member_is_read_from_its_disk(tool: str, guarded: Site, tmp_path: Path) -> None:
+    (probe,) = (each for each in watchdog.probes(guarded) if each.name == answers.WATCHDOG_WAIT)
+    on_disk = tmp_path / "cib.xml"
+    argv = [str(on_disk) if word == artifacts.ON_DISK else word for word in probe.requests["node1"].argv]
+    stopped = {"PATH": f"{Path(tool).parent}:{os.defpath}", "CIB_file": str(tmp_path / "not-running")}
+
+    def wait_s() -> float:
+        said = subprocess.run(argv, capture_output=True, text=True, check=True, env=stopped)
+        return answers.parse_seconds({"stdout": said.stdout})
+
+    assert wait_s() == 0
+    for site, expected_s in ((guarded, 16), (guarded_by(BMC), 0)):
+        on_disk.write_text(cib.emit(configuration.whole(site)))
+        assert wait_s() == expected_s
+
+
+@pytest.mark.parametrize(("acts_within", "overrides", "token_s"), [
+    ("1s", {}, 1.5), ("", {}, 3), ("2s", {}, 3), ("", {"corosync.token": "2s"}, 2),
+    ("", {"pacemaker.stonith_watchdog_timeout": "16s"}, 1.5)])
+def test_an_ordinary_bmc_gets_corosyncs_default_token(
+        acts_within: str, overrides: dict[str, str], token_s: float) -> None:
+    cluster = replace(guarded_by(replace(BMC, acts_within=acts_within)).cluster, overrides=overrides)
+    assert derive(cluster).seconds("corosync.token") == token_s

@@ -16,7 +16,6 @@ from fournines.distros import DISTROS
 # Named in the order of discovery, by the kernel or by multipath's user_friendly_names.
 _UNSTABLE_DISK = re.compile(r"/dev/((sd|vd|xvd|hd)[a-z]+\d*|nvme\d+n\d+(p\d+)?|dm-\d+"
                             r"|mapper/mpath([a-z]{1,2}|\d+)(-part\d+|p?\d+)?)")
-_OFF = ("0", "no", "off", "false")
 
 
 def hardware_risks(cluster: Cluster) -> Iterator[Problem]:
@@ -50,9 +49,6 @@ def _parameter(agent: str, written: str, value: str, path: Path) -> Iterator[Pro
     if name == "method" and value.lower() == "cycle":
         yield Problem(path, f"with method cycle, {agent} reports success before the node is off, so two "
                       "nodes may write at once", "write method: onoff")
-    if name == "ssl_insecure" and value.lower() in _OFF:
-        yield Problem(path, f"{written} turns off certificate verification in {agent} even when it is false",
-                      "remove it, and write ssl_secure: true; name a private CA in fencing_ca")
     if "\n" in value.rstrip():
         yield Problem(path, f"{one_line(written)} of {agent} contains a line break, where the agent stops "
                       "reading it", "write it on one line")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from math import ceil
 
+from fournines.cluster.fencing_speed import LAB_BMC_S
 from fournines.cluster.timers.definition import Calculated, Definition, Fixed, Given, Share, limited, to_grain
 from fournines.cluster.timers.timer import Unit, shown
 
@@ -15,6 +16,21 @@ _OF_TWO, _SHORTEST_OF_TWO_S, _LONGEST_OF_TWO_S = 0.2, 0.2, 2.0     # cman's valu
 _OF_DETECTION = 0.8
 _SHORTEST_S, _LONGEST_S = 1.25, 10.0   # a heartbeat is 0.8 of it and at least 1 s; the default
 _NO_ARBITRATOR = (0.0, "none: no arbitrator")
+_TOKEN = Share(
+    "corosync.token", 1 / 10, at_least=1.0, at_most=3.0,
+    source=f"{_MANUAL}, token (default 3 s, plus 650 ms for each node beyond two, which is switched off: "
+           "token_coefficient 0)",
+    because="A silent member is lost after this. A node that is merely paused for longer is fenced, so the "
+            "floor is 1 s, and Corosync's default with a fencing device that needs more than 1 s. With the "
+            "HA Guide's 10 s, a failover starts after 22 s.")
+
+
+def _token(given: Given) -> tuple[float, str]:
+    """A longer token lengthens sbd's timeout, which a file with a fixed wait for the watchdog forbids."""
+    value, formula = _TOKEN.value(given)
+    if given.power_action_s <= LAB_BMC_S or "pacemaker.stonith_watchdog_timeout" in given.overridden:
+        return value, formula
+    return _TOKEN.at_most, f"Corosync's default, as a fencing device needs more than {shown(LAB_BMC_S)}"
 
 
 def _consensus(given: Given) -> tuple[float, str]:
@@ -46,10 +62,7 @@ def _device_sync_timeout(given: Given) -> tuple[float, str]:
 
 
 DEFINITIONS: tuple[Definition, ...] = (
-    Share("corosync.token", 1 / 10, at_least=1.0, at_most=3.0, source=f"{_MANUAL}, token (default 3 s, plus "
-          "650 ms for each node beyond two, which is switched off: token_coefficient 0)",
-          because="A silent member is lost after this. A node that is merely paused for longer is fenced, so "
-                  "the floor is 1 s. With the HA Guide's 10 s, a failover starts after 22 s."),
+    Calculated(_TOKEN.name, _token, _TOKEN.source, _TOKEN.because, _TOKEN.unit, _TOKEN.grain, _TOKEN.least),
     Calculated("corosync.consensus", _consensus, unit=Unit.SECONDS, grain=0.001, least=JOIN_S,
                source=f"{_MANUAL}, consensus: at least 1.2 x token; for two members, more than join",
                because="The time for the survivors to agree on a new membership. It runs in full after the "

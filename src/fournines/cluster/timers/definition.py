@@ -6,7 +6,7 @@ changes every timer that is derived from it.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from math import floor
 from typing import Protocol
@@ -31,6 +31,8 @@ class Given:
     """How long a fencing device needs for one action."""
     shared_disks: bool = False
     """Whether volumes are on a SAN, whose paths can fail over."""
+    overridden: Collection[str] = ()
+    """The names of the timers that the cluster file sets."""
 
     def of(self, name: str) -> float:
         """The value of an earlier timer, or the recovery target."""

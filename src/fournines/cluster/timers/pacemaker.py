@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from math import ceil
 
-from fournines.cluster.timers.definition import Calculated, Definition, Fixed, Given, Share
-from fournines.cluster.timers.timer import Unit
+from fournines.cluster.timers.definition import Calculated, Definition, Fixed, Given, Share, limited
+from fournines.cluster.timers.timer import Unit, shown
 
 SERVICE_S = 7.0     # to promote and mount a volume, and start a database or broker on it
 TAKEOVER_S = 2.0    # from the end of fencing until the address responds elsewhere
 DISK_EVERY_S = 1.0  # how often ocf/disk.py writes to a service's disk
 PATH_FAILOVER_S = 45.0   # iSCSI needs 10 s to notice a dead path, multipath 5 s, and an array up to 30 s
+SPARE_SHARE = 0.2   # Pacemaker adds this to the devices' timeouts, for the whole fencing operation
+_HANDOVER_S = 3.0   # to kill an agent and begin the next level
 
 _EXPLAINED = "Pacemaker Explained 2.1"
 
@@ -33,6 +35,15 @@ def _covering_device(share: Share, actions: int) -> Calculated:
 
     return Calculated(share.name, calculate, share.source, share.because, share.unit, share.grain,
                       share.least)
+
+
+def _before_watchdog(given: Given) -> tuple[float, str]:
+    wait_s, least_s = given.of("pacemaker.stonith_watchdog_timeout"), given.of("pacemaker.fence_timeout")
+    exact = ceil((wait_s + _HANDOVER_S) / SPARE_SHARE)
+    value = max(exact, least_s)
+    return value, (f"(pacemaker.stonith_watchdog_timeout + {_HANDOVER_S:g} s) / {SPARE_SHARE:g} = "
+                   f"({wait_s:g} s + {_HANDOVER_S:g} s) / {SPARE_SHARE:g} = {shown(exact)}"
+                   f"{limited(value, exact)}")
 
 
 _REACH = Share(
@@ -107,6 +118,11 @@ DEFINITIONS: tuple[Definition, ...] = (
           source=f"{_EXPLAINED}, cluster options: stonith-watchdog-timeout (0: none); sbd(8)",
           because="After this a lost member is assumed to be reset, without confirmation. It is twice the "
                   "watchdog timeout, and the last fencing level when no power switch responds."),
+    Calculated("pacemaker.before_watchdog_timeout", _before_watchdog, unit=Unit.SECONDS,
+               source=f"{_EXPLAINED}, fencing: pcmk_reboot_timeout; fenced_remote.c, get_op_total_timeout",
+               because="With watchdog fencing, the last power level has this timeout. Pacemaker 2.1.5 allows "
+                       "all levels together 1.2 times the timeouts of the power devices. After a silent "
+                       "device, the wait for the watchdog must fit into the remaining fifth."),
     Fixed("pacemaker.fencing_interval", 60, source=f"{_EXPLAINED}, operations: interval",
           because="A failed fencing device must be noticed before it is needed. BMCs are slow and some allow "
                   "few sessions, so the check runs once a minute."),

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from fournines.cluster.timers.chains import OTHER
 from fournines.cluster.timers.corosync import CONSENSUS_FACTOR
 from fournines.cluster.timers.galera import JOIN_RETRANS_S
+from fournines.cluster.timers.pacemaker import SPARE_SHARE
 from fournines.cluster.timers.timer import Timers, shown
 from fournines.cluster.timers.waits import found_idle, given_up_by_kernel, token_asked_again
 from fournines.findings import Finding, Severity
@@ -75,6 +76,9 @@ _RULES = (
     _AtMost("sbd.watchdog_timeout", "pacemaker.stonith_watchdog_timeout",
             "a lost member's resources would start elsewhere before it is reset", share=1 / 2,
             severity=Severity.ERROR),
+    _AtMost("pacemaker.stonith_watchdog_timeout", "pacemaker.before_watchdog_timeout",
+            "after a silent device, Pacemaker would give up before the watchdog level completes",
+            share=SPARE_SHARE, strict=True),
     _AtMost("pacemaker.fence_timeout", "pacemaker.stonith_timeout",
             "Pacemaker would abort fencing before its device times out"),
     _AtMost("pacemaker.write_within", "pacemaker.operation_timeout",

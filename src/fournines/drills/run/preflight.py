@@ -83,7 +83,9 @@ def refuse_what_cannot_be(drill: Drill, place: Place, named: str = "") -> None:
     if lacking:
         raise Refused(f"{drill.name} needs a capability that is missing or not allowed: "
                       f"{', '.join(sorted(lacking))}",
-                      hint="run it in a lab of the same file (fournines lab up), or list it under drills: "
+                      hint="containers share the lab host's clock: fournines lab down, then up with "
+                           "--own-kernel" if place.made_of else
+                           "run it in a lab of the same file (fournines lab up), or list it under drills: "
                            "allow: in the cluster file")
     if why_not := why_not_of(drill, place.cluster):
         raise Refused(f"{drill.name} {why_not}", hint="see 'fournines drill list' for others")

@@ -46,6 +46,7 @@ def _contribute(site: Site) -> Contribution:
         directories=dict.fromkeys(members, (*artifacts.DIRECTORIES, *fencing.directories(site.cluster))),
         files={**{node.name: artifacts.files(site, node) for node in site.cluster.controllers},
                **{name: arbitrator.files(site, "arbitrator") for name in alone}},
+        checks=procedures.preparing(site),
         services=procedures.services(site),
         steps=procedures.steps(site),
         probes=health.probes(site, procedures.wanted(site)),

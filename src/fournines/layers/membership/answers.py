@@ -21,8 +21,10 @@ COROSYNC_CONF, DEVICE = "membership.corosync_conf", "membership.device"
 ARBITRATOR, CERTIFICATES = "membership.arbitrator", "membership.certificates"
 SBD, WATCHDOG_DEVICE, MAY_END = ("membership.sbd", "membership.watchdog_device",
                                  "membership.watchdog_may_end")
-CIB_ON_DISK = "membership.cib_on_disk"
+CIB_ON_DISK, WATCHDOG_WAIT = "membership.cib_on_disk", "membership.stonith_watchdog_timeout"
 CONFIGURATION, FENCING, VERIFIED = ("membership.configuration", "membership.fencing", "membership.verified")
+_SECONDS = {"": 1, "s": 1, "sec": 1, "ms": 1e-3, "msec": 1e-3, "us": 1e-6, "usec": 1e-6, "m": 60, "min": 60,
+            "h": 3600, "hr": 3600}
 
 
 class Vote(StrEnum):
@@ -182,6 +184,15 @@ def parse_arbitrator(reply: JsonValue) -> Arbitrator:
 def parse_present(reply: JsonValue) -> bool:
     """Whether ``test``, or ``fping`` of one host, succeeded."""
     return isinstance(reply, dict) and reply.get("rc") == 0
+
+
+def parse_seconds(reply: JsonValue) -> float:
+    """Parse a duration in the CIB. Pacemaker takes a plain number as seconds."""
+    text = str(reply.get("stdout", "")).strip() if isinstance(reply, dict) else ""
+    found = re.fullmatch(r"(-?\d+)\s*([a-z]*)", text.lower())
+    if found is None or found[2] not in _SECONDS:
+        raise Unreadable(f"not a duration: {text}")
+    return int(found[1]) * _SECONDS[found[2]]
 
 
 def parse_sbd(reply: JsonValue) -> Sbd:

@@ -22,7 +22,7 @@ COROSYNC_DROP_IN, PACEMAKER_DROP_IN = units.drop_in(COROSYNC_UNIT), units.drop_i
 COROSYNC_FILES, PACEMAKER_FILES = (COROSYNC, AUTHKEY, COROSYNC_DROP_IN), (PACEMAKER_DROP_IN,)
 CIB = "/etc/fournines/cib.xml"
 TEST_SCRIPT, SEED_SCRIPT = "/usr/lib/fournines/fence_test.py", "/usr/lib/fournines/cib_seed.py"
-ON_DISK = "/var/lib/pacemaker/cib/cib.xml"   # Pacemaker's own copy
+ON_DISK = units.CIB_FILE
 DIRECTORIES = (NodeDirectory(fencing.SECRETS, 0o700),)
 
 

@@ -74,8 +74,7 @@ def devices(cluster: Cluster) -> tuple[Device, ...]:
 
 
 def _device(cluster: Cluster, entry: FencingDevice, number: int, node: str) -> Device:
-    own = {**entry.parameters, **entry.nodes.get(node, {})}
-    texts = {name: text_of(value, "1", "0") for name, value in own.items()}
+    texts = {name: text_of(value, "1", "0") for name, value in entry.parameters_of(node).items()}
     stored = {name: secret_name(cluster, secret) for name, secret in entry.secrets.items()}
     scripts = {f"{name}_script": f"cat {_secret_file(secret)}" for name, secret in stored.items()
                if name in SCRIPTED}
@@ -181,8 +180,17 @@ def resources(cluster: Cluster, timers: Timers) -> Resources:
         locations=tuple(Location(f"l_{each.name}", each.name, each.node, "-INFINITY") for each in found))
 
 
+def _precedes_watchdog(cluster: Cluster, device: Device) -> bool:
+    """Whether the watchdog is the next level."""
+    return (any(each.agent == WATCHDOG for each in entries(cluster))
+            and device.level == max(each.level for each in devices(cluster) if each.node == device.node))
+
+
 def _primitive(cluster: Cluster, timers: Timers, device: Device) -> Primitive:
-    limit = f"{timers.seconds('pacemaker.fence_timeout'):g}s"
+    last = _precedes_watchdog(cluster, device)
+    limit = f"{timers.seconds('pacemaker.before_watchdog_timeout' if last else 'pacemaker.fence_timeout'):g}s"
+    # Waiting behind a monitor that hangs on a silent device would use up the time left for the watchdog.
+    beside_monitor = {"pcmk_action_limit": "2"} if last else {}
     delay_s = timers.seconds("pacemaker.fence_delay")
     # When two nodes fence each other, one must win.
     first = delay_s and device.node == cluster.controllers[0].name
@@ -190,8 +198,8 @@ def _primitive(cluster: Cluster, timers: Timers, device: Device) -> Primitive:
                                                                             "operation_timeout"))
     return Primitive(
         device.name, f"stonith:{device.agent}",
-        {**device.parameters, "pcmk_host_list": device.node, "pcmk_host_check": "static-list",
-         "pcmk_reboot_timeout": limit, "pcmk_off_timeout": limit,
+        {**beside_monitor, **device.parameters, "pcmk_host_list": device.node,
+         "pcmk_host_check": "static-list", "pcmk_reboot_timeout": limit, "pcmk_off_timeout": limit,
          # With the node's name: Pacemaker 2.1 accepts a plain duration but logs an error.
          **({"pcmk_delay_base": f"{device.node}:{delay_s:g}s"} if first else {})},
         (Operation("start", 0, patience_s), Operation("monitor", every_s, patience_s)),

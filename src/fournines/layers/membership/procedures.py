@@ -7,7 +7,7 @@ import json
 from functools import lru_cache
 
 from fournines.artifacts import cib
-from fournines.blueprint.predicate import All, Answers, Fact, OnAny, OnOthers, Predicate, Test
+from fournines.blueprint.predicate import All, Answers, Fact, OnAny, OnEvery, OnOthers, Predicate, Test
 from fournines.blueprint.requests import Run
 from fournines.blueprint.resources import LOAD_RESOURCES, LOAD_SERVICES, Resources
 from fournines.blueprint.steps import Gate, On, Service, Step
@@ -61,6 +61,11 @@ def _joined(site: Site) -> tuple[Predicate, ...]:
 def wanted(site: Site) -> str:
     """The input of cib_load.py: the configuration without and with the services."""
     return json.dumps({"early": cib.emit(configuration.early(site)), "whole": artifacts.cib_text(site)})
+
+
+def preparing(site: Site) -> tuple[Step, ...]:
+    """What precedes the layer's files, because a stopped member gets its new files at once."""
+    return watchdog.lengthening(site, OnEvery(site.controllers, All((health.QUORATE, health.Online()))))
 
 
 def steps(site: Site) -> tuple[Step, ...]:

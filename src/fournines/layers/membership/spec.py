@@ -15,6 +15,7 @@ LAB: Literal["lab"] = "lab"
 SCRIPTED = ("password", "snmp_priv_passwd")   # parameters that agents can read from a command
 _SECRET_WORDS = re.compile(r"passwd|password|community|secret|token", re.IGNORECASE)
 _OURS = re.compile(r"pcmk_(host_|reboot_|off_|delay_).*|action|.*_script")
+_OFF = ("0", "no", "off", "false")   # as the agents read a flag
 _NAME = re.compile(r"[a-z][a-z0-9-]{0,39}")
 
 
@@ -68,6 +69,19 @@ class FencingDevice:
             if not _NAME.fullmatch(secret):
                 raise Wrong(f"has secret {secret}", "write a name of lower-case letters, digits and hyphens")
 
+    def parameters_of(self, node: str) -> dict[str, Scalar]:
+        """What the agent gets for one node.
+
+        Agents skip verification if ``ssl_insecure`` is present, whatever its value. So a false one becomes
+        ``ssl_secure``; without either, some agents would not use TLS at all."""
+        own: dict[str, Scalar] = {}
+        for name, value in (*self.parameters.items(), *self.nodes.get(node, {}).items()):
+            own["ssl_insecure" if name == "ssl-insecure" else name] = value
+        if str(own.get("ssl_insecure")).lower() in _OFF:
+            del own["ssl_insecure"]
+            own["ssl_secure"] = True
+        return own
+
     def _check_duration(self) -> None:
         try:
             seconds = parse_duration(self.acts_within)
@@ -116,7 +130,5 @@ class MembershipSpec:
         if not redfish:
             raise Wrong("has fencing_ca, but lists no fence_redfish device",
                         "remove it; other agents use the system's certificates, in /etc/ssl/certs")
-        if any(name.replace("-", "_") == "ssl_insecure" for each in redfish
-               for group in (each.parameters, *each.nodes.values()) for name in group):
-            raise Wrong("has fencing_ca, but ssl_insecure turns verification off, even when it is false",
-                        "remove ssl_insecure")
+        if any("ssl_insecure" in each.parameters_of(node) for each in redfish for node in each.nodes or [""]):
+            raise Wrong("has fencing_ca, but ssl_insecure turns verification off", "remove ssl_insecure")

@@ -11,6 +11,7 @@ from fournines.blueprint.resources import PACEMAKER_UNIT as PACEMAKER_UNIT
 from fournines.layers.layer import Site
 
 COROSYNC_UNIT = "corosync.service"
+CIB_FILE = "/var/lib/pacemaker/cib/cib.xml"   # Pacemaker's own copy
 LOAD_SCRIPT = "/usr/lib/fournines/cib_load.py"
 
 

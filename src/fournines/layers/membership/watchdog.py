@@ -10,7 +10,7 @@ from fournines.artifacts import environment
 from fournines.artifacts.pacemaker import Level
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.files import NodeFile
-from fournines.blueprint.predicate import All, Fact, OnEvery, Predicate, Test
+from fournines.blueprint.predicate import All, Either, Fact, OnEvery, Predicate, Test
 from fournines.blueprint.requests import Run, Unit, UnitFacts
 from fournines.blueprint.resources import Operation, Primitive, Resources
 from fournines.blueprint.snapshot import Probe
@@ -18,14 +18,20 @@ from fournines.blueprint.steps import Gate, On, Step
 from fournines.cluster.topology import Cluster
 from fournines.layers.layer import Site
 from fournines.layers.membership import answers
-from fournines.layers.membership.answers import MAY_END, SBD, WATCHDOG_DEVICE
+from fournines.layers.membership.answers import MAY_END, SBD, WATCHDOG_DEVICE, WATCHDOG_WAIT
 from fournines.layers.membership.spec import WATCHDOG, FencingDevice, MembershipSpec
-from fournines.layers.membership.units import COROSYNC_UNIT, LOAD_SCRIPT, PACEMAKER_UNIT
+from fournines.layers.membership.units import CIB_FILE, COROSYNC_UNIT, LOAD_SCRIPT, PACEMAKER_UNIT
 
 PACKAGES = ("sbd",)
 UNIT, SETTINGS = "sbd.service", "/etc/default/sbd"
 NAME = "watchdog"   # Pacemaker requires this id
 ARM, DISARM = "membership: arm the watchdog", "membership: disarm the watchdog"
+LENGTHEN = "membership: lengthen the wait for the watchdog"
+_WAIT = "stonith-watchdog-timeout"
+_PROPERTY = ("crm_attribute", "--type", "crm_config", "--name", _WAIT)
+# The running value; else the one that Pacemaker would start with; else 0.
+_QUERY = ('[ -e "$0" ] || { echo 0; exit; }; '
+          '"$@" --query --quiet --default 0 2>/dev/null || CIB_file="$0" "$@" --query --quiet --default 0')
 HELD = Fact(SBD, "running")   # sbd exits at once if it cannot open the watchdog
 
 
@@ -84,7 +90,7 @@ def properties(site: Site) -> dict[str, str]:
     """When a lost member counts as reset."""
     if entry(site.cluster) is None:
         return {}
-    return {"stonith-watchdog-timeout": f"{site.timers.seconds('pacemaker.stonith_watchdog_timeout'):g}s"}
+    return {_WAIT: f"{site.timers.seconds('pacemaker.stonith_watchdog_timeout'):g}s"}
 
 
 def steps(site: Site) -> tuple[Step, ...]:
@@ -99,6 +105,24 @@ def steps(site: Site) -> tuple[Step, ...]:
                  refusal=f"{_device(found)} is missing, as in every container: load the board's watchdog "
                          "driver (iTCO_wdt, ipmi_watchdog; softdog fails with its kernel), or remove "
                          "fence_watchdog from fencing"),)
+
+
+def lengthening(site: Site, healthy: Predicate) -> tuple[Step, ...]:
+    """Raise Pacemaker's wait before any member gets a longer sbd timeout.
+
+    Pacemaker exits if it waits less than its sbd's timeout, and the others would take over from a member that
+    is not reset yet. A shorter wait is loaded with the rest of the configuration, after all restarts."""
+    if entry(site.cluster) is None:
+        return ()
+    wait_s = site.timers.seconds("pacemaker.stonith_watchdog_timeout")
+    enough = Fact(WATCHDOG_WAIT, "", Test.GE, wait_s)
+    update = Run((*_PROPERTY, "--update", properties(site)[_WAIT]))
+    return (Step(LENGTHEN, On.EACH, dict.fromkeys(site.controllers, (update,)),
+                 why="Pacemaker must wait longer for a reset before sbd takes longer for one",
+                 unless=Either((enough, Fact(WATCHDOG_WAIT, "", Test.EQ, 0))), only_if=healthy,
+                 refusal="Corosync and sbd are unchanged. Bring all members back first (fournines status; "
+                         "systemctl start pacemaker), then apply again",
+                 until=Gate(enough, site.timers.seconds("pacemaker.operation_timeout"))),)
 
 
 def disarming(site: Site, others: Predicate, ready: Gate) -> tuple[Step, ...]:
@@ -122,14 +146,16 @@ def disarming(site: Site, others: Predicate, ready: Gate) -> tuple[Step, ...]:
 
 
 def probes(site: Site) -> tuple[Probe, ...]:
-    """Whether there is a watchdog, and whether sbd holds it."""
+    """Whether there is a watchdog, whether sbd holds it, and how long Pacemaker waits for it."""
     held = Probe(SBD, dict.fromkeys(site.controllers, UnitFacts((UNIT,))), answers.parse_sbd)
     found = entry(site.cluster)
     if found is None:
         end = Run(("sh", "-c", "! grep -qsx 1 /sys/class/watchdog/*/nowayout"), check=False)
         return (held, Probe(MAY_END, dict.fromkeys(site.controllers, end), answers.parse_present))
     look = Run(("test", "-c", _device(found)), check=False)
-    return (Probe(WATCHDOG_DEVICE, dict.fromkeys(site.controllers, look), answers.parse_present), held)
+    wait = Run(("sh", "-c", _QUERY, CIB_FILE, *_PROPERTY))
+    return (Probe(WATCHDOG_DEVICE, dict.fromkeys(site.controllers, look), answers.parse_present), held,
+            Probe(WATCHDOG_WAIT, dict.fromkeys(site.controllers, wait), answers.parse_seconds))
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
