@@ -15,6 +15,11 @@ OWN = "{public: {certificate: cloud.pem, key: cloud.key, ca: root.pem}}"
 Issued = tuple[ec.EllipticCurvePrivateKey, x509.Certificate]
 
 
+def plain_text(text: str) -> str:
+    """An example without TLS and the firewall."""
+    return re.sub(r"(?m)^(tls|  firewall):.*\n", "", text)
+
+
 def cluster_file(folder: Path, tls: str | None, example: str = "cloud") -> Path:
     """A copy of an example. ``tls`` is the section's value, or None for no section."""
     text = re.sub(r"^tls:.*\n", "", (EXAMPLES / f"{example}.yaml").read_text(), flags=re.MULTILINE)

@@ -12,6 +12,7 @@ from ruamel.yaml import YAML
 from fournines import cli
 from fournines.api.context import open_cluster
 from fournines.api.credentials import admin_credentials, admin_environment
+from tls_cluster import plain_text
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "three-controllers.yaml"
 AWKWARD = ["it's \"$HOME\" `id` $(id) \\ ; #", "no", "12:30", "two\nlines", "Région 😀", "a b " * 40]
@@ -23,7 +24,7 @@ def file(tmp_path, monkeypatch):
     monkeypatch.delenv("FOURNINES_IDENTITY", raising=False)
     monkeypatch.chdir(tmp_path)
     path = tmp_path / "cluster.yaml"
-    path.write_text(EXAMPLE.read_text())
+    path.write_text(plain_text(EXAMPLE.read_text()))
     return path
 
 

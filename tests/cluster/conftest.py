@@ -20,6 +20,11 @@ class NoSettings:
 
 
 @dataclass(frozen=True, slots=True)
+class FirewallSettings:
+    backend_clients: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
 class DatabaseSettings:
     """SQL for every service.
 
@@ -112,7 +117,7 @@ def specs() -> Mapping[str, type]:
     return {"host": NoSettings, "database": DatabaseSettings, "membership": MembershipSettings,
             "storage": StorageSettings, "san": SanSettings, "messaging": MessagingSettings,
             "cache": NoSettings, "images": NoSettings, "loadbalancer": NoSettings, "api": ApiSettings,
-            "network": NoSettings}
+            "network": NoSettings, "firewall": FirewallSettings}
 
 
 @pytest.fixture(scope="session")

@@ -1,5 +1,5 @@
 """Sites with made-up secrets: three controllers with sample listeners and accounts, the three-controller
-example, and the HA Guide's two nodes."""
+example without TLS, and the HA Guide's two nodes."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from fournines.cluster.topology import Cluster, Network, Node, Recovery, Vip
 from fournines.engine.compile import exchange
 from fournines.layers import LAYERS, SPECS
 from fournines.layers.layer import Site
+from tls_cluster import cluster_file
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 NAMES = ("ctl1", "ctl2", "ctl3")
@@ -65,8 +66,9 @@ def guide_site(guide: Cluster) -> Site:
 
 
 @pytest.fixture
-def example_site() -> Site:
-    return _of_layers(file.load(EXAMPLES / "three-controllers.yaml", SPECS))
+def example_site(tmp_path_factory: pytest.TempPathFactory) -> Site:
+    example = cluster_file(tmp_path_factory.mktemp("example"), None, "three-controllers")
+    return _of_layers(file.load(example, SPECS))
 
 
 def _of_layers(cluster: Cluster) -> Site:
