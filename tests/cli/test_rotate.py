@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import os
 import shutil
+import time
 from pathlib import Path
 
 import pytest
@@ -53,3 +55,22 @@ def test_an_apply_to_the_lab_does_not_count_for_the_real_hosts(opened: Opened, t
     applied(opened, Via.SSH)
     shutil.rmtree(lab)
     rotate_fernet(opened)   # a lab made after this has all keys from the beginning
+
+
+@pytest.mark.parametrize(("hours", "config", "left"), [
+    (1, "", "48.0 h"), (50, "", ""),
+    (1, "config: {keystone: {token: {expiration: 7200, allow_expired_window: 0}}}\n", "1.0 h")])
+def test_a_rotation_that_drops_a_needed_key_says_how_long_to_wait(
+        opened: Opened, capsys: pytest.CaptureFixture[str], hours: int, config: str, left: str) -> None:
+    opened.file.write_text(opened.file.read_text() + config)
+    opened = open_cluster(opened.file)
+    applied(opened, Via.SSH)
+    rotate_fernet(opened)
+    assert capsys.readouterr().err == "", "the first rotation drops no key"
+    applied(opened, Via.SSH)
+    then = time.time() - hours * 3600
+    os.utime(opened.state / "fernet_keys.json", (then, then))
+    applied(opened, Via.SSH)   # an apply without a rotation does not restart the clock
+    rotate_fernet(opened)
+    warning = capsys.readouterr().err
+    assert left in warning if left else not warning

@@ -9,10 +9,13 @@ from __future__ import annotations
 
 import hashlib
 import json
+import sys
+import time
 from typing import TYPE_CHECKING
 
 from fournines.api.connection import Via, is_lab
 from fournines.api.context import Opened
+from fournines.cluster.fernet import LEAST_ACTIVE_KEYS, FernetKeys
 from fournines.durable import write_durably
 from fournines.engine.lock import only_one
 from fournines.errors import Refused
@@ -23,6 +26,7 @@ if TYPE_CHECKING:
     from fournines.cluster.secrets import SecretStore
 
 _NOTE = "fernet_keys.json"
+_TOKEN_OPTIONS_S = {"expiration": 3600, "allow_expired_window": 48 * 3600}   # Keystone's defaults
 
 
 def rotate_fernet(opened: Opened) -> int:
@@ -40,9 +44,25 @@ def rotate_fernet(opened: Opened) -> int:
             if keys != now and (via is Via.SSH or opened.has_lab):
                 raise Refused("the last rotation has not been applied to every node yet",
                               hint=f"fournines apply {opened.file} --via {via}, then rotate again")
+        drops_a_key = len(FernetKeys.from_json(store.get(FERNET_SECRET) or "").keys) >= LEAST_ACTIVE_KEYS
         store.rotate_fernet_keys(FERNET_SECRET)
+    if drops_a_key:
+        _warn_if_early(opened)
     print(f"rotated; to install the keys on the nodes: fournines apply {opened.file}")
     return 0
+
+
+def _warn_if_early(opened: Opened) -> None:
+    """The dropped key signed tokens until the last rotation was applied, which is when the note changed."""
+    given = {each.name: each.value.items[0] for each in opened.cluster.config
+             if (each.service, each.section.lower()) == ("keystone", "token") and each.value.items}
+    needed_s = sum(int(given[name]) if given.get(name, "").isdecimal() else default
+                   for name, default in _TOKEN_OPTIONS_S.items())
+    left_s = (opened.state / _NOTE).stat().st_mtime + needed_s - time.time()
+    if left_s > 0:
+        print(f"warning: this rotation drops a key that tokens may need for another {left_s / 3600:.1f} h "
+              "(Keystone's expiration plus allow_expired_window). Apply it sooner only to revoke them",
+              file=sys.stderr)
 
 
 def rotate_certificates(opened: Opened) -> int:
@@ -65,7 +85,13 @@ def note_keys(opened: Opened, store: SecretStore, via: Via) -> None:
     """Record that the lab, or the real hosts, now have the store's keys."""
     if now := _keys_digest(opened, store):
         where = Via.LAB if is_lab(opened, via) else Via.SSH
-        write_durably(opened.state / _NOTE, json.dumps({**_noted(opened), where: now}).encode())
+        if _noted(opened).get(where) != now:
+            write_durably(opened.state / _NOTE, json.dumps({**_noted(opened), where: now}).encode())
+
+
+def has_real_hosts(opened: Opened) -> bool:
+    """Whether the cluster's Keystone has been applied over SSH."""
+    return Via.SSH in _noted(opened)
 
 
 def _noted(opened: Opened) -> dict[Via, str]:

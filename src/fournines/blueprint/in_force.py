@@ -32,7 +32,8 @@ for unit in $units; do
         *ExecMainStartTimestamp=*UTC*) since=${told#*ExecMainStartTimestamp=} ;;
         *) exit 1 ;;
     esac
-    find "$@" -newermt "${since%%UTC*}UTC" 2>/dev/null
+    [ -e "$RELOADED" ] || RELOADED=
+    find "$@" -newermt "${since%%UTC*}UTC" ${RELOADED:+-newer "$RELOADED"} 2>/dev/null
     runs=yes
 done
 [ -z "$runs" ] || sha256sum --check --quiet 2>/dev/null
@@ -71,13 +72,15 @@ def parse_configuration(reply: JsonValue) -> Configuration:
         unwritten=tuple(line.partition(_FAILED)[0] for line in lines if _FAILED in line))
 
 
-def changed(units: Sequence[str], files: Sequence[NodeFile]) -> Run:
+def changed(units: Sequence[str], files: Sequence[NodeFile], reloaded: str = "") -> Run:
     """A command that lists the files that changed after a unit started or are not up to date.
 
-    The digests go through stdin, because some files contain secrets.
+    ``reloaded`` is a file that is touched whenever the unit reads them again. The digests go through stdin,
+    because some files contain secrets.
     """
     sums = "".join(f"{item.sha256}  {item.path}\n" for item in files)
-    return Run(("sh", "-c", _CHANGED, "sh", " ".join(units), *(item.path for item in files)), stdin=sums)
+    return Run(("sh", "-c", _CHANGED, "sh", " ".join(units), *(item.path for item in files)), stdin=sums,
+               env={"RELOADED": reloaded} if reloaded else {})
 
 
 @dataclass(frozen=True, slots=True)

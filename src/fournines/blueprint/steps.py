@@ -102,5 +102,8 @@ class Service:
     """The steps that must run before it is started."""
     before_change: tuple[str, ...] = ()
     """The steps that must run before a running member is changed."""
+    former_files: tuple[str, ...] = ()
+    """Files that earlier versions of Fournines listed in ``files``. Their stamps stay valid, so that dropping
+    a file from the list restarts nothing."""
     joint_restart: JointRestart | None = None
     """Restart all members at once with their new files, before any other step acts on the unit."""

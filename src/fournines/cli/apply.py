@@ -12,6 +12,7 @@ import typer
 from fournines.api import inspecting
 from fournines.api.connection import Via
 from fournines.api.context import open_cluster
+from fournines.cli.operations import rotate
 from fournines.cli.options import (
     FILE_HELP,
     Json,
@@ -23,13 +24,14 @@ from fournines.cli.options import (
     ViaOption,
 )
 
-rotating = typer.Typer(no_args_is_help=True, help="Rotate keys and certificates.")
+rotating = typer.Typer(no_args_is_help=True, help="Rotate keys, passwords and certificates.")
 
 
 def add_to(app: typer.Typer) -> None:
     """Register the commands."""
     app.command()(plan)
     app.command()(apply)
+    rotate.add_to(rotating)
     app.add_typer(rotating, name="rotate")
 
 
@@ -105,7 +107,8 @@ def apply(
 def fernet(file: MaybeFile = None) -> int:
     """Promote Keystone's staged Fernet key and stage a new one. `apply` then installs them on the nodes.
 
-    Refused until the previous rotation has been applied to every node.
+    Refused until the previous rotation has been applied to every node. Leave 49 hours between rotations, or
+    tokens that services still use become invalid; a warning says how much of that is left.
 
     Example: `fournines rotate fernet && fournines apply`
     """

@@ -16,6 +16,14 @@ SECRET = "rotation"  # noqa: S105 - its name in the secret store
 SUFFIX = "-alt"
 
 
+class Accounts(StrEnum):
+    """A kind of account that services log in with."""
+
+    DATABASE = "database"
+    BROKER = "broker"
+    KEYSTONE = "keystone"
+
+
 class Stage(StrEnum):
     """How far a rotation is. A stage begins only when the one before has been applied to every node."""
 

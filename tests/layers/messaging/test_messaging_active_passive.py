@@ -58,14 +58,15 @@ def test_the_data_directory_is_chowned_before_each_start(texts: dict[str, str]) 
 
 def test_new_accounts_are_loaded_before_services_start(guide_site: Site) -> None:
     assert LAYER.exchange(guide_site.cluster, guide_site.timers).before_service_resources == (
-        "messaging: restart p_rabbitmq",)
+        "messaging: restart p_rabbitmq", "messaging: import the accounts")
     part = LAYER.contribute(guide_site)
     assert "messaging: restart p_rabbitmq" in {step.name for step in part.steps}
     (asked,) = [probe.requests["node1"] for probe in part.probes
                 if probe.name == "messaging.configuration.rabbitmq"]
     assert isinstance(asked, Run)
     assert asked.argv[4] == "rabbitmq-server.service"
-    assert {COOKIE, CONFIG, DEFINITIONS, ENVIRONMENT} < set(asked.argv[5:])
+    assert {COOKIE, CONFIG, ENVIRONMENT} < set(asked.argv[5:])
+    assert DEFINITIONS not in asked.argv
 
 
 def test_a_missing_or_wrongly_mounted_volume_is_refused(guide: Cluster) -> None:

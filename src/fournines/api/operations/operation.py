@@ -118,6 +118,8 @@ class Apply:
     """Another state of the cluster to apply. Its nodes must be among those of the operation."""
     adapt: Callable[[Blueprint], Blueprint] | None = None
     """Changes the blueprint first, for example to leave out steps."""
+    every_node: bool = False
+    """End the operation if a compute-only node was skipped, because later stages rely on it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -197,7 +197,8 @@ class _Run:
             ended = await apply_connected(opened, context.store, nodes, context.stop, via=self.via,
                                           on_plan=self._expect, on_event=self.tell, on_notice=context.notice,
                                           preflight=self.preflight, adapt=stage.adapt)
-            return ActionOutcome(ended.outcome)
+            is_incomplete = stage.every_node and ended.outcome == ActionOutcome.PARTIAL
+            return ActionOutcome.FAILED if is_incomplete else ActionOutcome(ended.outcome)
         work = _work(context, stage)
         blueprint = staging.blueprint_of(context, stage, work)
         plan = await staging.plan_now(context, blueprint, work)

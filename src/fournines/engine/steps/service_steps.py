@@ -19,7 +19,7 @@ from dataclasses import dataclass, replace
 from typing import Self
 
 from fournines.blueprint.files import NodeDirectory, NodeFile
-from fournines.blueprint.predicate import All, Not, Predicate, Surely
+from fournines.blueprint.predicate import All, Either, Not, Predicate, Surely
 from fournines.blueprint.requests import MakeDirectory, RemoveFile, Request, Run, Unit, WriteFile
 from fournines.blueprint.steps import Gate, On, OnChange, Service, Step
 from fournines.engine.steps.desired_state import (
@@ -53,11 +53,13 @@ class ServiceSteps:
     """For each step in ``changes``: the stamp that it writes after its gate, by node."""
     joint: tuple[Step, ...] = ()
     """The stop and start of all members, if the service has one."""
+    restamp: tuple[Step, ...] = ()
+    """Replaces the stamps of earlier versions, if the service has ``former_files``."""
 
     @property
     def all(self) -> tuple[Step, ...]:
         """The steps that act on the unit."""
-        return (self.correct, *self.joint, self.start, *self.changes)
+        return (*self.restamp, self.correct, *self.joint, self.start, *self.changes)
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,6 +71,8 @@ class _StartFiles:
     """The name of the stamp."""
     files: Mapping[str, tuple[NodeFile, ...]]
     stamps: Mapping[str, NodeFile]
+    former: Predicate | None = None
+    """Holds where the node has an earlier version's stamp for the same files."""
 
     @classmethod
     def of(cls, unit: str, name: str, files: Mapping[str, tuple[NodeFile, ...]]) -> Self:
@@ -77,7 +81,8 @@ class _StartFiles:
 
     @property
     def stamped(self) -> Predicate:
-        return StartedWith(self.unit, {node: PathState.wanted(item) for node, item in self.stamps.items()})
+        now = StartedWith(self.unit, {node: PathState.wanted(item) for node, item in self.stamps.items()})
+        return now if self.former is None else Either((now, self.former))
 
     @property
     def written(self) -> Predicate:
@@ -115,6 +120,16 @@ def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[Nod
     """
     owned = {node: _owned(layer, service, node, files.get(node, ())) for node in service.nodes}
     every = _StartFiles.of(service.unit, service.unit, owned)
+    restamp: tuple[Step, ...] = ()
+    if service.former_files:
+        before = replace(service, files=(*service.files, *service.former_files))
+        former = _StartFiles.of(service.unit, service.unit, {
+            node: _owned(layer, before, node, files.get(node, ())) for node in service.nodes}).stamped
+        every = replace(every, former=former)
+        restamp = (Step(f"{layer}: update the stamp of {service.unit}", On.EACH,
+                        {node: writes([item]) for node, item in every.stamps.items()},
+                        why=f"a change to {', '.join(service.former_files)} no longer needs a restart",
+                        unless=Not(Surely(former))),)
     units = _StartFiles.of(service.unit, f"{service.unit}.start", {
         node: tuple(item for item in items if item.path.startswith(_UNIT_FILES))
         for node, items in owned.items()})
@@ -133,7 +148,7 @@ def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[Nod
         # A member with outdated files is left to the restart step: they may be why it is not ready.
         unless=All((UnitUp(service.unit), When(every.stamped, service.ready.holds))),
         only_if=service.may_start, refusal=service.refusal, until=ready,
-        needs=(correct.name, *service.needs, *(step.name for step in joint)))
+        needs=(correct.name, *service.needs, *(step.name for step in (*restamp, *joint))))
     changes: list[Step] = []
     for each in wanted:
         changes.append(_change(layer, service, each, owned, ready, (changes or [start])[-1].name))
@@ -142,7 +157,7 @@ def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[Nod
             f"{layer}: configure {service.unit}", On.EACH, install,
             why="it is not running, so its files can be written on all nodes at once",
             unless=When(UnitIn(service.unit, Phase.STOPPED), All(tuple(each.current for each in wanted)))),
-        correct=correct, start=start, changes=tuple(changes), joint=joint,
+        correct=correct, start=start, changes=tuple(changes), joint=joint, restamp=restamp,
         stamps={step.name: each.stamps for step, each in zip(changes, wanted, strict=True)})
 
 

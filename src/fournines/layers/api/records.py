@@ -11,8 +11,9 @@ import json
 from collections.abc import Mapping
 
 from fournines.blueprint.contribution import SecretKind, SecretNeed
-from fournines.blueprint.predicate import All, Fact, Predicate, Test
+from fournines.blueprint.predicate import All, Fact, Not, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
+from fournines.cluster.rotation import Stage
 from fournines.cluster.topology import Node
 from fournines.layers.api import settings
 from fournines.layers.api.services import chosen
@@ -54,7 +55,8 @@ def bootstrap_request(site: Site, node: Node) -> Run:
 
 def apply_request(site: Site, node: Node) -> Run:
     """Create all other records through this node's Keystone."""
-    wanted = {**_wanted(site), "mark": mark(site), "url": f"{KEYSTONE.member_url(site, node)}/v3"}
+    wanted = {**_wanted(site), "mark": mark(site), "url": f"{KEYSTONE.member_url(site, node)}/v3",
+              "successors": _successors(site), "retired": _retired(site)}
     return Run((*NODE_PYTHON, SCRIPT, "apply"), stdin=json.dumps(wanted), timeout_s=300.0)
 
 
@@ -94,6 +96,7 @@ def complete(site: Site) -> Predicate:
     others = [service for service in chosen(site.cluster) if service is not KEYSTONE]
     return All((Fact(FACTS, "mark", wanted=mark(site)),
                 *(Fact(FACTS, "users", Test.HAS, user) for user in users),
+                *(Not(Fact(FACTS, "users", Test.HAS, user)) for user in _retired(site)),
                 *(fact for service in others for fact in _endpoints(site, service))))
 
 
@@ -125,12 +128,26 @@ def _public_url(site: Site, service: ApiService) -> dict[str, str]:
     return {"public_url": public} if public != service.url(site) else {}
 
 
+def _successors(site: Site) -> dict[str, str]:
+    """In the first stage of a rotation, the new user for each old one."""
+    rotation = site.rotation
+    return {rotation.user(each.user, each.identity_secret): new.user for each in chosen(site.cluster)
+            if rotation.stage is Stage.CREATE and (new := rotation.second(each.user, each.identity_secret))}
+
+
+def _retired(site: Site) -> list[str]:
+    """In the last stage of a rotation, the old users."""
+    return [user for each in chosen(site.cluster)
+            if (user := site.rotation.retired(each.user, each.identity_secret))]
+
+
 def _users(site: Site) -> list[Mapping[str, str]]:
     """Service users get the role service, which lets them validate tokens, unless their service needs more.
     The drill user is a plain member."""
-    services = [{"name": service.user, "password": site.secret(service.identity_secret),
+    services = [{"name": login.user, "password": login.password,
                  "project": settings.SERVICE_PROJECT, "role": role}
                 for service in chosen(site.cluster) if service.identity_secret
+                for login in site.logins(service.user, service.identity_secret)
                 for role in (service.role, *(("admin",) if service.administrator else ()))]
     drills = {"name": DRILL_USER, "password": site.secret(DRILL_SECRET),
               "project": DRILL_PROJECT, "role": "member"}

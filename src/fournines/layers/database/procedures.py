@@ -7,7 +7,7 @@ import json
 from fournines.blueprint.predicate import All, Answers, Either, Fact, OnAny, OnEvery, OnOthers, Test
 from fournines.blueprint.requests import NODE_PYTHON, Run, WriteFile
 from fournines.blueprint.steps import Gate, On, Service, Step
-from fournines.layers.database import artifacts, foreign_data, health
+from fournines.layers.database import artifacts, foreign_data, health, retirement
 from fournines.layers.database.node.sql_accounts import Account, digest, native_hash
 from fournines.layers.layer import Site
 
@@ -63,6 +63,7 @@ def steps(site: Site) -> tuple[Step, ...]:
                      f"databases first in the cluster file, or {_OUT_OF_THE_WAY}", needs=(START_HEALTH,)),
         foreign_data.mark_step(members, (START_MARIADB,)),
         accounts_step(site),
+        *retirement.steps(site, On.EACH, health.SERVING, ACCOUNTS),
     )
 
 
@@ -70,8 +71,8 @@ def accounts(site: Site) -> tuple[Account, ...]:
     """The accounts that layers requested. They may connect from the whole management network."""
     network = site.cluster.networks["management"].cidr
     host = f"{network.network_address}/{network.netmask}"
-    return tuple(Account(each.user, host, site.secret(each.secret), each.database)
-                 for each in site.exchange.sql_accounts)
+    return tuple(Account(login.user, host, login.password, each.database)
+                 for each in site.exchange.sql_accounts for login in site.logins(each.user, each.secret))
 
 
 def _digest(wanted: tuple[Account, ...], user: str) -> str:

@@ -19,7 +19,7 @@ from fournines.layers.shipped_library import script
 
 COROSYNC, AUTHKEY = "/etc/corosync/corosync.conf", "/etc/corosync/authkey"
 COROSYNC_DROP_IN, PACEMAKER_DROP_IN = units.drop_in(COROSYNC_UNIT), units.drop_in(PACEMAKER_UNIT)
-COROSYNC_FILES, PACEMAKER_FILES = (COROSYNC, AUTHKEY, COROSYNC_DROP_IN), (PACEMAKER_DROP_IN,)
+COROSYNC_FILES, PACEMAKER_FILES = (COROSYNC, COROSYNC_DROP_IN), (PACEMAKER_DROP_IN,)
 CIB = "/etc/fournines/cib.xml"
 TEST_SCRIPT, SEED_SCRIPT = "/usr/lib/fournines/fence_test.py", "/usr/lib/fournines/cib_seed.py"
 ON_DISK = units.CIB_FILE
@@ -30,7 +30,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Everything that the layer writes on one member."""
     return (
         NodeFile(COROSYNC, corosync_text(site).encode()),
-        NodeFile(AUTHKEY, base64.b64decode(site.secret(KEY_SECRET)), 0o400, secret=True),
+        key_file(site),
         NodeFile(COROSYNC_DROP_IN, units.restarted(site, wants=arbitrator.QDEVICE_UNIT
                                                    if site.cluster.arbitrated else "")),
         NodeFile(PACEMAKER_DROP_IN, units.restarted(site, environment=fencing.environment(site.cluster))),
@@ -41,6 +41,11 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         *watchdog.files(site),
         *(resource_agents.shipped([reach.AGENT]) if reach.measured(site) else ()),
     )
+
+
+def key_file(site: Site) -> NodeFile:
+    """The key that encrypts Corosync's traffic."""
+    return NodeFile(AUTHKEY, base64.b64decode(site.secret(KEY_SECRET)), 0o400, secret=True)
 
 
 @lru_cache(maxsize=1)

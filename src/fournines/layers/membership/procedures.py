@@ -16,6 +16,7 @@ from fournines.layers.membership import (
     answers,
     arbitrator,
     artifacts,
+    authkey,
     configuration,
     fencing,
     health,
@@ -44,8 +45,9 @@ def services(site: Site) -> tuple[Service, ...]:
     return (
         *arbitrator.services(site, well),
         Service(artifacts.COROSYNC_UNIT, names, (*artifacts.COROSYNC_FILES, *guarded), Gate(joined, _READY_S),
-                others_ok=others, needs=(CHECK_COROSYNC, watchdog.ARM if guarded else watchdog.DISARM,
-                                         *arbitrator.needed_by_corosync(site))),
+                others_ok=others, former_files=(artifacts.AUTHKEY,),
+                needs=(CHECK_COROSYNC, authkey.LOAD, watchdog.ARM if guarded else watchdog.DISARM,
+                       *arbitrator.needed_by_corosync(site))),
         Service(artifacts.PACEMAKER_UNIT, names, (*artifacts.PACEMAKER_FILES, *cached),
                 Gate(All((health.QUORATE, health.Online())), _READY_S), others_ok=others,
                 needs=(TEST_FENCING, SEED, f"membership: restart {artifacts.COROSYNC_UNIT}",
@@ -78,7 +80,8 @@ def steps(site: Site) -> tuple[Step, ...]:
     first = _load(site, LOAD_RESOURCES, "early", exchange.resources,
                   (START_PACEMAKER, *armed, *trusting, *exchange.before_resources))
     before = (*arbitrator.steps(site), *watchdog.steps(site), _check_corosync(site), _try_fencing(site),
-              _seed(site), *watchdog.disarming(site, OnOthers(site.controllers, health.well(site)), Gate(
+              authkey.step(site), _seed(site),
+              *watchdog.disarming(site, OnOthers(site.controllers, health.well(site)), Gate(
                   All((*_joined(site), health.Online())), _READY_S)))
     if not exchange.service_resources:
         return (*before, first)

@@ -8,11 +8,21 @@ from collections.abc import Callable, Iterable
 
 from fournines.artifacts import rabbitmq
 from fournines.blueprint.contribution import BrokerAccount
+from fournines.layers.layer import Site
 
 VHOST = "/"
 DRILL_VHOST = "drills"
 DRILL_ACCOUNT = BrokerAccount("drills", "messaging.drills")
 """Has access only to its own virtual host, so a drill cannot touch a service's queue."""
+
+
+def site_definitions(site: Site, queue_type: str = "quorum") -> rabbitmq.Definitions:
+    """The accounts that the layers requested, with both users of each that is being rotated."""
+    logins = {BrokerAccount(login.user, login.user, each.administrator): login.password
+              for each in site.exchange.broker_accounts for login in site.logins(each.user, each.secret)}
+    passwords = {DRILL_ACCOUNT.secret: site.secret(DRILL_ACCOUNT.secret),
+                 **{account.secret: password for account, password in logins.items()}}
+    return definitions(logins, passwords.__getitem__, queue_type)
 
 
 def definitions(accounts: Iterable[BrokerAccount], password: Callable[[str], str],

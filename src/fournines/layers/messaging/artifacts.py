@@ -15,7 +15,7 @@ from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Patch
 from fournines.layers import backends, tls
 from fournines.layers.layer import Site
-from fournines.layers.messaging.accounts import definitions
+from fournines.layers.messaging.accounts import site_definitions
 from fournines.layers.messaging.spec import MessagingSpec
 from fournines.layers.shipped_library import script
 
@@ -32,7 +32,7 @@ LOAD_CODE = "/usr/lib/fournines/rabbitmq_code.erl"
 METRICS_PORT = 15692
 # Not the package's file: a plugin left enabled there after metrics are turned off would listen everywhere.
 PLUGINS = "/etc/rabbitmq/fournines_plugins"
-BROKER_FILES = (COOKIE, CONFIG, ADVANCED, ENVIRONMENT, INETRC, DEFINITIONS, BROKER_DROP_IN)
+BROKER_FILES = (COOKIE, CONFIG, ADVANCED, ENVIRONMENT, INETRC, BROKER_DROP_IN)
 TELL_LEADERS = "/usr/lib/fournines/rabbitmq_leaders.erl"   # clustered brokers only
 EPMD_FILES = (EPMD_DROP_IN,)
 GUARD_UNIT, GUARD = "fournines-broker-guard.service", "/usr/lib/fournines/broker_guard.py"
@@ -72,7 +72,7 @@ def replicas(members: int) -> int:
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Everything that the broker on ``node`` reads."""
     spec = site.cluster.spec(MessagingSpec) or MessagingSpec()
-    accounts = rabbitmq.emit_definitions(definitions(site.exchange.broker_accounts, site.secret))
+    accounts = rabbitmq.emit_definitions(site_definitions(site))
     return (
         NodeFile(COOKIE, site.secret(COOKIE_SECRET).encode(), 0o400, "rabbitmq", "rabbitmq", secret=True),
         NodeFile(CONFIG, rabbitmq.emit(_config(site, node, spec)).encode()),

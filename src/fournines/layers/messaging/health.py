@@ -7,7 +7,8 @@ and status can run it.
 from __future__ import annotations
 
 import json
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from importlib.resources import files as package_files
 
 from fournines.blueprint.contribution import Invariant, Members
@@ -68,6 +69,8 @@ class Broker:
     """The first 20 quorum queues whose local replica is not serving."""
     guest: bool = False
     """Whether the guest account exists."""
+    accounts: Mapping[str, str] = field(default_factory=dict)
+    """A digest of the password hash of each user that has permissions."""
 
 
 def parse_broker(reply: JsonValue) -> Broker:
@@ -81,7 +84,8 @@ def parse_broker(reply: JsonValue) -> Broker:
             "ready", str(said["cluster"]), members=_nodes(said["members"]), running=_nodes(said["running"]),
             partitions=_nodes(said["partitions"]), alarms=_texts(said["alarms"]),
             quorum_queues=int(said["quorum_queues"]), leads=int(said["leads"]),
-            incomplete=_texts(said["incomplete"]), silent=_texts(said["silent"]), guest=bool(said["guest"]))
+            incomplete=_texts(said["incomplete"]), silent=_texts(said["silent"]), guest=bool(said["guest"]),
+            accounts=dict(said.get("accounts", {})))
     except (ValueError, KeyError, TypeError) as problem:
         raise Unreadable(f"not the status of a broker: {problem}") from None
 

@@ -11,7 +11,7 @@ from fournines.blueprint.predicate import Fact, OnEvery
 from fournines.blueprint.requests import Run
 from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.layers.layer import Site
-from fournines.layers.messaging import artifacts, health
+from fournines.layers.messaging import account_steps, artifacts, health
 
 _STARTED = f"messaging: start {artifacts.BROKER_UNIT}"
 _COMPLETE = "messaging: complete the quorum queues"
@@ -29,6 +29,7 @@ def services(site: Site) -> tuple[Service, ...]:
                 ready=Gate(health.well(site), timeout_s=_START_S),
                 others_ok=health.others_enough(site), needs=(f"messaging: restart {artifacts.EPMD_UNIT}",),
                 before_change=(_COMPLETE,) if _all_have_all(site) else (),
+                former_files=(artifacts.DEFINITIONS,),
                 refusal=f"if a broker does not respond, stop it (systemctl stop {artifacts.BROKER_UNIT}) and "
                         "apply again, which starts it with the new files"),
         Service(artifacts.GUARD_UNIT, site.controllers, artifacts.GUARD_FILES,
@@ -63,4 +64,5 @@ def steps(site: Site) -> tuple[Step, ...]:
             why="a queue declared while a broker was down has no replica on that broker",
             unless=health.complete(site), only_if=health.serves_if_any(site),
             until=Gate(health.complete_as_can_be(site), timeout_s=120.0), needs=(_STARTED,)))
-    return tuple(found)
+    # After the restart, which may be what makes a broker ready.
+    return (*found, *account_steps.steps(site, (f"messaging: restart {artifacts.BROKER_UNIT}",)))

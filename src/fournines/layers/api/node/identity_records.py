@@ -16,6 +16,7 @@ from __future__ import annotations
 import configparser
 import importlib.util
 import json
+import os
 import re
 import sys
 import time
@@ -176,6 +177,10 @@ def apply(wanted: Json) -> None:
                                       {"enabled": True})["id"] for name in wanted["projects"]}
     for user in wanted["users"]:
         ensure_user(identity, wanted["url"], user, projects[user["project"]], roles[user["role"]])
+    for old, new in wanted.get("successors", {}).items():
+        copy_access(identity, old, new)
+    for name in wanted.get("retired", ()):
+        retire_user(identity, name)
     for service in wanted["services"]:
         ensure_service(identity, service, wanted["region"])
     identity.ask("PATCH", f"/projects/{projects['service']}", {"project": {"description": wanted["mark"]}})
@@ -213,6 +218,37 @@ def ensure_user(identity: Identity, url: str, user: Json, project: str, role: st
         if refusal.status != 401:
             raise
         identity.ask("PATCH", f"/users/{found['id']}", {"user": {"password": user["password"]}})
+
+
+def user_id(identity: Identity, name: str) -> str:
+    """The ID of a user of the default domain, or an empty string."""
+    listed = identity.ask("GET", f"/users?{urllib.parse.urlencode({'name': name, 'domain_id': 'default'})}")
+    return str(listed["users"][0]["id"]) if listed["users"] else ""
+
+
+def access(identity: Identity, user: str) -> set[str]:
+    """The API paths of a user's role assignments and group memberships, with ``{}`` for its ID."""
+    assignments = identity.ask("GET", f"/role_assignments?user.id={user}")["role_assignments"]
+    groups = identity.ask("GET", f"/users/{user}/groups")["groups"]
+    return {*(each["links"]["assignment"].rpartition("/v3")[2].replace(user, "{}") for each in assignments),
+            *(f"/groups/{group['id']}/users/{{}}" for group in groups)}
+
+
+def copy_access(identity: Identity, old_name: str, new_name: str) -> None:
+    """Give the new user exactly the roles and groups of the old one, which the operator may have changed."""
+    old, new = user_id(identity, old_name), user_id(identity, new_name)
+    wanted, has = access(identity, old), access(identity, new)
+    for method, paths in (("PUT", wanted - has), ("DELETE", has - wanted)):
+        for path in sorted(paths):
+            identity.ask(method, path.replace("{}", new))
+
+
+def retire_user(identity: Identity, name: str) -> None:
+    """Disable the user, which revokes its tokens. The next rotation enables it again, so its password is
+    replaced by one that is stored nowhere."""
+    if found := user_id(identity, name):
+        identity.ask("PATCH", f"/users/{found}",
+                     {"user": {"enabled": False, "password": os.urandom(24).hex()}})
 
 
 def ensure_service(identity: Identity, service: Json, region: str) -> None:

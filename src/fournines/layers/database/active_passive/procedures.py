@@ -10,6 +10,7 @@ from fournines.blueprint.requests import NODE_PYTHON, Run
 from fournines.blueprint.resources import LOAD_RESOURCES, Runs
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.blueprint.volumes import Volume
+from fournines.layers.database import retirement
 from fournines.layers.database.active_passive import health
 from fournines.layers.database.active_passive.resources import MARIADB
 from fournines.layers.database.artifacts import ACCOUNTS_SCRIPT, DATA_SCRIPT, DATADIR
@@ -49,6 +50,7 @@ def steps(site: Site, spec: DatabaseSpec, volume: Volume) -> tuple[Step, ...]:
         health.in_force(nodes).restart("clients wait while it stops and starts",
                                        (LOAD_RESOURCES,)),
         _accounts(site),
+        *retirement.steps(site, On.FIRST, Runs(MARIADB, nodes), ACCOUNTS),
     )
 
 

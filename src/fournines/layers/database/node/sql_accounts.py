@@ -3,6 +3,7 @@
 
     sql_accounts.py system   create the cluster's own accounts; runs after every start of mariadbd
     sql_accounts.py apply    create the accounts listed as JSON on standard input
+    sql_accounts.py drop     drop the users named as further arguments, and end their sessions on this server
     sql_accounts.py facts    print a JSON object: each account's digest, and whether Galera's SST login works
 
 Installed as /usr/lib/fournines/sql_accounts.py. Needs Debian's python3-pymysql.
@@ -76,6 +77,26 @@ def statements(account: Account) -> list[tuple[str, tuple[str, ...]]]:
         ("ALTER USER %s@%s IDENTIFIED BY PASSWORD %s", (*who, stored)),
         (f"GRANT ALL PRIVILEGES ON {granted}.* TO %s@%s", who),
     ]
+
+
+def apply(cursor: Cursor, accounts: Iterable[Account]) -> None:
+    """Create what is missing. Galera runs even a needless CREATE DATABASE under an exclusive lock, which
+    aborts the transactions in that database."""
+    cursor.execute("SHOW DATABASES")
+    databases = {str(row[0]) for row in cursor.fetchall()}
+    for account in accounts:
+        create, *grant = statements(account)
+        for statement, values in grant if account.database in databases else (create, *grant):
+            cursor.execute(statement, values)
+
+
+def drop(cursor: Cursor, users: Iterable[str]) -> None:
+    """Drop the users, and end their sessions, which would otherwise keep their privileges."""
+    for user in users:
+        cursor.execute("SELECT Host FROM mysql.global_priv WHERE User = %s", (user,))
+        for (host,) in list(cursor.fetchall()):
+            cursor.execute("DROP USER IF EXISTS %s@%s", (user, str(host)))
+        cursor.execute("KILL CONNECTION USER %s", (user,))
 
 
 def facts(cursor: Cursor) -> dict[str, str]:
@@ -154,7 +175,7 @@ def wait_until_ready(cursor: Cursor, within_s: float) -> None:
 
 
 def main(arguments: Sequence[str]) -> None:
-    """``system``, ``apply`` or ``facts``."""
+    """``system``, ``apply``, ``drop`` or ``facts``."""
     settings = json.loads(Path(SETTINGS).read_text(encoding="utf-8"))
     socket, sst_file = settings["socket"], settings.get("sst_file", "")
     cursor = connect(socket)
@@ -168,14 +189,14 @@ def main(arguments: Sequence[str]) -> None:
             for statement, values in system_statements(stored, settings["account"], sst_login(sst_file)):
                 cursor.execute(statement, values)
         case ["apply"]:
-            for wanted in json.load(sys.stdin)["accounts"]:
-                for statement, values in statements(Account(**wanted)):
-                    cursor.execute(statement, values)
+            apply(cursor, (Account(**wanted) for wanted in json.load(sys.stdin)["accounts"]))
+        case ["drop", *users]:
+            drop(cursor, users)
         case ["facts"]:
             print(json.dumps({"accounts": facts(cursor),
                               "sst": tried_sst_login(socket, sst_file) if sst_file else ""}))
         case _:
-            raise SystemExit("usage: system | apply | facts")
+            raise SystemExit("usage: system | apply | drop USER... | facts")
 
 
 if __name__ == "__main__":

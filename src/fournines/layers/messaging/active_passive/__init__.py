@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from fournines.blueprint.contribution import Contribution, Exchange, SecretKind, SecretNeed
+from fournines.blueprint.resources import LOAD_RESOURCES
 from fournines.blueprint.volumes import Volume, how_to_write, volume_named
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 from fournines.layers.layer import Site
+from fournines.layers.messaging import account_steps
 from fournines.layers.messaging.accounts import DRILL_ACCOUNT
 from fournines.layers.messaging.active_passive import artifacts, health, procedures, resources
 from fournines.layers.messaging.artifacts import COOKIE_SECRET, DATADIR
@@ -22,7 +24,7 @@ def exchange(cluster: Cluster, timers: Timers, spec: MessagingSpec) -> Exchange:
                  SecretNeed(DRILL_ACCOUNT.secret, SecretKind.PASSWORD)),
         resources=resources.resources(cluster, timers, spec, volume_of(cluster, spec)),
         before_resources=procedures.BEFORE_RESOURCES,
-        before_service_resources=(procedures.RESTART,))
+        before_service_resources=(procedures.RESTART, account_steps.IMPORT))
 
 
 def contribute(site: Site, spec: MessagingSpec) -> Contribution:
@@ -34,7 +36,7 @@ def contribute(site: Site, spec: MessagingSpec) -> Contribution:
         directories=dict.fromkeys(nodes, artifacts.DIRECTORIES),
         files=files,
         services=procedures.services(nodes),
-        steps=procedures.steps(nodes),
+        steps=(*procedures.steps(nodes), *account_steps.steps(site, (LOAD_RESOURCES, procedures.RESTART))),
         probes=health.probes(nodes, files),
         invariants=health.invariants(site),
         seats=health.seats(nodes),

@@ -7,7 +7,7 @@ from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.volumes import given_to
 from fournines.cluster.topology import Cluster, Vip
 from fournines.layers.layer import Site
-from fournines.layers.messaging.accounts import definitions
+from fournines.layers.messaging.accounts import site_definitions
 from fournines.layers.messaging.artifacts import (
     ADVANCED,
     BROKER_DROP_IN,
@@ -47,7 +47,7 @@ def vip_of(cluster: Cluster, spec: MessagingSpec) -> Vip:
 
 def files(site: Site, spec: MessagingSpec) -> tuple[NodeFile, ...]:
     """Everything that the broker reads."""
-    accounts = rabbitmq.emit_definitions(definitions(site.exchange.broker_accounts, site.secret, "classic"))
+    accounts = rabbitmq.emit_definitions(site_definitions(site, "classic"))
     return (
         NodeFile(COOKIE, site.secret(COOKIE_SECRET).encode(), 0o400, "rabbitmq", "rabbitmq", secret=True),
         NodeFile(CONFIG, rabbitmq.emit(_config(site, spec)).encode()),

@@ -38,7 +38,7 @@ def left(nodes: tuple[str, ...]) -> LeftAlone:
 
 
 def in_force(nodes: tuple[str, ...]) -> InForce:
-    """The configuration that the broker started with. This includes accounts, which it imports at boot."""
+    """The configuration that the broker started with."""
     return InForce("messaging", "rabbitmq", RABBITMQ, (BROKER_UNIT,), nodes)
 
 

@@ -31,6 +31,11 @@ case rabbit_boot_state:get() of
                      end
                  end([Q || Q <- Queues, lists:member(node(), Replicas(Q))], 10),
         Led = [Q || Q <- Queues, element(2, amqqueue:get_pid(Q)) =:= node()],
+        Permitted = [element(2, element(2, Row)) || Row <- ets:tab2list(rabbit_user_permission)],
+        Digest = fun(Hash) -> binary:encode_hex(binary:part(crypto:hash(sha256, Hash), 0, 8)) end,
+        Accounts = [{Name, Digest(internal_user:get_password_hash(User))}
+                    || User <- ets:tab2list(rabbit_user), Name <- [internal_user:get_username(User)],
+                       lists:member(Name, Permitted)],
         io:put_chars(rabbit_json:encode(#{
             state => ready, cluster => rabbit_nodes:cluster_name(), members => Members, running => Running,
             partitions => rabbit_node_monitor:partitions(),
@@ -38,6 +43,7 @@ case rabbit_boot_state:get() of
             quorum_queues => length(Queues), leads => length(Led),
             incomplete => lists:sublist(lists:sort(Incomplete), 20),
             silent => lists:sublist(lists:sort(lists:map(Label, Silent)), 20),
+            accounts => maps:from_list(Accounts),
             guest => rabbit_auth_backend_internal:exists(<<"guest">>)}));
     Other ->
         io:format("{\"state\": \"~s\"}", [Other])
