@@ -98,6 +98,39 @@ def test_an_instance_keeps_running_through_a_live_migration(plane: ControlPlane,
     assert in_guest(plane, address, "cat /proc/sys/kernel/random/boot_id") == boot
 
 
+def test_a_drained_compute_hands_over_its_running_instance(plane: ControlPlane, address: str) -> None:
+    boot, source = in_guest(plane, address, "cat /proc/sys/kernel/random/boot_id"), host_of(plane)
+    service = ("compute", "service", "list", "--host", source, "-fvalue", "-cStatus")
+    drained = plane.run("node", "drain", source, plane.file)
+    assert drained.code == 0, drained.out + drained.err
+    assert {source, host_of(plane)} == COMPUTES
+    assert openstack(plane, *service).split() == ["disabled"]
+    assert in_guest(plane, address, "cat /proc/sys/kernel/random/boot_id") == boot
+    assert "computes keeps working" in plane.run("node", "drain", host_of(plane), plane.file).err
+    resumed = plane.run("node", "resume", source, plane.file)
+    assert resumed.code == 0, resumed.out + resumed.err
+    assert openstack(plane, *service).split() == ["enabled"]
+
+
+def test_a_drained_gateway_hands_over_its_router(plane: ControlPlane, address: str) -> None:
+    def gateway() -> str:
+        seats = plane.run("status", plane.file, "--json").data["seats"]
+        return next(seat["holders"][0] for seat in seats if seat["name"] == "active gateway")
+
+    def noout() -> list[str]:
+        osds = json.loads(on(plane.lab, "ctl1", "ceph", "osd", "dump", "--format", "json"))
+        return [*osds["crush_node_flags"]]
+
+    node = gateway()
+    drained = plane.run("node", "drain", node, plane.file)
+    assert drained.code == 0, drained.out + drained.err
+    assert (gateway() != node, noout()) == (True, [node])
+    in_guest(plane, address, "true")
+    resumed = plane.run("node", "resume", node, plane.file)
+    assert resumed.code == 0, resumed.out + resumed.err
+    assert noout() == []
+
+
 def test_no_password_token_or_sql_travels_in_plain_text(plane: ControlPlane, address: str) -> None:
     """Covers logins, replication, RPC, locks, a live migration and a full state transfer."""
     passwords = {name: re.escape(value) for name, value in plane.secrets().items() if "\n" not in value}

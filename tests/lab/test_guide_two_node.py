@@ -125,6 +125,23 @@ def test_recover_refuses_a_volume_without_split_brain(plane: ControlPlane) -> No
     assert "not split" in said.err
 
 
+def test_a_drained_node_hands_over_its_services_until_it_is_resumed(plane: ControlPlane) -> None:
+    def writer() -> str:
+        seats = plane.run("status", "--json").data["seats"]
+        return next(seat["holders"][0] for seat in seats if seat["name"] == "volume mysql")
+
+    node = writer()
+    drained = plane.run("node", "drain", node)
+    assert drained.code == 0, drained.out + drained.err
+    assert writer() != node
+    plane.wait_healthy()
+    assert "is drained" in plane.run("node", "drain", writer()).err
+    assert "fournines node resume" in plane.run("apply").out
+    resumed = plane.run("node", "resume", node)
+    assert resumed.code == 0, resumed.out + resumed.err
+    plane.assert_no_plan()
+
+
 def test_a_node_restarts_only_when_the_other_can_take_over(plane: ControlPlane) -> None:
     plane.change("cluster: test-guide", "cluster: test-guide\noverrides: {corosync.token: 3500ms}")
     with loads(plane) as both:

@@ -22,6 +22,7 @@ from fournines.engine.verify import missing
 from fournines.engine.wait import wait_until
 from fournines.engine.wait_healthy import check
 from fournines.errors import GateTimeout, Interrupted, Refused, Unreachable
+from fournines.layers.host.maintenance import BOOT_ID, boot_ids
 from fournines.layers.membership import power_cycle
 from fournines.layers.membership.power_cycle import Level, PowerCycles, Switch
 from fournines.nodes.node import Node
@@ -198,8 +199,8 @@ class FenceTest:
     async def _boot_ids(self, names: tuple[str, ...] = ()) -> dict[str, str]:
         """Of the nodes that answer."""
         asked = {name: self.nodes[name] for name in names or self.nodes}
-        seen = await observe(asked, (power_cycle.boot_ids(tuple(asked)),), timeout_s=SILENT_S)
-        found = {name: seen.value(name, power_cycle.BOOT_ID) for name in asked}
+        seen = await observe(asked, (boot_ids(tuple(asked)),), timeout_s=SILENT_S)
+        found = {name: seen.value(name, BOOT_ID) for name in asked}
         return {name: value for name, value in found.items() if isinstance(value, str)}
 
     async def _ask(self, node: str, request: Request) -> Reply:

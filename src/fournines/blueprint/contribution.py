@@ -134,6 +134,8 @@ class Invariant:
     """What to do if it fails."""
     severity: Severity = Severity.ERROR
     """Only an error changes the exit code."""
+    needs_all: bool = False
+    """A drain makes it false, so it is only a warning while a node is drained."""
 
 
 @dataclass(frozen=True, slots=True)

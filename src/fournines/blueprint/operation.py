@@ -6,9 +6,9 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 from fournines.blueprint.contribution import Invariant, Members
-from fournines.blueprint.predicate import OnAtLeast
+from fournines.blueprint.predicate import OnAtLeast, Predicate
 from fournines.blueprint.snapshot import Probe
-from fournines.blueprint.steps import Step
+from fournines.blueprint.steps import Gate, On, Step
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,6 +33,11 @@ class Work:
         last = [step.name for step in self.steps if step.name not in needed]
         return self + replace(other, steps=tuple(replace(step, needs=(*step.needs, *last))
                                                  for step in other.steps))
+
+
+def wait_for(name: str, node: str, holds: Predicate, timeout_s: float, *, why: str) -> Step:
+    """A step that changes nothing, and waits until the condition holds for the node."""
+    return Step(name, On.EACH, {node: ()}, why, unless=holds, until=Gate(holds, timeout_s))
 
 
 def can_spare(members: Iterable[Members], node: str) -> tuple[Invariant, ...]:

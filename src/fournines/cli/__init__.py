@@ -29,7 +29,7 @@ from fournines.cli import (
     secret_import,
     status,
 )
-from fournines.cli.operations import node
+from fournines.cli.operations import maintenance, node
 from fournines.errors import ClusterFileError, FourninesError, Interrupted
 
 app = typer.Typer(
@@ -39,6 +39,7 @@ app = typer.Typer(
          "fault injection, and audit its configuration.")
 for part in (init, check, audit, apply, credentials, secret_import, status):
     part.add_to(app)
+maintenance.add_to(app)
 app.add_typer(node.app, name="node")
 app.add_typer(lab.app, name="lab")
 lab_faults.add_to(lab.app)

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from datetime import UTC, datetime
 
 from fournines.blueprint.contribution import Members, Proof, Seat
+from fournines.blueprint.drained import drained_nodes
 from fournines.blueprint.predicate import holders
 from fournines.blueprint.snapshot import Snapshot
 from fournines.cluster.topology import Cluster
@@ -80,6 +81,8 @@ class Status:
     """The effect of losing each node and each failure domain."""
     proofs: tuple[ProofStatus, ...] = ()
     """The last successful tests of standby mechanisms."""
+    drained: Mapping[str, str] = field(default_factory=dict)
+    """The reachable nodes that are ``drained`` or ``partly drained``."""
 
     @property
     def serves(self) -> bool:
@@ -99,7 +102,7 @@ def status(cluster: Cluster, blueprint: Blueprint, snapshot: Snapshot) -> Status
     gone = {node: why.reason for node, why in snapshot.gone.items()}
     seats = tuple(_seat(seat, snapshot) for seat in blueprint.seats)
     return Status(blueprint.cluster, blueprint.nodes, gone, seats, members, tuple(_losses(cluster, members)),
-                  tuple(_proof(item, snapshot) for item in blueprint.proofs))
+                  tuple(_proof(item, snapshot) for item in blueprint.proofs), drained_nodes(snapshot))
 
 
 def _proof(proof: Proof, snapshot: Snapshot) -> ProofStatus:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from fournines.blueprint.contribution import Invariant
+from fournines.blueprint.drained import drained_nodes
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.predicate import Judgement
 from fournines.blueprint.snapshot import Snapshot
@@ -51,6 +52,9 @@ class Checked:
 def verify_one(invariant: Invariant, snapshot: Snapshot) -> Checked:
     """Evaluate one invariant. It is about the cluster, so it gets no node."""
     judgement = invariant.holds.judge(snapshot, "")
+    if invariant.needs_all and not judgement.truth and (drained := drained_nodes(snapshot)):
+        invariant = replace(invariant, severity=Severity.WARNING,
+                            remedy=f"this is expected until {name_list(drained)} is resumed")
     if judgement.truth is not None:
         return Checked(invariant, judgement)
     about = {node for node, _ in consulted([invariant.holds], "", (*snapshot.values, *snapshot.gone))}

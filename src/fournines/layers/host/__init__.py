@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from fournines.blueprint import drained
 from fournines.blueprint.contribution import Contribution, Exchange, SecretKind, SecretNeed
 from fournines.blueprint.predicate import Answers
 from fournines.blueprint.requests import Run
@@ -9,7 +10,7 @@ from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers import tls
-from fournines.layers.host import apt, artifacts, health, interfaces, ports, trust
+from fournines.layers.host import apt, artifacts, health, interfaces, maintenance, ports, trust
 from fournines.layers.host.spec import HostSpec
 from fournines.layers.layer import Layer, Site
 
@@ -39,9 +40,10 @@ def contribute(site: Site) -> Contribution:
                     {name: (Run(("sysctl", "--load", artifacts.SYSCTL_FILE)),) for name in nodes},
                     why="the kernel reads the file only at boot",
                     unless=health.kernel_as(kernel)), *secure.steps),
-        probes=(*health.probes(site.cluster, kernel), *secure.probes, *interfaces.probes(links)),
+        probes=(*health.probes(site.cluster, kernel), *secure.probes, *interfaces.probes(links),
+                drained.probe(nodes)),
         invariants=(*health.invariants(site.cluster, kernel), *secure.invariants,
-                    *interfaces.invariants(links)))
+                    *interfaces.invariants(links), maintenance.invariant(nodes)))
 
 
 LAYER = Layer("host", HostSpec, after=("firewall",), exchange=exchange, contribute=contribute,

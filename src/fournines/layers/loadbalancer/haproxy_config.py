@@ -117,12 +117,12 @@ def _sections(site: Site, listener: Listener, node: Node) -> Iterator[haproxy.Se
     if checked_by(site, listener) != listener.name:
         yield haproxy.section("backend", checked_by(site, listener), _checking_backend(site, listener, node))
     if listener.errand_port:
-        yield haproxy.section("backend", _running(listener), _members_running(site, listener, node))
+        yield haproxy.section("backend", running(listener), _members_running(site, listener, node))
     yield from member_tls.tunnels(site, listener, _user_timeout(site.timers))
     yield from tls_config.sections(site, listener, node, _user_timeout(site.timers))
 
 
-def _running(listener: Listener) -> str:
+def running(listener: Listener) -> str:
     """The backend of the servers that pass their health check, whatever their synthetic check says."""
     return f"{listener.name}_running"
 
@@ -137,7 +137,7 @@ def _listener(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
     if listener.errand_port:
         # If no server passes its synthetic check, the fault is in something that all depend on, and refusing
         # every request would only prolong it.
-        yield ("use_backend", _running(listener), "if", "{", f"nbsrv({listener.name})", "eq", 0, "}")
+        yield ("use_backend", running(listener), "if", "{", f"nbsrv({listener.name})", "eq", 0, "}")
     if connects_from_vip(site, listener):
         yield ("source", str(vip.address))
     tracks = checked_by(site, listener) != listener.name

@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from fournines.blueprint.contribution import Invariant, Listener, Members, Seat, Spread
+from fournines.blueprint.drained import InService, UnlessDrained
 from fournines.blueprint.predicate import (
     Agree,
     All,
@@ -224,9 +225,27 @@ class Balanced:
         return f"every HAProxy sends {self.listener} to it"
 
 
+@dataclass(frozen=True, slots=True)
+class SeesAllUp:
+    """The node's HAProxy has no server down, except those on drained nodes."""
+
+    members: tuple[str, ...]
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        drained = tuple(f"/{each}" for each in self.members if not InService().judge(snapshot, each).truth)
+        view = snapshot.value(node, HAPROXY)
+        expected = tuple(each for each in view.down if each.endswith(drained)) \
+            if isinstance(view, Balancer) else ()
+        return Fact(HAPROXY, "down", wanted=expected).judge(snapshot, node)
+
+    def __str__(self) -> str:
+        return f"{HAPROXY}.down is empty"
+
+
 def gates(site: Site) -> dict[str, Predicate]:
     """A restarted server is back when every HAProxy has marked it up."""
-    return {each.unit: Balanced(each.name, site.controllers) for each in site.exchange.listeners if each.unit}
+    return {each.unit: UnlessDrained(Balanced(each.name, site.controllers))
+            for each in site.exchange.listeners if each.unit}
 
 
 def seats(site: Site) -> tuple[Seat, ...]:
@@ -262,7 +281,7 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
         "all but one") for vip in vips.values())
     ready = (Invariant(
         f"every controller is ready to take over the address {name}",
-        OnEvery(holders(site, name), takes_part(site, (name,))),
+        OnEvery(holders(site, name), UnlessDrained(takes_part(site, (name,)))),
         "Keepalived is not running there, or HAProxy does not respond: systemctl status keepalived haproxy")
         for name in instance_vips(site))
     agreed = (Invariant(
@@ -271,7 +290,7 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
         for each in site.exchange.listeners if each.spread is Spread.ONE_ACTIVE)
     return (
         *one_holder, *ready, *_together(site),
-        Invariant("every HAProxy sees every member up", OnEvery(names, Fact(HAPROXY, "down", wanted=())),
+        Invariant("every HAProxy sees every member up", OnEvery(names, SeesAllUp(names)),
                   "check the service that is down, then the network between it and that HAProxy"),
         Invariant("every listener has a member that is up", OnEvery(names, Fact(HAPROXY, "empty", wanted=())),
                   "start the service behind it: fournines apply"),

@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from fournines.blueprint.contribution import Invariant
+from fournines.blueprint.drained import UnlessDrained
 from fournines.blueprint.predicate import Answers, Either, Fact, Judgement, Not, OnEvery, OnOthers
 from fournines.blueprint.requests import FileFacts, JsonValue, RemoveFile, Request, Run, WriteFile
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
@@ -111,7 +112,8 @@ def _try_keepalived(site: Site, node: Node, text: str) -> tuple[Request, ...]:
 def services(site: Site) -> tuple[Service, ...]:
     """HAProxy starts first, because Keepalived takes no VIP until it responds."""
     names = site.controllers
-    balances, takes_part = Answers(health.HAPROXY), health.takes_part(site, tuple(instance_vips(site)))
+    balances = Answers(health.HAPROXY)
+    takes_part = UnlessDrained(health.takes_part(site, tuple(instance_vips(site))))
     return (
         Service(artifacts.HAPROXY_UNIT, names, artifacts.HAPROXY_FILES, Gate(balances, _READY_S),
                 others_ok=OnOthers(names, balances), on_change=OnChange.RELOAD,

@@ -249,7 +249,7 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
     forget = f"find the cause in {log}; then: crm_resource --cleanup"
     return (
         Invariant("every member is online in the cluster", OnEvery(names, Online(nobody_lost=True)),
-                  f"see {log} on it; for a node in standby: crm node online NAME"),
+                  f"see {log} on it; for a node in standby: crm node online NAME", needs_all=True),
         Invariant("every member has quorum", OnEvery(names, QUORATE),
                   "bring members back until a majority is connected; see corosync-quorumtool -s"),
         Invariant("every link between members is connected", OnEvery(names, linked(site)),
@@ -271,7 +271,7 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
         *(Invariant(f"the fencing device {each.name} passes its monitor",
                     runs_on_one(each.name, names),
                     f"try it by hand: {each.agent} --action=status; then: crm_resource --cleanup -r "
-                    f"{each.name}") for each in devices),
+                    f"{each.name}", needs_all=True) for each in devices),
         Invariant("every member has tested the fencing devices that it may use", proven(site, names),
                   "make it reachable from the node's management network, then: fournines apply"),
         Invariant("Pacemaker's configuration matches the cluster file", OnAny(names, AsWanted("whole")),

@@ -8,8 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from fournines.blueprint.requests import Failed, JsonValue, Reply, Run, Unit
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.requests import Failed, Reply, Run, Unit
 from fournines.cluster.wording import proposal
 from fournines.errors import Refused
 from fournines.layers.layer import Site
@@ -18,7 +17,6 @@ from fournines.layers.membership.node.fence_test import reason
 from fournines.layers.membership.spec import FencingDevice
 from fournines.layers.membership.units import COROSYNC_UNIT, PACEMAKER_UNIT
 
-BOOT_ID = "membership.boot_id"
 # Stopping Corosync first stops Pacemaker, which moves its resources away.
 LEAVE = (Unit("stop", COROSYNC_UNIT, timeout_s=600.0), Run(("sync",), timeout_s=120.0))
 REJOIN = Unit("start", PACEMAKER_UNIT)
@@ -101,16 +99,3 @@ def failure(reply: Reply) -> str:
     if said.get("rc") == 0:
         return ""
     return reason(str(said.get("stderr", "")), str(said.get("stdout", ""))) or f"exit code {said.get('rc')}"
-
-
-def boot_ids(nodes: tuple[str, ...]) -> Probe:
-    """The kernel draws a new one at every boot."""
-    return Probe(BOOT_ID, dict.fromkeys(nodes, Run(("cat", "/proc/sys/kernel/random/boot_id"), timeout_s=5)),
-                 _parse_boot_id)
-
-
-def _parse_boot_id(reply: JsonValue) -> str:
-    text = str(reply.get("stdout", "")).strip() if isinstance(reply, dict) else ""
-    if not text:
-        raise Unreadable("no boot id")
-    return text

@@ -69,7 +69,7 @@ def invariants(site: Site, forget: str) -> tuple[Invariant, ...]:
     if not measured(site):
         return ()
     looking = Invariant("every member monitors which peers it "
-                        "reaches", OnEvery(names, Runs(PRIMITIVE, names)), forget)
+                        "reaches", OnEvery(names, Runs(PRIMITIVE, names)), forget, needs_all=True)
     if gateway is None:
         return (looking,)
     return (looking, Invariant(

@@ -18,6 +18,7 @@ SETUP_UNIT = "fournines-ovn-chassis.service"
 SYSTEM_ID = "/etc/openvswitch/system-id.conf"
 SETUP_FILES = ("/usr/lib/fournines/ovn_chassis.py", "/etc/fournines/ovn-chassis.json",
                f"/etc/systemd/system/{SETUP_UNIT}")
+AS_GATEWAY = "enable-chassis-as-gw"
 _EXTERNAL_BRIDGE, _TUNNEL_BRIDGE = "br-ex", "br-geneve"
 
 
@@ -61,7 +62,7 @@ def _settings(cluster: Cluster, spec: OvnSpec, node: Node) -> dict[str, object]:
             "ovn-encap-ip": str(node.addresses[spec.tunnel_network]),
             "ovn-bridge-datapath-type": datapath,
             "ovn-bridge-mappings": ",".join(f"{name}:{bridge}" for name, bridge in mappings.items()),
-            "ovn-cms-options": "enable-chassis-as-gw" if gateway else "",
+            "ovn-cms-options": AS_GATEWAY if gateway else "",
         },
         # Virtual interfaces hand over packets with unfinished checksums. Without this, TCP hangs.
         "other_config": {"userspace-tso-enable": "true"} if userspace else {},

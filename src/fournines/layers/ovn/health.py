@@ -121,7 +121,8 @@ def _appctl(target: str, *words: str, program: str = "ovn-appctl") -> Run:
     return Run((program, "--timeout=5", "-t", target, *words), timeout_s=_TIMEOUT_S)
 
 
-def _gateway_ports(cluster: Cluster, node: str) -> Run:
+def gateway_ports(cluster: Cluster, node: str) -> Run:
+    """The request for the chassis's UUID, followed by that of each gateway port's chassis."""
     southbound = ("unix:/var/run/ovn/ovnsb_db.sock" if node in raft_nodes(cluster)
                   else backends.ovn_remotes(cluster, backends.SOUTHBOUND_PORT))
     identity = (f"--private-key={IDENTITY.key}", f"--certificate={IDENTITY.certificate}",
@@ -145,7 +146,7 @@ def probes(site: Site) -> tuple[Probe, ...]:
         active(SETUP, chassis.SETUP_UNIT, every_chassis),
         Probe(CONTROLLER, dict.fromkeys(every_chassis, _appctl("ovn-controller", "connection-status")),
               _stdout),
-        Probe(GATEWAY_PORTS, {node: _gateway_ports(site.cluster, node) for node in gateways(site.cluster)},
+        Probe(GATEWAY_PORTS, {node: gateway_ports(site.cluster, node) for node in gateways(site.cluster)},
               parse_busiest_gateway),
     )
 

@@ -26,9 +26,9 @@ def invariants(volumes: tuple[MirroredVolume, ...], nodes: tuple[str, ...]) -> t
                       "status`"),
             Invariant(f"the replicas of {each.name} are connected",
                       OnEvery(nodes, health.talking(each)),
-                      "bring back the other node, or the replication network"),
+                      "bring back the other node, or the replication network", needs_all=True),
             Invariant(f"both replicas of {each.name} are up to date", OnEvery(nodes, health.up_to_date(each)),
-                      "a returning replica resyncs by itself: see /proc/drbd there"),
+                      "a returning replica resyncs by itself: see /proc/drbd there", needs_all=True),
             Invariant(f"no node is banned from promoting {each.name} while both replicas are up to date",
                       OnAny(nodes, Either((Not(health.up_to_date(each)), Not(_barred(each))))),
                       "the other node could not take over. The ban ends within seconds of a resync; if it "

@@ -57,6 +57,8 @@ def show_status(console: Console, status: Status) -> None:
         console.print(line((f"{node} is unreachable: ", BAD), reason))
     if rest := gone[IN_FULL:]:
         console.print(line((f"{len(rest)} more unreachable: ", BAD), name_list(node for node, _ in rest)))
+    for node, state in status.drained.items():
+        console.print(line((f"{node} is {state}", DOUBTFUL), f"; to end that: fournines node resume {node}"))
     console.print()
     if status.seats:
         table = _table("role", "held by")

@@ -12,6 +12,7 @@ failures (agent-check, section 5.2 of HAProxy's configuration manual).
 * A service with a shared store must also reach the store in time. Its health page does not test that.
 * A draining service (``leave.py``) gets weight 0 until it has restarted and responded, because it accepts
   connections while it is still loading.
+* On a drained node every service gets weight 0.
 
 Installed as /usr/lib/fournines/errands.py.
 """
@@ -37,6 +38,7 @@ TOKEN_LIVES_S = 1500.0     # Keystone's tokens last an hour
 LOGIN_PAUSE_S = 10.0       # each login costs Keystone a password hash
 ANSWER_S = 10.0
 UNAUTHORIZED, FAILED = 401, 500
+DRAINED = "/var/lib/fournines/drained"
 
 
 @dataclass(frozen=True)
@@ -212,7 +214,7 @@ class Errand:
     def weight(self) -> str:
         """The agent-check response."""
         self._left = self._left or os.path.exists(self._mark)
-        return "100%" if self.served and not self._left else "0%"
+        return "100%" if self.served and not self._left and not os.path.exists(DRAINED) else "0%"
 
     @property
     def pause_s(self) -> float:

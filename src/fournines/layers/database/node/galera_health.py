@@ -24,6 +24,7 @@ from typing import Protocol
 
 SETTINGS = "/etc/fournines/galera.json"
 WAITING, JOINING = "/run/fournines/galera/waiting.json", "/run/fournines/galera/joining"
+DRAINED = Path("/var/lib/fournines/drained")
 SYNCED, DONOR = "4", "2"
 PROOFS = 2   # the first may succeed through the view change that evicts this member
 
@@ -208,6 +209,8 @@ def handler(observer: Observer, settings: Settings) -> type[BaseHTTPRequestHandl
             seen, now = observer.latest, time.monotonic()
             if self.path == "/state":
                 self._answer(200, "application/json", json.dumps(state(seen, now, settings)))
+            elif self.path == "/" and DRAINED.exists():
+                self._answer(503, "text/plain; charset=utf-8", "this node is drained\n")
             elif self.path == "/":
                 serving, reason = verdict(seen, now, settings)
                 self._answer(200 if serving else 503, "text/plain; charset=utf-8", reason + "\n")

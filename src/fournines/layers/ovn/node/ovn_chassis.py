@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 UPLINK = "external_ids:fournines-uplink"
+DRAINED = Path("/var/lib/fournines/drained")
 
 
 def run(*argv: str) -> str:
@@ -84,6 +85,8 @@ def configure(settings: dict[str, Any]) -> None:
     ports = settings.get("ports", {})
     for bridge, interface in ports.items():
         require_unused(bridge, interface)
+    if DRAINED.exists():   # a drained node is no gateway
+        settings["external_ids"]["ovn-cms-options"] = ""
     for column in ("other_config", "external_ids"):
         pairs = [f"{column}:{key}={json.dumps(value)}" for key, value in settings[column].items()]
         if pairs:

@@ -1,0 +1,62 @@
+"""The file that marks a node as drained, and the conditions that read it.
+
+Health checks on the node read the file too, so the node gets no work after a reboot either.
+"""
+
+from __future__ import annotations
+
+import base64
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from fournines.blueprint.predicate import Judgement, Predicate
+from fournines.blueprint.requests import JsonValue, ReadFile
+from fournines.blueprint.snapshot import Probe, Snapshot
+
+MARK, PROBE = "/var/lib/fournines/drained", "host.drained"
+NO, PARTLY, FULLY = "in service", "partly drained", "drained"
+"""The values of the probe. The last two are also the file's content."""
+
+
+def probe(nodes: Iterable[str]) -> Probe:
+    """Whether each node is drained."""
+    return Probe(PROBE, dict.fromkeys(nodes, ReadFile(MARK)), _parse)
+
+
+def _parse(reply: JsonValue) -> str:
+    if not isinstance(reply, dict):
+        return NO
+    return FULLY if base64.b64decode(str(reply["content"])).strip() == FULLY.encode() else PARTLY
+
+
+def drained_nodes(snapshot: Snapshot) -> dict[str, str]:
+    """The nodes that are known to be drained, each with ``PARTLY`` or ``FULLY``."""
+    return {node: str(state) for node, state in snapshot.known(PROBE).items() if state != NO}
+
+
+@dataclass(frozen=True, slots=True)
+class InService:
+    """The node is not known to be drained. It is never unknown."""
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        state = snapshot.value(node, PROBE)
+        if state in (PARTLY, FULLY):
+            return Judgement(False, f"{node}: is {state}", ((node, PROBE, str(state)),))
+        return Judgement(True, f"{node}: is not drained")
+
+    def __str__(self) -> str:
+        return "it is not drained"
+
+
+@dataclass(frozen=True, slots=True)
+class UnlessDrained:
+    """The part holds, or the node is drained. For conditions that a drain makes false on purpose."""
+
+    part: Predicate
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        serving, inner = InService().judge(snapshot, node), self.part.judge(snapshot, node)
+        return inner if serving.truth else Judgement(True, serving.because, serving.consulted)
+
+    def __str__(self) -> str:
+        return str(self.part)

@@ -1,0 +1,84 @@
+"""The commands for planned maintenance: node drain, node resume and reboot."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+import typer
+
+from fournines.api.connection import Via
+from fournines.api.context import open_cluster
+from fournines.cli.operations import node as node_group
+from fournines.cli.options import (
+    DryRun,
+    JsonOperation,
+    MaybeFile,
+    SshConfig,
+    Verbose,
+    ViaOption,
+    Yes,
+    duration,
+)
+
+NodeName = Annotated[str, typer.Argument(metavar="NODE", help="The node, as named in the cluster file.")]
+
+
+def add_to(app: typer.Typer) -> None:
+    """Register the commands."""
+    node_group.app.command()(drain)
+    node_group.app.command()(resume)
+    app.command()(reboot)
+
+
+def drain(node: NodeName, file: MaybeFile = None, dry_run: DryRun = False, as_json: JsonOperation = False,
+          via: ViaOption = Via.AUTO, ssh_config: SshConfig = None, verbose: Verbose = False) -> int:
+    """Move all roles and work off a node, so that it can be stopped.
+
+    It moves VIPs, API requests, the database writer, the cache, queue leaders, routers, running instances
+    and Pacemaker's resources, and sets Ceph's noout. The node stays drained after a reboot. Refuses if the
+    cluster could not do without the node.
+
+    Examples: `fournines node drain ctl1` · `fournines node drain cmp2 cluster.yaml --dry-run`
+    """
+    from fournines.api.operations import maintenance
+    from fournines.cli.operations.run import run_operation
+
+    return run_operation(open_cluster(file), maintenance.drain(node), dry_run=dry_run, as_json=as_json,
+                         via=via, ssh_config=ssh_config, verbose=verbose)
+
+
+def resume(node: NodeName, file: MaybeFile = None, dry_run: DryRun = False, as_json: JsonOperation = False,
+           via: ViaOption = Via.AUTO, ssh_config: SshConfig = None, verbose: Verbose = False) -> int:
+    """Put a drained node back into service, and wait until every invariant holds. Nothing moves back.
+
+    Example: `fournines node resume ctl1`
+    """
+    from fournines.api.operations import maintenance
+    from fournines.cli.operations.run import run_operation
+
+    return run_operation(open_cluster(file), maintenance.resume(node), dry_run=dry_run, as_json=as_json,
+                         via=via, ssh_config=ssh_config, verbose=verbose)
+
+
+def reboot(
+    file: MaybeFile = None,
+    nodes: Annotated[list[str] | None, typer.Option(
+        "--node", metavar="NODE", help="Reboot only this node. May be repeated.")] = None,
+    wait: Annotated[str, typer.Option("--wait", metavar="TIME", help=(
+        "How long each node may take to boot, and then the cluster to become healthy."))] = "15m",
+    dry_run: DryRun = False, yes: Yes = False, as_json: JsonOperation = False, via: ViaOption = Via.AUTO,
+    ssh_config: SshConfig = None, verbose: Verbose = False,
+) -> int:
+    """Reboot the nodes one at a time: drain, reboot, wait until the cluster is healthy, resume.
+
+    Shows the plan and asks for confirmation. Refuses unless the cluster is healthy. It stops at the first
+    failure, and the same command continues with the nodes that are left.
+
+    Examples: `fournines reboot` · `fournines reboot cluster.yaml --node ctl1 --node ctl2 --yes`
+    """
+    from fournines.api.operations import maintenance
+    from fournines.cli.operations.run import run_operation
+
+    operation = maintenance.reboot(nodes or (), within_s=duration("--wait", wait, "120m"))
+    return run_operation(open_cluster(file), operation, dry_run=dry_run, yes=yes, as_json=as_json, via=via,
+                         ssh_config=ssh_config, verbose=verbose)

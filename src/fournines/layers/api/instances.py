@@ -1,0 +1,124 @@
+"""Move the instances off a compute by live migration, and let Nova use it again."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from fournines.blueprint.contribution import Invariant
+from fournines.blueprint.operation import Work, wait_for
+from fournines.blueprint.preconditions import precondition
+from fournines.blueprint.predicate import Answers, Either, Fact, Judgement, Predicate, Test
+from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
+from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.steps import Gate, On, Step
+from fournines.cluster.topology import COMPUTE
+from fournines.layers.api import records
+from fournines.layers.api.services import keystone, nova
+from fournines.layers.layer import Site
+from fournines.layers.shipped_library import script
+
+HOST = "api.compute"
+_TASKS_S, _MIGRATED_S = 1800.0, 4 * 3600.0
+
+
+@dataclass(frozen=True, slots=True)
+class NovaHost:
+    """A compute, as Nova sees it."""
+
+    enabled: bool
+    drained: bool
+    """Whether a drain disabled it."""
+    targets: int
+    """The other computes that are up and enabled."""
+    busy: tuple[str, ...]
+    """The IDs of its instances that have a task, such as a build or a migration."""
+    instances: tuple[str, ...]
+    """Those, and the ones that run or are paused."""
+
+
+def parse_host(reply: JsonValue) -> NovaHost:
+    """Parse the output of ``nova_host.py facts``."""
+    try:
+        said = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")
+        return NovaHost(bool(said["enabled"]), bool(said["drained"]), int(said["targets"]),
+                        tuple(said["busy"]), tuple(said["instances"]))
+    except (ValueError, KeyError, TypeError) as problem:
+        raise Unreadable(f"not the state of a compute: {problem}") from None
+
+
+@dataclass(frozen=True, slots=True)
+class InNova:
+    """A fact about the compute, from the first controller whose Nova answers."""
+
+    controllers: tuple[str, ...]
+    part: Predicate
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        judged = [self.part.judge(snapshot, each) for each in self.controllers]
+        return next((each for each in judged if each.truth is not None), judged[0])
+
+    def __str__(self) -> str:
+        return str(self.part)
+
+
+def _requests(site: Site, command: str, node: str) -> Mapping[str, Run]:
+    source = script("api", "nova_host.py").content.decode()
+    login = {"user": records.ADMIN, "project": records.ADMIN_PROJECT,
+             "password": site.secret(records.ADMIN_SECRET)}
+    given = {each.name: {"login": {**login, "url": f"{keystone.SERVICE.member_url(site, each)}/v3"},
+                         "url": f"{nova.SERVICE.member_url(site, each)}/v2.1"}
+             for each in site.cluster.controllers}
+    return {name: Run((*NODE_PYTHON, "-", command, node), stdin=source, env={"NOVA_HOST": json.dumps(each)},
+                      timeout_s=60.0 if command == "facts" else 600.0) for name, each in given.items()}
+
+
+def _step(site: Site, node: str, command: str, name: str, why: str, *, unless: Predicate,
+          until: Gate | None = None) -> Work:
+    return Work((Step(f"compute: {name}", On.FIRST,
+                      {each: (request,) for each, request in _requests(site, command, node).items()}, why,
+                      unless=unless, only_if=Answers(HOST), until=until,
+                      refusal="Nova's API does not answer; see fournines verify"),))
+
+
+def _has(site: Site, field: str, wanted: object) -> Predicate:
+    return InNova(site.controllers, Fact(HOST, field, wanted=wanted))
+
+
+def _probes(site: Site, node: str) -> tuple[Probe, ...]:
+    return (Probe(HOST, _requests(site, "facts", node), parse_host),)
+
+
+def drain(site: Site, node: str) -> Work:
+    """Stopped instances stay, and cannot be started while the node is down."""
+    if not site.cluster.node(node).has(COMPUTE):
+        return Work()
+    empty, idle = _has(site, "instances", ()), _has(site, "busy", ())
+    room = Invariant(f"another compute can take the instances of {node}",
+                     Either((empty, InNova(site.controllers, Fact(HOST, "targets", Test.GE, 1)))),
+                     "resume or enable another compute: openstack compute service list")
+    work = Work(probes=_probes(site, node), requires=(room,))
+    for part in (
+        _step(site, node, "disable", "disable the compute service", "Nova schedules no instance to it",
+              unless=_has(site, "enabled", False)),
+        Work((wait_for("compute: wait for the instances' tasks", node, idle, _TASKS_S,
+                       why="an instance that is being built or changed cannot be migrated"),)),
+        _step(site, node, "migrate", "live-migrate the instances", "they keep running on other computes",
+              unless=empty, until=Gate(idle, _MIGRATED_S)),
+        Work((precondition("compute: check that no instance is left", (node,), empty,
+                           why="Nova leaves an instance where it is if its migration fails",
+                           refusal="openstack server event list ID shows why. Move or stop it, then run the "
+                                   "same command again"),)),
+    ):
+        work = work.then(part)
+    return work
+
+
+def resume(site: Site, node: str) -> Work:
+    """No instance moves back."""
+    if not site.cluster.node(node).has(COMPUTE):
+        return Work()
+    return Work(probes=_probes(site, node)) + _step(
+        site, node, "enable", "enable the compute service", "Nova schedules instances to it again",
+        unless=_has(site, "drained", False))

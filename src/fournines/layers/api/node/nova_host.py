@@ -1,0 +1,106 @@
+#!/usr/bin/python3
+"""Drains a compute through Nova's API, as the administrator.
+
+    facts NODE     print the state of its service and its instances, as JSON
+    disable NODE   stop scheduling instances to it
+    migrate NODE   start a live migration of every running instance; Nova runs them in turn
+    enable NODE    undo disable
+
+The variable NOVA_HOST has the login and Nova's URL as JSON. A service that an operator disabled stays so.
+A drain sends this file to a controller's Python on standard input. Every command may be repeated.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+from pathlib import Path
+from urllib.parse import quote
+
+sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
+from fournines.layers.node.openstack_rest import Json, Refusal, ask, cached_login
+
+TOKEN_CACHE = Path("/run/fournines/admin.token")
+REASON = "drained by fournines"
+RUNNING, PAUSED = 1, 3   # nova.compute.power_state
+
+
+class Host:
+    """One compute in Nova."""
+
+    def __init__(self, url: str, token: str, node: str) -> None:
+        self._url = url
+        self._headers = {"X-Auth-Token": token, "OpenStack-API-Version": "compute 2.53"}
+        services = self._ask("GET", "/os-services?binary=nova-compute")["services"]
+        own = [each for each in services if each["host"].partition(".")[0] == node]
+        if not own:
+            raise Refusal(404, f"Nova has no compute service on {node}")
+        self._service = own[0]
+        self._others = [each for each in services if each is not own[0]]
+
+    def _ask(self, method: str, path: str, body: Json | None = None) -> Json:
+        return ask(method, self._url + path, body, self._headers)[0]
+
+    def _servers(self) -> list[Json]:
+        query = f"/servers/detail?all_tenants=1&host={quote(self._service['host'])}"
+        found = (page := self._ask("GET", query))["servers"]
+        while page.get("servers_links"):
+            found += (page := self._ask("GET", f"{query}&marker={found[-1]['id']}"))["servers"]
+        return list(found)
+
+    def facts(self) -> Json:
+        """The fields of ``instances.NovaHost``."""
+        servers = self._servers()
+        busy = [each["id"] for each in servers if each["OS-EXT-STS:task_state"]]
+        return {"enabled": self._service["status"] == "enabled",
+                "drained": self._service["disabled_reason"] == REASON,
+                "targets": sum((each["status"], each["state"]) == ("enabled", "up") for each in self._others),
+                "busy": busy,
+                "instances": [each["id"] for each in servers if each["id"] in busy or _runs(each)]}
+
+    def disable(self) -> None:
+        """Keep the reason of a service that is disabled already."""
+        if self._service["status"] == "enabled":
+            self._update({"status": "disabled", "disabled_reason": REASON})
+
+    def enable(self) -> None:
+        """Only if a drain disabled it."""
+        if self._service["disabled_reason"] == REASON:
+            self._update({"status": "enabled"})
+
+    def _update(self, body: Json) -> None:
+        self._ask("PUT", f"/os-services/{self._service['id']}", body)
+
+    def migrate(self) -> None:
+        """One instance that Nova refuses does not keep the others here."""
+        refusals = []
+        for server in self._servers():
+            if _runs(server) and not server["OS-EXT-STS:task_state"]:
+                try:
+                    self._ask("POST", f"/servers/{server['id']}/action",
+                              {"os-migrateLive": {"host": None, "block_migration": "auto"}})
+                except Refusal as refusal:
+                    refusals.append(refusal)
+        if refusals:
+            raise refusals[0]
+
+
+def _runs(server: Json) -> bool:
+    return server["OS-EXT-STS:power_state"] in (RUNNING, PAUSED)
+
+
+def main(command: str, node: str) -> None:
+    """Run one command. A failure is one line on standard error."""
+    given = json.loads(os.environ["NOVA_HOST"])
+    try:
+        host = Host(given["url"], cached_login(given["login"], TOKEN_CACHE)[0], node)
+        commands = {"facts": host.facts, "disable": host.disable, "migrate": host.migrate,
+                    "enable": host.enable}
+        print(json.dumps(commands[command](), separators=(",", ":")))
+    except (Refusal, OSError) as error:
+        sys.exit(str(error))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

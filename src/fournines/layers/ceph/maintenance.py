@@ -1,0 +1,65 @@
+"""Keep Ceph from rebalancing while a storage node is down for maintenance."""
+
+from __future__ import annotations
+
+from fournines.blueprint.contribution import Invariant
+from fournines.blueprint.operation import Work, wait_for
+from fournines.blueprint.predicate import Fact, Not, OnAny, Predicate, Test
+from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
+from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.steps import On, Step
+from fournines.cluster.topology import STORAGE
+from fournines.layers.ceph import health, topology
+from fournines.layers.ceph.spec import CephSpec
+from fournines.layers.layer import Site
+
+NOOUT = "ceph.noout"
+_CEPH = ("ceph", "--connect-timeout", "10")
+# The whole map of a large cluster is longer than a reply may be.
+_FILTER = ("import json, sys; "
+           "print(*(name for name, flags in json.load(sys.stdin)['crush_node_flags'].items() "
+           "if 'noout' in flags))")
+_DUMP = Run(("sh", "-c", f'{" ".join(_CEPH)} osd dump --format json | {" ".join(NODE_PYTHON)} -c "$0"',
+             _FILTER))
+_RECOVERED_S = 3600.0
+
+
+def _has_osds(site: Site, node: str) -> bool:
+    return site.cluster.node(node).has(STORAGE) and not (site.cluster.spec(CephSpec) or CephSpec()).external
+
+
+def _parse_noout(reply: JsonValue) -> tuple[str, ...]:
+    printed = reply.get("stdout") if isinstance(reply, dict) else None
+    if not isinstance(printed, str):
+        raise Unreadable("not a list of CRUSH nodes")
+    return tuple(printed.split())
+
+
+def _flag(site: Site, node: str, name: str, verb: str, why: str, done: Predicate) -> Work:
+    monitors = topology.monitors(site.cluster)
+    step = Step(name, On.FIRST, dict.fromkeys(monitors, (Run((*_CEPH, "osd", verb, "noout", node)),)), why,
+                unless=health.Reported(monitors, done), only_if=health.IN_QUORUM,
+                refusal="the monitors have no quorum; see fournines verify")
+    return Work((step,), (Probe(NOOUT, dict.fromkeys(monitors, _DUMP), _parse_noout),))
+
+
+def drain(site: Site, node: str) -> Work:
+    """The OSDs keep running."""
+    if not _has_osds(site, node):
+        return Work()
+    may_stop = Invariant(f"Ceph serves all data without the OSDs of {node}",
+                         OnAny((node,), health.MAY_STOP_OSDS), "wait until it has recovered: ceph status")
+    return Work(requires=(may_stop,)) + _flag(
+        site, node, "ceph: set noout for the node", "set-group",
+        "its data is not copied elsewhere while it is down", Fact(NOOUT, test=Test.HAS, wanted=node))
+
+
+def resume(site: Site, node: str) -> Work:
+    """It ends when Ceph's statistics are current, so that the next node's drain can rely on them."""
+    if not _has_osds(site, node):
+        return Work()
+    recovered = wait_for("ceph: wait for the recovery", node, health.MAY_STOP_OSDS, _RECOVERED_S,
+                         why="the OSDs catch up on what they missed")
+    return _flag(site, node, "ceph: unset noout for the node", "unset-group",
+                 "Ceph replaces its OSDs again if they fail",
+                 Not(Fact(NOOUT, test=Test.HAS, wanted=node))).then(Work((recovered,)))

@@ -1,0 +1,52 @@
+"""A real HAProxy changes its database writer between two API requests."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from itertools import groupby
+from pathlib import Path
+
+import pytest
+import real_haproxy
+
+from fournines.layers.layer import Site
+from fournines.layers.loadbalancer import artifacts, maintenance
+from fournines.layers.loadbalancer.node import handover
+
+SCENE = Path(__file__).with_name("handover_scene.py")
+SOCKETS = """\
+  sl  local_address rem_address   st
+   0: 652AA8C0:1388 00000000:0000 0A
+   1: 652AA8C0:1388 C82AA8C0:A001 01
+   2: 652AA8C0:1388 C82AA8C0:A002 06
+   3: 652AA8C0:1388 0C2AA8C0:A003 01
+   4: 652AA8C0:0CEA C82AA8C0:A004 01
+"""
+
+
+@pytest.fixture
+def served(site: Site) -> Site:
+    """The database, and Keystone with an agent-check."""
+    database, *_, keystone = site.exchange.listeners
+    return replace(site, exchange=replace(site.exchange,
+                                          listeners=(database, replace(keystone, errand_port=9201))))
+
+
+def settings_text(site: Site) -> str:
+    return maintenance.hand_over(site, "ctl3").steps[0].do["ctl1"][1].content.decode()
+
+
+@real_haproxy.needed
+@pytest.mark.tool("nft", "nftables")
+def test_no_request_fails_although_the_api_is_never_idle(served: Site, tool: str, tmp_path: Path) -> None:
+    settings = tmp_path / "settings.json"
+    settings.write_text(real_haproxy.moved(settings_text(served)))
+    told = real_haproxy.play(SCENE, artifacts.haproxy_text(served, served.cluster.node("ctl1")), tmp_path,
+                             settings)
+    assert [result for result, _ in groupby(told["results"])] == [[200, "127.42.0.13"], [200, "127.42.0.12"]]
+    assert (told["old"], told["alive"], told["rules"]) == (["UP"], True, "")
+
+
+def test_only_established_api_connections_from_outside_count(served: Site) -> None:
+    assert handover.outside_connections(handover.Settings(**json.loads(settings_text(served))), SOCKETS) == 1
