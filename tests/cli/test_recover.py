@@ -1,4 +1,4 @@
-"""``recover promote`` on a fake node whose peer is off."""
+"""``recover promote`` and ``recover split-brain`` on fake nodes, without a secret store."""
 
 from __future__ import annotations
 
@@ -10,7 +10,8 @@ import pytest
 
 from fournines import cli
 from fournines.api import recovery
-from fournines.blueprint.requests import Run
+from fournines.api.operations import running
+from fournines.blueprint.requests import Failed, Run
 from fournines.nodes.fake import FakeNode
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "guide-two-node.yaml"
@@ -42,9 +43,14 @@ def changes(tmp_path, monkeypatch):
         node.script(Run, reply)
         yield {"node1": node, "node2": FakeNode("node2", unreachable="no route")}
 
-    monkeypatch.setattr(recovery, "connected", connected)
-    (tmp_path / "c.yaml").write_text(EXAMPLE.read_text())
+    use(connected, tmp_path, monkeypatch)
     return ran
+
+
+def use(connected, tmp_path, monkeypatch):
+    for module in (recovery, running):
+        monkeypatch.setattr(module, "connected", connected)
+    (tmp_path / "c.yaml").write_text(EXAMPLE.read_text())
 
 
 def test_the_survivor_is_promoted_only_after_confirmation(changes, tmp_path, capsys):
@@ -52,8 +58,46 @@ def test_the_survivor_is_promoted_only_after_confirmation(changes, tmp_path, cap
 
     assert cli.run(command) == 1
     assert "If node2 ran alone afterwards, those writes are lost" in capsys.readouterr().out
+    assert cli.run([*command, "--dry-run"]) == 2
+    assert "run crm_resource --refresh" in capsys.readouterr().out
     assert changes == []
 
     assert cli.run([*command, "--yes", "--json"]) == 0
     assert json.loads(capsys.readouterr().out)["promoted"] == "node1"
     assert changes == ["cibadmin", "sh", "crm_resource"]
+
+
+@pytest.mark.parametrize("fails", [False, True])
+def test_a_split_brain_is_resolved_by_the_loser_first(tmp_path, monkeypatch, capsys, fails):
+    ran = []
+
+    def node(name, current):
+        def reply(request):
+            if request.argv[-1] != "facts":
+                ran.append(f"{name} {request.argv[-1]}")
+                return Failed("the device is busy") if fails else {"rc": 0}
+            connection = "SyncTarget" if len(ran) == 2 else "StandAlone"
+            return {"stdout": json.dumps({"mysql": {
+                **FACTS, "generations": [current, "1111111111111110"], "out_of_sync": "120",
+                "connection": connection}})}
+
+        made = FakeNode(name)
+        made.script(Run, reply)
+        return made
+
+    @asynccontextmanager
+    async def connected(*_):
+        yield {"node1": node("node1", "AAAAAAAAAAAAAAA0"), "node2": node("node2", "BBBBBBBBBBBBBBB0")}
+
+    use(connected, tmp_path, monkeypatch)
+    code = cli.run(["recover", "split-brain", "mysql", "--discard", "node2", str(tmp_path / "c.yaml"),
+                    "--yes", "--json"])
+    said = capsys.readouterr()
+    if fails:
+        assert (code, ran, said.out) == (1, ["node2 discard"], "")
+        assert "the device is busy" in said.err
+    else:
+        assert (code, ran) == (0, ["node2 discard", "node1 keep"])
+        assert json.loads(said.out) == {"volume": "mysql", "kept": "node1", "discarded": "node2",
+                                        "lost_kib": 120, "connection": "SyncTarget"}
+    assert not [*tmp_path.rglob("secrets.age")]

@@ -9,11 +9,13 @@ from typing import TYPE_CHECKING
 
 from fournines.api.connection import Via, connected
 from fournines.api.context import Opened
-from fournines.errors import Refused, RequestFailed
+from fournines.errors import Interrupted, NodeError, Refused
 
 if TYPE_CHECKING:
+    from fournines.api.operations.operation import Context, Operation, Stage
     from fournines.blueprint.snapshot import Snapshot
     from fournines.blueprint.volumes import MirroredVolume
+    from fournines.engine.events import Event
     from fournines.layers.storage.split import Resolution
     from fournines.layers.storage.survivor import Promotion
     from fournines.nodes.node import Node
@@ -41,16 +43,36 @@ def plan_split_brain_recovery(opened: Opened, resource: str, discard: str, *, vi
     return asyncio.run(run())
 
 
+def split_brain_recovery(planned: Resolution) -> Operation:
+    """The operation that discards the data as planned. Its result has DRBD's ``connection`` state.
+
+    It is refused if the volume has changed since it was planned.
+    """
+    from fournines.api.operations.operation import Local, Operation, Steps
+    from fournines.layers.storage import health, split
+
+    names = tuple(node for node, _ in planned.sides)
+
+    async def note_connection(context: Context) -> None:
+        side = split.side_of(await context.observe(health.probes(names)), planned.loser, planned.volume)
+        context.result["connection"] = side.connection if isinstance(side, health.Device) else str(side)
+
+    async def stages(context: Context) -> list[Stage]:
+        volume = _volume(context.opened, planned.volume)
+        current = split.resolution(volume, names, await context.observe(health.probes(names)), planned.loser)
+        if current.rests_on != planned.rests_on:
+            raise Refused(f"{volume.name} has changed since it was shown, so nothing was discarded",
+                          hint="run the command again")
+        return [Steps(f"resynchronise {planned.loser}", split.work(volume, current, TALK_WITHIN_S)),
+                Local("read the connection state", note_connection)]
+
+    return Operation(f"split-brain recovery of {planned.volume}", stages, uses_secrets=False)
+
+
 def recover_split_brain(opened: Opened, planned: Resolution, *, via: Via = Via.AUTO,
                         ssh_config: Path | None = None) -> str:
-    """Discard the data as planned, under the cluster's lock. Return DRBD's connection state afterwards.
-
-    The nodes are observed again first. Raises ``Refused`` if the volume has changed since it was planned.
-    """
-    from fournines.engine.lock import only_one
-
-    with only_one(opened.state, f"split-brain recovery of {planned.volume}"):
-        return asyncio.run(_recover(opened, _volume(opened, planned.volume), planned, via, ssh_config))
+    """Run ``split_brain_recovery``. Return DRBD's connection state afterwards."""
+    return str(_run(opened, split_brain_recovery(planned), via, ssh_config)["connection"])
 
 
 def plan_promotion(opened: Opened, resource: str, node: str, *, via: Via = Via.AUTO,
@@ -68,41 +90,46 @@ def plan_promotion(opened: Opened, resource: str, node: str, *, via: Via = Via.A
     return asyncio.run(run())
 
 
+def promotion_of(planned: Promotion) -> Operation:
+    """The operation that declares the replica up to date, and waits until Pacemaker has promoted it.
+
+    It is refused if the volume has changed since it was planned.
+    """
+    from fournines.api.operations.operation import Operation, Steps
+    from fournines.layers.storage import survivor
+
+    async def stages(context: Context) -> list[Stage]:
+        opened, node = context.opened, planned.node
+        volume = _volume(opened, planned.volume)
+        names = tuple(each.name for each in opened.cluster.controllers)
+        current = survivor.promotion(volume, names, await _replicas(opened, context.nodes, names), node)
+        if current.rests_on != planned.rests_on:
+            raise Refused(f"{volume.name} has changed since it was shown, so nothing was promoted",
+                          hint="run the command again")
+        return [Steps(f"promote {planned.node}", survivor.work(volume, current, PROMOTE_WITHIN_S))]
+
+    return Operation(f"promotion of {planned.volume} on {planned.node}", stages, uses_secrets=False)
+
+
 def promote_survivor(opened: Opened, planned: Promotion, *, via: Via = Via.AUTO,
                      ssh_config: Path | None = None) -> None:
-    """Declare the replica up to date under the cluster's lock, and wait until Pacemaker has promoted it.
+    """Run ``promotion_of``."""
+    _run(opened, promotion_of(planned), via, ssh_config)
 
-    The nodes are observed again first. Raises ``Refused`` if the volume has changed since it was planned.
-    """
-    from fournines.blueprint.predicate import Judgement
-    from fournines.blueprint.requests import Failed
-    from fournines.blueprint.resources import Runs
-    from fournines.engine.lock import only_one
-    from fournines.engine.wait import wait_until
-    from fournines.layers.storage.survivor import promotion
 
-    volume, names = _volume(opened, planned.volume), tuple(each.name for each in opened.cluster.controllers)
-    node = planned.node
+def _run(opened: Opened, operation: Operation, via: Via, ssh_config: Path | None) -> Mapping[str, object]:
+    """The operation's result. Unlike ``operate``, it raises if a step fails."""
+    from fournines.api.operations.running import operate
+    from fournines.engine.events import ActionFailed
 
-    async def run() -> None:
-        async with connected(opened, via, ssh_config) as nodes:
-            current = promotion(volume, names, await _replicas(opened, nodes, names), node)
-            if current.rests_on != planned.rests_on:
-                raise Refused(f"{volume.name} has changed since it was shown, so nothing was promoted",
-                              hint="run the command again")
-            for request in current.requests:
-                (reply,) = await nodes[node].ask([request])
-                if isinstance(reply, Failed):
-                    raise RequestFailed(node, f"{request.describe()}: {reply.reason}")
-
-            async def poll() -> Judgement:
-                promoted = Runs(volume.primitive_id, (node,), "Promoted")
-                return promoted.judge(await _replicas(opened, nodes, (node,)), node)
-
-            await wait_until(poll, f"Pacemaker has promoted {volume.name} on {node}", PROMOTE_WITHIN_S)
-
-    with only_one(opened.state, f"promotion of {volume.name} on {node}"):
-        asyncio.run(run())
+    events: list[Event] = []
+    ended = operate(opened, operation, via=via, ssh_config=ssh_config, on_event=events.append)
+    for event in events:
+        if isinstance(event, ActionFailed):
+            raise NodeError(event.node, event.problem.removeprefix(f"{event.node}: "), hint=event.hint)
+    if ended.outcome != "done":
+        raise Interrupted("interrupted", hint="see fournines status, and run the command again if needed")
+    return ended.result
 
 
 async def _replicas(opened: Opened, nodes: Mapping[str, Node], names: tuple[str, ...]) -> Snapshot:
@@ -123,32 +150,3 @@ def _volume(opened: Opened, name: str) -> MirroredVolume:
         raise Refused(f"the cluster {opened.cluster.name} has no DRBD resource {name}",
                       hint="use a name from layers.storage.resources in the cluster file")
     return volume
-
-
-async def _recover(opened: Opened, volume: MirroredVolume, planned: Resolution, via: Via,
-                   ssh_config: Path | None) -> str:
-    from fournines.blueprint.predicate import Judgement
-    from fournines.blueprint.requests import Failed
-    from fournines.engine.observe import observe
-    from fournines.engine.wait import wait_until
-    from fournines.layers.storage import health
-    from fournines.layers.storage.split import resolution, side_of
-
-    names = tuple(node.name for node in opened.cluster.controllers)
-    probes = health.probes(names)
-    async with connected(opened, via, ssh_config) as nodes:
-        current = resolution(volume, names, await observe(nodes, probes), planned.loser)
-        if current.rests_on != planned.rests_on:
-            raise Refused(f"{volume.name} has changed since it was shown, so nothing was discarded",
-                          hint="run the command again")
-        for node, request in current.requests:
-            (reply,) = await nodes[node].ask([request])
-            if isinstance(reply, Failed):
-                raise RequestFailed(node, f"{request.describe()}: {reply.reason}")
-
-        async def poll() -> Judgement:
-            return health.talking(volume).judge(await observe(nodes, probes), planned.loser)
-
-        await wait_until(poll, f"{volume.name} is connected", TALK_WITHIN_S)
-        side = side_of(await observe(nodes, probes), planned.loser, volume.name)
-        return side.connection if isinstance(side, health.Device) else str(side)

@@ -14,11 +14,17 @@ from fournines.api.recovery import (
     plan_promotion,
     plan_split_brain_recovery,
     promote_survivor,
+    promotion_of,
     recover_split_brain,
+    split_brain_recovery,
 )
-from fournines.cli.options import Json, MaybeFile, SshConfig, ViaOption, Yes, confirm
+from fournines.cli.options import DryRun, Json, MaybeFile, SshConfig, ViaOption, Yes, confirm
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
+    from fournines.api.context import Opened
+    from fournines.api.operations.operation import Operation
     from fournines.layers.storage.split import Resolution
 
 app = typer.Typer(no_args_is_help=True,
@@ -31,7 +37,7 @@ def split_brain(
     discard: Annotated[str, typer.Option("--discard", metavar="NODE",
                                          help="The node whose changes are discarded.")],
     file: MaybeFile = None,
-    yes: Yes = False,
+    yes: Yes = False, dry_run: DryRun = False,
     as_json: Json = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None,
 ) -> int:
     """Resolve a DRBD split-brain: discard one node's changes and resynchronise it from its peer.
@@ -46,6 +52,8 @@ def split_brain(
     planned = plan_split_brain_recovery(opened, resource, discard, via=via, ssh_config=ssh_config)
     if not as_json:
         _show(planned)
+    if dry_run:
+        return _preview(opened, split_brain_recovery(planned), as_json, via, ssh_config)
     confirm(f"Discard the changes to {planned.volume} on {planned.loser}?", yes=yes,
             hint="check what would be lost, then add --yes")
     connection = recover_split_brain(opened, planned, via=via, ssh_config=ssh_config)
@@ -61,7 +69,7 @@ def split_brain(
 def promote(
     resource: Annotated[str, typer.Argument(help="The DRBD resource, as named in the storage layer.")],
     node: Annotated[str, typer.Option("--node", metavar="NODE", help="The node with the surviving replica.")],
-    file: MaybeFile = None, yes: Yes = False,
+    file: MaybeFile = None, yes: Yes = False, dry_run: DryRun = False,
     as_json: Json = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None,
 ) -> int:
     """Promote the only surviving DRBD replica, after a power loss that also destroyed the other.
@@ -79,6 +87,8 @@ def promote(
     print(f"{node}: {planned.side.disk}, {identifiers(planned.side)}: to be promoted",
           f"{planned.peer} {planned.peer_state}", planned.risk, sep="\n", flush=True,
           file=sys.stderr if as_json else sys.stdout)
+    if dry_run:
+        return _preview(opened, promotion_of(planned), as_json, via, ssh_config)
     confirm(f"Promote {resource} on {node}?", yes=yes, hint="check what may be lost, then add --yes")
     promote_survivor(opened, planned, via=via, ssh_config=ssh_config)
     if as_json:
@@ -87,6 +97,12 @@ def promote(
     else:
         print(f"{resource} is promoted on {node}. Give {planned.peer} a blank disk, then: fournines apply")
     return 0
+
+
+def _preview(opened: Opened, operation: Operation, as_json: bool, via: Via, ssh_config: Path | None) -> int:
+    from fournines.cli.operations.run import run_operation
+
+    return run_operation(opened, operation, dry_run=True, as_json=as_json, via=via, ssh_config=ssh_config)
 
 
 def _show(planned: Resolution) -> None:

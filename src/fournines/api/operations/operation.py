@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Concatenate, ParamSpec, TypeAlias, TypeVar, cast
 
@@ -36,6 +36,7 @@ class Context:
     paced: bool = False
     """Health checks run few probes at a time."""
     remembered: dict[str, object] = field(default_factory=dict)
+    uses_secrets: bool = True
     result: dict[str, object] = field(default_factory=dict)
     """Plain data for the caller, without secrets. It ends up in ``OperationEnded``."""
     stop: asyncio.Event = field(default_factory=asyncio.Event)
@@ -54,7 +55,14 @@ class Context:
     @cached_property
     def blueprint(self) -> Blueprint:
         """The blueprint of an ordinary apply."""
-        return self.opened.blueprint(self.store)
+        if self.uses_secrets:
+            return self.opened.blueprint(self.store)
+        blueprint = self.opened.blueprint_with_placeholders()
+        return replace(blueprint, files=dict.fromkeys(blueprint.nodes, ()))
+
+    def mask(self, text: str) -> str:
+        """The text with every secret hidden."""
+        return self.store.mask(text) if self.uses_secrets else text
 
     def reload(self) -> None:
         """Forget what was derived from the secret store."""
@@ -146,3 +154,5 @@ class Operation:
     """Chooses the stages. It may observe and raise ``Refused``, but changes nothing."""
     question: str = ""
     """What the command line asks before running it, if anything."""
+    uses_secrets: bool = True
+    """If not, it works without the secret store, and ``Context.blueprint`` is good only for its probes."""

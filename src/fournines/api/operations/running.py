@@ -37,7 +37,7 @@ def preview(opened: Opened, operation: Operation, *, via: Via = Via.AUTO, ssh_co
     async def run() -> Preview:
         async with connected(opened, via, ssh_config) as nodes:
             context = Context(opened, nodes, on_notice, is_cloud_lab(opened, via),
-                              _Unfinished.of(opened, operation, via).read()[1])
+                              _Unfinished.of(opened, operation, via).read()[1], operation.uses_secrets)
             stages = await operation.stages(context)
             planned: list[PlannedStage] = []
             for stage in stages:
@@ -61,7 +61,8 @@ def operate(opened: Opened, operation: Operation, confirmed: Preview | None = No
         unfinished = _Unfinished.of(opened, operation, via)
         began, remembered = unfinished.read()
         async with connected(opened, via, ssh_config) as nodes:
-            context = Context(opened, nodes, on_notice, is_cloud_lab(opened, via), remembered)
+            context = Context(opened, nodes, on_notice, is_cloud_lab(opened, via), remembered,
+                              operation.uses_secrets)
             stages = await operation.stages(context)
             if confirmed is not None and not set(_destroyed(stages)) <= set(confirmed.destroys):
                 raise PlanStale("the cluster has changed since the plan was shown, so nothing was done",
@@ -208,7 +209,7 @@ class _Run:
             raise Refused("\n".join(": ".join(filter(None, (each.summary, each.detail)))
                                     for each in plan.blocking), hint=plan.blocking[0].remedy)
         self._expect(plan)
-        ended = await run_plan(plan, blueprint, context.nodes, self.tell, context.store.mask,
+        ended = await run_plan(plan, blueprint, context.nodes, self.tell, context.mask,
                                stop=context.stop, comes_late_s=stage.healthy_within_s or 0.0,
                                always_wait=True, without=stage.without, paced=context.paced)
         return ActionOutcome(ended.outcome)

@@ -32,12 +32,12 @@ async def plan_now(context: Context, blueprint: Blueprint, work: Work) -> Plan:
     # The files tell whether a node was deployed with another secret store.
     asked = consulted_by(work.steps, blueprint.nodes) | {(node, FILES) for step in work.steps
                                                          for node in step.do}
-    plan = make_plan(blueprint, await context.observe(blueprint.probes, asked), context.store.mask)
+    plan = make_plan(blueprint, await context.observe(blueprint.probes, asked), context.mask)
     if plan.blocking or not plan.actions or not work.requires:
         return plan
     snapshot = await context.observe(blueprint.probes,
                                      consulted((each.holds for each in work.requires), "", blueprint.nodes))
-    mask, found = context.store.mask, [verify_one(each, snapshot).finding for each in work.requires]
+    mask, found = context.mask, [verify_one(each, snapshot).finding for each in work.requires]
     unmet = [replace(each, detail=mask(each.detail)) for each in found if each is not None]
     return replace(plan, blocking=tuple(each for each in unmet if each.severity is Severity.ERROR),
                    preflight=tuple(each for each in unmet if each.severity is not Severity.ERROR))
@@ -45,8 +45,8 @@ async def plan_now(context: Context, blueprint: Blueprint, work: Work) -> Plan:
 
 def plan_ahead(context: Context, blueprint: Blueprint) -> Plan:
     """Every step, for the preview of a later stage. Today's state says nothing about what it will need."""
-    plan = make_plan(blueprint, Snapshot({}, {}), context.store.mask)
-    guards = {step.name: context.store.mask(str(step.only_if or "")) for step in blueprint.steps}
+    plan = make_plan(blueprint, Snapshot({}, {}), context.mask)
+    guards = {step.name: context.mask(str(step.only_if or "")) for step in blueprint.steps}
     return replace(plan, relied_on=(), waves=tuple(
         Wave(tuple(replace(step, actions=tuple(
             replace(action, reason="if it is needed then", guard=guards[step.name], changes=())

@@ -10,13 +10,15 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 
-from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.operation import Work
+from fournines.blueprint.predicate import Judgement, OnEvery
 from fournines.blueprint.requests import NODE_PYTHON, Run
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
+from fournines.blueprint.steps import Gate, On, Step
 from fournines.blueprint.volumes import DEVICES, MirroredVolume
 from fournines.errors import Refused
 from fournines.layers.storage.artifacts import SCRIPT
-from fournines.layers.storage.health import Device
+from fournines.layers.storage.health import Device, talking
 
 NONE, JUST_CREATED = "0000000000000000", "0000000000000004"
 LINK_TIMEOUT_S = 60.0
@@ -127,3 +129,15 @@ def resolution(volume: MirroredVolume, nodes: tuple[str, ...], snapshot: Snapsho
 
     return Resolution(volume.name, keeper, loser, tuple(sides.items()), sides[loser].out_of_sync_kib,
                       ((loser, run("discard")), (keeper, run("keep"))))
+
+
+def work(volume: MirroredVolume, planned: Resolution, connect_within_s: float) -> Work:
+    """The steps of a resolution. The keeper reconnects last, which starts the resynchronisation."""
+    (loser, discard), (keeper, keep) = planned.requests
+    first = Step(f"storage: give up the changes to {volume.name}", On.EACH, {loser: (discard,)},
+                 why="the replica reconnects as the one to be overwritten")
+    second = Step(f"storage: reconnect {volume.name}", On.EACH, {keeper: (keep,)},
+                  why="its data replaces the other replica's", needs=(first.name,),
+                  until=Gate(OnEvery((loser,), talking(volume)), connect_within_s))
+    lost = f"{planned.lost_kib} KiB that {loser} has written to {volume.name} since the split"
+    return Work((first, second), destroys=(lost,))

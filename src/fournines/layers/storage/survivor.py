@@ -9,9 +9,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import Run
-from fournines.blueprint.resources import RESOURCES, Placements
+from fournines.blueprint.resources import RESOURCES, Placements, Runs
 from fournines.blueprint.snapshot import Snapshot
+from fournines.blueprint.steps import Gate, On, Step
 from fournines.blueprint.volumes import MirroredVolume
 from fournines.errors import Refused
 from fournines.layers.storage.health import DISKLESS, Device
@@ -69,6 +71,15 @@ def promotion(volume: MirroredVolume, nodes: tuple[str, ...], snapshot: Snapshot
         Run(("cibadmin", "--modify", "--allow-create", "--scope=constraints", f"--xml-text={only_here}")),
         Run(("sh", "-c", FORCE, "sh", name), timeout_s=120.0),
         Run(("crm_resource", "--refresh", f"--resource={clone}", f"--node={node}"), timeout_s=120.0)))
+
+
+def work(volume: MirroredVolume, planned: Promotion, promote_within_s: float) -> Work:
+    """The step of a promotion."""
+    promoted = Runs(volume.primitive_id, (planned.node,), "Promoted")
+    step = Step(f"storage: declare {volume.name} up to date", On.EACH, {planned.node: planned.requests},
+                why="Pacemaker promotes only such a replica", unless=promoted,
+                until=Gate(promoted, promote_within_s))
+    return Work((step,), destroys=(f"any newer data of {volume.name} on {planned.peer}",))
 
 
 def _cluster(snapshot: Snapshot, node: str, peer: str) -> Placements:
