@@ -213,7 +213,7 @@ class TestGate:
         assert self.KEYSTONE.judge(snapshot(site, gone=("ctl2",)), "ctl3").truth is None
 
     def test_every_unit_behind_a_listener_waits_for_it(self, site: Site) -> None:
-        assert {unit: gate.listener for unit, gate in LAYER.contribute(site).gates.items()
+        assert {unit: gate.part.listener for unit, gate in LAYER.contribute(site).gates.items()
                 } == {"mariadb.service": "database", "keystone.service": "keystone"}
 
 

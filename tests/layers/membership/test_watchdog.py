@@ -165,7 +165,7 @@ def test_the_wait_for_the_watchdog_fits_into_pacemakers_total_timeout() -> None:
 @pytest.mark.parametrize(("in_cib", "done"), [
     ("10s", False), ("-1", False), ("15000ms", False), ("16s", True), ("1min", True), ("0", True)])
 def test_the_wait_is_raised_before_any_file_changes(guarded: Site, in_cib: str, done: bool) -> None:
-    (step,) = LAYER.contribute(guarded).checks
+    _, step = LAYER.contribute(guarded).checks
     seen = Snapshot({"node1": {answers.WATCHDOG_WAIT: answers.parse_seconds({"stdout": in_cib})}}, {})
     assert step.unless is not None
     assert step.unless.judge(seen, "node1").truth is done

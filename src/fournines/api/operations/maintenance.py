@@ -44,16 +44,20 @@ _RESUME: _Table = {"membership": membership.resume, "ceph": ceph.resume, "messag
 def drain(node: str) -> Operation:
     """Move every role and all work off the node. Refused unless the cluster could then lose it."""
     async def stages(context: Context) -> list[Stage]:
-        await _state_of(context, node)
+        await _require_reachable(context, node)
         return drain_stages(context, node)
 
     return Operation(f"drain {node}", stages)
 
 
 def resume(node: str) -> Operation:
-    """Undo a drain, and wait until the cluster is healthy. Nothing moves back."""
+    """Undo a drain, and wait until the cluster is healthy. Nothing moves back.
+
+    It does not depend on the node's mark, which a node that was reinstalled meanwhile has lost.
+    """
     async def stages(context: Context) -> list[Stage]:
-        return [] if await _state_of(context, node) == mark.NO else resume_stages(context, node)
+        await _require_reachable(context, node)
+        return resume_stages(context, node)
 
     return Operation(f"resume {node}", stages)
 
@@ -174,11 +178,9 @@ def _require_known(cluster: Cluster, nodes: Collection[str]) -> None:
                       hint="write host: {} under layers, then: fournines apply")
 
 
-async def _state_of(context: Context, node: str) -> object:
-    """The node's mark. Raises ``Refused`` if the node is not in the cluster or does not answer."""
+async def _require_reachable(context: Context, node: str) -> None:
     _require_known(context.opened.cluster, (node,))
     snapshot = await context.observe((mark.probe((node,)),))
     if node in snapshot.gone:
         raise Refused(f"{node} is {snapshot.gone[node]}",
                       hint="bring it back first; the drained state is kept on the node itself")
-    return snapshot.value(node, mark.PROBE)
