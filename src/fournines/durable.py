@@ -38,7 +38,7 @@ def write_durably(path: Path, content: bytes, mode: int = PRIVATE_FILE) -> None:
         with suppress(FileNotFoundError):
             os.unlink(name)
         raise
-    _flush_directory(path.parent)
+    flush_directory(path.parent)
 
 
 def make_private_directory(path: Path) -> None:
@@ -51,7 +51,7 @@ def make_private_directory(path: Path) -> None:
         raise NotADirectoryError(errno.ENOTDIR, os.strerror(errno.ENOTDIR), str(path))
 
 
-def _flush_directory(directory: Path) -> None:
+def flush_directory(directory: Path) -> None:
     """A rename survives a power cut only once its directory has been flushed."""
     descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
     try:

@@ -11,6 +11,7 @@ from fournines.api import signals, tls_stages
 from fournines.api.connection import Via, connected, is_real
 from fournines.api.context import Notify, Opened, ignore
 from fournines.api.operations.lab_nodes import boot_added_machines, predates_lab
+from fournines.api.operations.backup.progress import refuse_half_loaded
 from fournines.api.planning import check_hosts, snapshot_for_plan
 from fournines.api.rotation import note_keys
 from fournines.cluster.secrets import SecretStore
@@ -43,6 +44,7 @@ def apply(opened: Opened, saved: Plan | None = None, *, via: Via = Via.AUTO, ssh
     """
     async def run() -> ApplyEnded:
         async with connected(opened, via, ssh_config) as nodes:
+            await refuse_half_loaded(nodes, [node.name for node in opened.cluster.controllers])
             return await apply_connected(opened, store, nodes, saved=saved, via=via, on_plan=on_plan,
                                          on_event=on_event, on_notice=on_notice,
                                          preflight=preflight and is_real(opened, via, ssh_config))

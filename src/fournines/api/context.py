@@ -110,7 +110,17 @@ class Opened:
         values = store.ensure(needs, {**given_by(os.environ, needs), **self._given_by_lab(needs),
                                       **given_by_files(self.file.resolve().parent, needs)})
         state = store.get(rotation.SECRET)
-        return values if state is None else {**values, rotation.SECRET: state}
+        return {**values, **({} if state is None else {rotation.SECRET: state}),
+                **self._for_scheduled_backups(store, needs)}
+
+    def _for_scheduled_backups(self, store: SecretStore, needs: Iterable[SecretNeed]) -> Mapping[str, str]:
+        """The operator's files. A backup that a node takes must hold them too."""
+        if "backup" not in self.cluster.layers:
+            return {}
+        from fournines.api.operations.backup.operator_files import collect
+        from fournines.layers.backup.contents import OPERATOR_FILES
+
+        return {OPERATOR_FILES: collect(self, needs).for_nodes(store.identity.recipient)}
 
     def _given_by_lab(self, needs: Iterable[SecretNeed]) -> Mapping[str, str]:
         """The password of the lab's BMC, which only the lab knows."""
@@ -205,6 +215,11 @@ def labs_of(file: Path | None) -> tuple[str, ...]:
     made = tuple(note.parent.name for note in sorted(Places().labs.glob(f"*/{_NOTE}"))
                  if Path(note.read_text(encoding="utf-8")) == path.resolve())
     return made or (open_cluster(path).cluster.name,)
+
+
+def file_or_new(file: Path | None) -> Path:
+    """``file`` or the default cluster file, which need not exist while no lab is up."""
+    return file or (_default_file() if any(Places().labs.glob(f"*/{_NOTE}")) else DEFAULT_FILE)
 
 
 def _default_file() -> Path:

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 
+from fournines.blueprint.datasets import Dataset
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.hardware import Hardware
 from fournines.blueprint.ports import Port
@@ -121,6 +122,8 @@ class Exchange:
     rbd_clients: tuple[RbdClient, ...] = ()
     ports: tuple[Port, ...] = ()
     """The ports of all layers. The engine collects them from ``Layer.ports``."""
+    datasets: tuple[Dataset, ...] = ()
+    """The data of all layers, from ``Layer.datasets``."""
 
 
 @dataclass(frozen=True, slots=True)

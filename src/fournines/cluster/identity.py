@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
+from typing import IO
 
 import pyrage  # type: ignore[import-untyped]
 
@@ -60,6 +61,29 @@ class Identity:
         except pyrage.DecryptError as error:
             raise (WrongIdentity if "No matching keys" in str(error) else Damaged)(str(error)) from error
         return plain
+
+    @property
+    def recipient(self) -> str:
+        """The public key, ``age1...``."""
+        return str(self._pair.to_public())
+
+    def encrypt_stream(self, plain: IO[bytes], sealed: IO[bytes]) -> None:
+        """Like ``encrypt``, in constant memory. Raises ``OSError``."""
+        try:
+            pyrage.encrypt_io(plain, sealed, [self._pair.to_public()])
+        except pyrage.EncryptError as error:
+            raise OSError(str(error)) from error
+
+    def decrypt_stream(self, sealed: IO[bytes], plain: IO[bytes]) -> None:
+        """Like ``decrypt``, in constant memory. It writes only blocks that it has authenticated."""
+        try:
+            pyrage.decrypt_io(sealed, plain, [self._pair])
+        except pyrage.DecryptError as error:
+            raise (WrongIdentity if "No matching keys" in str(error) else Damaged)(str(error)) from error
+        except OSError as error:
+            if error.errno is not None:
+                raise
+            raise Damaged(str(error)) from error   # how pyrage reports a bad block
 
 
 def read_identity(path: Path) -> Identity:

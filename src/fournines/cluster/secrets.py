@@ -125,6 +125,11 @@ class SecretStore:
     def __repr__(self) -> str:
         return f"SecretStore({str(self._path)!r}, {len(self._held)} secrets)"
 
+    @property
+    def identity(self) -> Identity:
+        """The operator's key, which also opens backups."""
+        return self._identity
+
     def ensure(self, needs: Iterable[SecretNeed], given: Mapping[str, str] | None = None,
                ) -> Mapping[str, str]:
         """The values of ``needs`` by name. Missing ones are created and stored first. ``given`` has external
@@ -264,14 +269,20 @@ def _is_there(path: Path) -> bool:
 
 def _read(path: Path, identity: Identity) -> Held:
     try:
-        content = json.loads(identity.decrypt(path.read_bytes()))
+        return decrypt_store(path.read_bytes(), identity, path)
+    except OSError as error:
+        raise SecretsError(f"the secrets {path} cannot be read: {error.strerror}",
+                           hint="make the file readable to you") from error
+
+
+def decrypt_store(sealed: bytes, identity: Identity, path: Path) -> Held:
+    """The secrets in the content of a store. ``path`` is for messages. Raises ``SecretsError``."""
+    try:
+        content = json.loads(identity.decrypt(sealed))
         if content["version"] != _VERSION:
             raise SecretsError(f"{path} is of another version of Fournines", hint="use that version")
         return {name: (SecretKind(entry["kind"]), str(entry["value"]))
                 for name, entry in content["secrets"].items()}
-    except OSError as error:
-        raise SecretsError(f"the secrets {path} cannot be read: {error.strerror}",
-                           hint="make the file readable to you") from error
     except WrongIdentity:
         raise SecretsError(f"{path} was encrypted for another identity",
                            hint=f"name the one it was made with in ${VARIABLE}") from None

@@ -22,6 +22,7 @@ LAYERS = {
     "loadbalancer": LOADBALANCER,
     "api": ("python3-memcache", "python3-pymysql", "uwsgi-plugin-python3"),
 }
+OPTIONAL_LAYERS = {"backup": ("age",)}
 UNWANTED = (
     "apt-daily-upgrade.timer", "apt-daily.timer", "console-getty.service", "dpkg-db-backup.timer",
     "e2scrub_all.timer", "e2scrub_reap.service", "fstrim.timer", "iscsid.socket", "man-db.timer",

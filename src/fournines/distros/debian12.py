@@ -21,6 +21,7 @@ DEBIAN12 = Distro(
         "network": ("neutron-dhcp-agent", "neutron-l3-agent", "neutron-linuxbridge-agent",
                     "neutron-metadata-agent"),
     },
+    optional_layers=debian.OPTIONAL_LAYERS,
     fence_agents=FENCE_AGENTS,
     patches=frozenset(Patch),
     unsupported_layers=dict.fromkeys(("ceph", "compute", "etcd", "ovn"),

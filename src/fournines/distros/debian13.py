@@ -11,7 +11,7 @@ DEBIAN13 = Distro(
     name="debian13", title="Debian 13", codename="trixie", os_release=("debian", "13"),
     release="2025.1", release_aliases=("epoxy",), oslo_messaging=(16, 1), rabbitmq=(4, 0),
     mariadb=(11, 8),
-    base=debian.BASE, layers=debian.LAYERS,
+    base=debian.BASE, layers=debian.LAYERS, optional_layers=debian.OPTIONAL_LAYERS,
     unwanted=tuple(sorted((*debian.UNWANTED, "nvmf-autoconnect.service"))),
     unsupported_layers={"membership": _PACEMAKER, "storage": _PACEMAKER, "san": _PACEMAKER,
                         "network": "its Neutron has no Linux bridge driver"},

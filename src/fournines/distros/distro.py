@@ -62,6 +62,8 @@ class Distro:
     cloud_layers: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """Packages by layer, for the layers that only a cloud with instances has. They are large, so a lab
     without these layers has an image without them."""
+    optional_layers: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """Packages by layer, which a lab's image has only if the cluster file names that layer."""
     fence_agents: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The stock fence agents, each with the packages of its helper programs."""
 

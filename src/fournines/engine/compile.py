@@ -99,8 +99,10 @@ def exchange(cluster: Cluster, timers: Timers, layers: Sequence[Layer]) -> Excha
             for need in layer.secrets(cluster, merged)]
     ports = [port for layer in chosen(cluster, layers) if layer.ports
              for port in layer.ports(cluster, merged)]
+    datasets = [dataset for layer in chosen(cluster, layers) if layer.datasets
+                for dataset in layer.datasets(cluster, merged)]
     secrets = dict.fromkeys((*merged.secrets, *more, *config.secrets(cluster)))
-    return replace(merged, secrets=tuple(secrets), ports=tuple(ports))
+    return replace(merged, secrets=tuple(secrets), ports=tuple(ports), datasets=tuple(datasets))
 
 
 def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],

@@ -7,6 +7,7 @@ from typing import Final
 
 from fournines.layers import (
     api,
+    backup,
     cache,
     ceph,
     compute,
@@ -29,7 +30,7 @@ from fournines.layers.layer import Layer
 LAYERS: Final[tuple[Layer, ...]] = (
     firewall.LAYER, host.LAYER, membership.LAYER, storage.LAYER, san.LAYER, database.LAYER, messaging.LAYER,
     cache.LAYER, images.LAYER, ceph.LAYER, etcd.LAYER, ovn.LAYER, loadbalancer.LAYER, api.LAYER,
-    network.LAYER, compute.LAYER)
+    network.LAYER, compute.LAYER, backup.LAYER)
 
 # Each layer's settings in the cluster file.
 SPECS: Final[Mapping[str, type]] = {layer.name: layer.spec for layer in LAYERS}

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 
 from fournines.blueprint.contribution import Contribution, Exchange, SecretNeed
+from fournines.blueprint.datasets import Dataset
 from fournines.blueprint.ports import Port
 from fournines.cluster.rotation import SECRET as ROTATION_SECRET
 from fournines.cluster.rotation import Login, Rotation
@@ -82,3 +83,5 @@ class Layer:
     """Between the phases: the secrets that depend on the requests of other layers."""
     ports: Callable[[Cluster, Exchange], Iterable[Port]] | None = None
     """Between the phases: every port that it listens on."""
+    datasets: Callable[[Cluster, Exchange], Iterable[Dataset]] | None = None
+    """Between the phases: its data that a backup holds."""

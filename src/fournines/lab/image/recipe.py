@@ -96,6 +96,7 @@ def recipe_for(distro: Distro, archives: tuple[Archive, ...], layers: Collection
     whose ``layers`` include one of its cloud layers. Packages ``on_demand`` give a further image."""
     cloud = any(layer in distro.cloud_layers for layer in layers)
     more = [name for names in distro.cloud_layers.values() for name in names] if cloud else []
+    more += [name for layer in layers for name in distro.optional_layers.get(layer, ())]
     packages = tuple(sorted({*distro.packages, *more, *on_demand, *packages_of(distro.release, cloud=cloud)}))
     return Recipe(FORMAT, distro.name, distro.codename, tuple(map(str, archives)), packages,
                   distro.unwanted, APT_OPTIONS, DPKG_OPTIONS, HOOKS,

@@ -10,6 +10,7 @@ from fournines.cluster.topology import Cluster
 from fournines.errors import ClusterFileError
 from fournines.layers.ceph import (
     artifacts,
+    backup,
     existing_data,
     external,
     health,
@@ -92,4 +93,4 @@ def _client_keyrings(site: Site) -> dict[str, list[NodeFile]]:
 
 
 LAYER = Layer("ceph", CephSpec, after=("host",), exchange=exchange, contribute=contribute, secrets=secrets,
-              ports=ports.ports)
+              ports=ports.ports, datasets=backup.datasets)

@@ -13,7 +13,7 @@ from fournines.blueprint.contribution import (
 )
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
-from fournines.layers.database import artifacts, encryption, foreign_data, health, ports, procedures
+from fournines.layers.database import artifacts, backup, encryption, foreign_data, health, ports, procedures
 from fournines.layers.database.spec import DatabaseSpec
 from fournines.layers.layer import Layer, Site
 
@@ -61,4 +61,4 @@ def contribute(site: Site) -> Contribution:
 
 
 LAYER = Layer("database", DatabaseSpec, after=("host", "storage", "san"), exchange=exchange,
-              contribute=contribute, ports=ports.ports)
+              contribute=contribute, ports=ports.ports, datasets=backup.datasets)

@@ -6,7 +6,7 @@ from fournines.blueprint.contribution import Contribution, Exchange
 from fournines.blueprint.preconditions import first_entry
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
-from fournines.layers.images import artifacts, health, ports, procedures
+from fournines.layers.images import artifacts, backup, health, ports, procedures
 from fournines.layers.images.spec import ImagesSpec
 from fournines.layers.layer import Layer, Site
 
@@ -33,4 +33,4 @@ def contribute(site: Site) -> Contribution:
 
 
 LAYER = Layer("images", ImagesSpec, after=("host",), exchange=exchange, contribute=contribute,
-              ports=ports.ports)
+              ports=ports.ports, datasets=backup.datasets)

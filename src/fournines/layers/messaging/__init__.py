@@ -13,7 +13,7 @@ from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers import backends
 from fournines.layers.layer import Layer, Site
-from fournines.layers.messaging import artifacts, encryption, health, ports, procedures
+from fournines.layers.messaging import artifacts, backup, encryption, health, ports, procedures
 from fournines.layers.messaging.accounts import DRILL_ACCOUNT
 from fournines.layers.messaging.spec import MessagingSpec
 
@@ -58,4 +58,4 @@ def _contribute(site: Site) -> Contribution:
 
 
 LAYER = Layer("messaging", MessagingSpec, after=("host", "storage", "san"), exchange=_exchange,
-              contribute=_contribute, ports=ports.ports)
+              contribute=_contribute, ports=ports.ports, datasets=backup.datasets)

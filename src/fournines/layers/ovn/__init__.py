@@ -11,7 +11,7 @@ from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers import backends
 from fournines.layers.layer import Layer, Site
-from fournines.layers.ovn import central, chassis, health, ports, procedures, rules
+from fournines.layers.ovn import backup, central, chassis, health, ports, procedures, rules
 from fournines.layers.ovn.spec import OvnSpec
 
 
@@ -45,4 +45,4 @@ def _contribute(site: Site) -> Contribution:
 
 
 LAYER = Layer("ovn", OvnSpec, after=("host",), exchange=_exchange, contribute=_contribute,
-              ports=ports.ports)
+              ports=ports.ports, datasets=backup.datasets)

@@ -1,0 +1,141 @@
+"""The operation ``restore``: apply up to the point where data would be created, load them, apply the rest."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import closing
+from dataclasses import dataclass, field, replace
+from functools import partial
+from pathlib import Path
+
+from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage, Steps
+from fournines.blueprint.operation import Work
+
+from fournines.api.connection import Via
+from fournines.api.operations.backup import ceph_monitors, progress, refusals
+from fournines.api.operations.backup.archive import Archive
+from fournines.api.operations.backup.progress import Phase, Progress
+from fournines.api.operations.backup.streams import ready_node, size_text, streams
+from fournines.blueprint.datasets import ONE_LOAD, Dataset
+from fournines.blueprint.predicate import Fact, Test
+from fournines.blueprint.requests import Failed, Run
+from fournines.blueprint.steps import On, Step
+from fournines.engine import graph
+from fournines.engine.compile import Blueprint
+from fournines.errors import Refused, RequestFailed
+from fournines.layers.api import procedures as api_steps
+from fournines.layers.compute import restore as compute
+from fournines.layers.ovn import backup as ovn
+
+_BEFORE_RESTORE = {"compute": compute.before_restore, "ovn": ovn.before_restore}
+
+
+def restore(archive: Archive, *, empty_ceph: bool = False, via: Via = Via.AUTO,
+            ssh_config: Path | None = None) -> Operation:
+    """Rebuild the control plane on blank controllers. ``unpacking.unpack`` gives the cluster to run it on.
+
+    With ``empty_ceph``, a built-in Ceph whose OSDs are lost is created anew.
+    """
+    async def stages(context: Context) -> Sequence[Stage]:
+        return await _Restore(archive, empty_ceph, via, ssh_config).stages(context)
+
+    return Operation(f"restore the backup of {archive.header.created}", stages,
+                     question="Restore it? Changes after the backup was taken are not in it")
+
+
+def up_to(steps: Collection[str], blueprint: Blueprint) -> Blueprint:
+    """The blueprint without these steps and all that need them, and without the final check."""
+    needs = blueprint.needs
+    kept = (step for step in blueprint.steps
+            if {step.name, *graph.ancestors(needs, step.name)}.isdisjoint(steps))
+    return replace(blueprint, invariants=(), steps=tuple(kept))
+
+
+def _with_bootstrap(blueprint: Blueprint) -> Blueprint:
+    """Keystone's bootstrap sets the administrator's current password, and adds a newer release's roles."""
+    return replace(blueprint, steps=tuple(replace(step, unless=None) if step.name == api_steps.BOOTSTRAP
+                                          else step for step in blueprint.steps))
+
+
+@dataclass(slots=True)
+class _Restore:
+    """One preview or run."""
+
+    archive: Archive
+    empty_ceph: bool
+    via: Via
+    ssh_config: Path | None
+    progress: Progress = field(default_factory=Progress)
+
+    async def stages(self, context: Context) -> list[Stage]:
+        header = self.archive.header
+        refusals.refuse_other_release(header, context.site)
+        datasets = refusals.datasets_to_load(header, context.site)
+        self.progress = await refusals.progress_or_blank(context, self.archive)
+        context.result.update(self.archive.summary())
+        if self.progress.phase is Phase.FINISHED:
+            context.notice("this backup has already been restored on these nodes")
+            return []
+        for what in header.left_out:
+            context.notice(f"not in the backup: {what}")
+        loading = await self._loading(context, datasets) if self.progress.phase is Phase.LOADING else []
+        upgrade = "" if header.release == context.site.distro.release else (
+            f"migrate the schemas from {header.release} to {context.site.distro.release}, and ")
+        return [*loading, Local("record that all data are loaded", partial(self._enter, Phase.LOADED)),
+                Apply(f"{upgrade}start the services", adapt=_with_bootstrap),
+                Local("record the restore as finished", partial(self._enter, Phase.FINISHED))]
+
+    async def _loading(self, context: Context, datasets: Sequence[Dataset]) -> list[Stage]:
+        site = context.site
+        rebuild = await ceph_monitors.stages(context, self.empty_ceph, self.via, self.ssh_config)
+        held_back = {*(name for each in site.exchange.datasets for name in each.before),
+                     *(api_steps.before_start(site.cluster) if "api" in site.cluster.layers else ())}
+        return [
+            Steps("reserve the controllers for this restore",
+                  self._reserve(site.controllers).then(context.of_layers(_BEFORE_RESTORE))),
+            Apply("install, and start what holds the data", adapt=partial(up_to, held_back)),
+            *(Local(f"load {each.title}, {size_text(self.archive.sizes[each.name])}",
+                    partial(self._load, each)) for each in datasets if each.name not in self.progress.loaded),
+            *rebuild]
+
+    def _reserve(self, controllers: Sequence[str]) -> Work:
+        return Work((Step("restore: record its start", On.EACH,
+                          dict.fromkeys(controllers, (self.progress.request(),)),
+                          why="a second run continues from the record, and apply refuses half-loaded data",
+                          unless=Fact(progress.PROBE, "archive", Test.EQ, self.progress.archive)),),
+                    (progress.probe(controllers),))
+
+    async def _load(self, dataset: Dataset, context: Context) -> None:
+        node = dataset.nodes[0] if dataset.before else await ready_node(context, dataset, dataset.nodes)
+        if dataset.empty and dataset.name not in self.progress.begun:
+            [reply] = await context.nodes[node].ask([Run(dataset.empty, timeout_s=120.0)])
+            if isinstance(reply, Failed):
+                raise Refused(f"{node} already has data in place of {dataset.title}: {reply.reason}",
+                              hint="a restore never overwrites data. Wipe the volume that holds them")
+        if dataset.name not in self.progress.begun:
+            await self._record(context, replace(self.progress, begun=(*self.progress.begun, dataset.name)))
+        with closing(self.archive.pieces(dataset.name)) as pieces:
+            async with streams(context, self.via, self.ssh_config) as streaming:
+                await streaming.run(node, f"load {dataset.title}", (*ONE_LOAD, *dataset.load),
+                                    source=_edited(dataset, pieces))
+        await self._record(context, replace(self.progress, loaded=(*self.progress.loaded, dataset.name)))
+
+    async def _enter(self, phase: Phase, context: Context) -> None:
+        await self._record(context, replace(self.progress, phase=phase))
+
+    async def _record(self, context: Context, now: Progress) -> None:
+        names = context.site.controllers
+        replies = await asyncio.gather(*(context.nodes[name].ask([now.request()]) for name in names))
+        for name, [reply] in zip(names, replies, strict=True):
+            if isinstance(reply, Failed):
+                raise RequestFailed(name, f"cannot write {progress.RECORD}: {reply.reason}",
+                                    hint="fix the cause, then run the same command again")
+        self.progress = now
+
+
+def _edited(dataset: Dataset, pieces: Iterator[bytes]) -> Iterator[bytes]:
+    if dataset.edit is None:
+        yield from pieces
+    else:
+        yield dataset.edit(b"".join(pieces))

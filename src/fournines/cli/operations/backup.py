@@ -1,0 +1,108 @@
+"""``fournines backup`` and ``fournines restore``."""
+
+from __future__ import annotations
+
+import json
+import os
+from contextlib import nullcontext
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from fournines.api.connection import Via
+from fournines.api.context import file_or_new, open_cluster
+from fournines.cli.options import DryRun, JsonOperation, MaybeFile, SshConfig, Verbose, ViaOption, Yes
+from fournines.errors import FourninesError
+
+if TYPE_CHECKING:
+    from fournines.api.operations.backup.archive import Archive
+
+
+def add_to(app: typer.Typer) -> None:
+    app.command()(backup)
+    app.command()(restore)
+
+
+def backup(
+        file: MaybeFile = None,
+        output: Annotated[Path, typer.Option(
+            "--output", "-o", metavar="PATH", help="A new file, or a directory for it.")] = Path(),
+        no_images: Annotated[bool, typer.Option(
+            "--no-images", help="Leave out the image files of the layer images.")] = False,
+        dry_run: DryRun = False, as_json: JsonOperation = False, via: ViaOption = Via.AUTO,
+        ssh_config: SshConfig = None) -> int:
+    """Write an encrypted archive of the control plane, while it keeps serving.
+
+    It holds the databases, the broker's definitions, OVN, image files on GlusterFS, the cluster file with the
+    files that it names, and the secret store. It does not hold the data in Ceph or Swift. Only your identity
+    opens it, so keep a copy of that file on another machine.
+
+    Example: `fournines backup cluster.yaml --output /mnt/vault`
+    """
+    from fournines.cli.operations.run import run_operation
+
+    from fournines.api.operations.backup import taking
+
+    operation = taking.backup(output, images=not no_images, via=via, ssh_config=ssh_config)
+    return run_operation(open_cluster(file), operation, dry_run=dry_run, as_json=as_json, via=via,
+                         ssh_config=ssh_config)
+
+
+def restore(
+        archive: Annotated[Path, typer.Argument(metavar="ARCHIVE", help="The backup.")],
+        file: Annotated[Path | None, typer.Argument(
+            metavar="[FILE]", help="Cluster file. If it does not exist, it is written from the archive. "
+                                   "Default: that of the only running lab, else ./cluster.yaml.")] = None,
+        check: Annotated[bool, typer.Option(
+            "--check", help="Only verify the archive and list its contents. Needs no node.")] = False,
+        empty_ceph: Annotated[bool, typer.Option(
+            "--empty-ceph", help="Ceph's disks are lost too: create an empty Ceph cluster.")] = False,
+        dry_run: DryRun = False, yes: Yes = False, as_json: JsonOperation = False, verbose: Verbose = False,
+        via: ViaOption = Via.AUTO, ssh_config: SshConfig = None) -> int:
+    """Rebuild the control plane on blank controllers from a backup.
+
+    It needs only the archive and your identity. A damaged archive, or a controller that holds data, is
+    refused before any node is changed. After an interruption, run the same command again.
+
+    Example: `fournines restore prod-20270104T023000Z.tar.age cluster.yaml`
+    """
+    from fournines.cli.operations.run import run_operation
+
+    from fournines.api.operations.backup import restoring, unpacking
+    from fournines.api.operations.backup.archive import read_archive
+    from fournines.cli.work import print_note
+    from fournines.cluster.identity import identity_file, read_identity
+
+    if check and (file or empty_ceph or dry_run):
+        raise FourninesError("--check reads only the archive",
+                             hint="leave out the cluster file, --empty-ceph and --dry-run")
+    identity = read_identity(identity_file(os.environ, Path.home()).path)
+    print_note(f"verifying {archive}")
+    checked = read_archive(archive, identity)
+    if check:
+        _show(checked, as_json=as_json)
+        return 0
+    path = file_or_new(file)
+    with (unpacking.unpacked_for_preview(checked, path, print_note) if dry_run
+          else nullcontext(unpacking.unpack(checked, path, print_note))) as opened:
+        operation = restoring.restore(checked, empty_ceph=empty_ceph, via=via, ssh_config=ssh_config)
+        return run_operation(opened, operation, dry_run=dry_run, yes=yes, as_json=as_json, verbose=verbose,
+                             via=via, ssh_config=ssh_config)
+
+
+def _show(archive: Archive, *, as_json: bool) -> None:
+    from fournines.api.operations.backup.streams import size_text
+
+    header = archive.header
+    if as_json:
+        print(json.dumps(archive.summary(), indent=1))
+        return
+    print(f"intact: cluster {header.cluster}, release {header.release}, taken {header.created}")
+    print("holds:\n  the cluster file and the secret store")
+    for written in header.named_files:
+        print(f"  {written}")
+    for name, title in header.datasets.items():
+        print(f"  {title}, {size_text(archive.sizes[name])}")
+    if header.left_out:
+        print("\n  ".join(("does not hold:", *header.left_out)))

@@ -1,0 +1,1 @@
+"""The script that this layer installs on nodes."""

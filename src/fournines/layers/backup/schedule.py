@@ -1,0 +1,142 @@
+"""The timer, its script and settings, and the check of the last backup's age."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from fournines.artifacts import systemd
+from fournines.blueprint.contribution import Contribution, Invariant, Proof
+from fournines.blueprint.files import NodeFile
+from fournines.blueprint.predicate import Fact, OnAny, OnEvery, Test
+from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, Unit
+from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.steps import Gate, On, Service, Step
+from fournines.blueprint.unit_active import active
+from fournines.cluster.topology import Cluster
+from fournines.cluster.wording import proposal
+from fournines.errors import ClusterFileError
+from fournines.findings import Finding, Severity
+from fournines.layers.backup import contents
+from fournines.layers.backup.spec import BackupSpec
+from fournines.layers.layer import Site
+from fournines.layers.shipped_library import library, script
+
+UNIT, TIMER = "fournines-backup.service", "fournines-backup.timer"
+SCRIPT, SETTINGS = "/usr/lib/fournines/scheduled_backup.py", "/etc/fournines/backup.json"
+LAST_SUCCESS = "/var/lib/fournines/last-backup"
+LAST, TIMER_ACTIVE = "backup.last", "backup.timer"
+_TIMER_FILE = f"/etc/systemd/system/{TIMER}"
+_LONGEST_S = 12 * 3600
+_SPREAD_S = 600
+_PRINT_LAST = 'systemctl show -P Result "$1"; date +%s; [ ! -e "$2" ] || cat "$2"'
+
+
+@dataclass(frozen=True, slots=True)
+class LastBackup:
+    """A node's scheduled backups."""
+
+    result: str
+    """systemd's word for how the last attempt ended."""
+    at_s: int | None
+    """When the last successful one began, in seconds since the epoch."""
+    age_hours: float
+    """Infinite if there is none."""
+
+
+def _spec(cluster: Cluster) -> BackupSpec:
+    return cluster.spec(BackupSpec) or BackupSpec()
+
+
+def check(cluster: Cluster) -> None:
+    """Raises ClusterFileError unless each of the nodes can take a complete backup alone."""
+    if problems := [Finding(Severity.ERROR, what, instead, where=f"layers.backup{key}")
+                    for what, instead, key in _problems(cluster, _spec(cluster))]:
+        raise ClusterFileError(problems)
+
+
+def _problems(cluster: Cluster, spec: BackupSpec) -> Iterator[tuple[str, str, str]]:
+    controllers = [node.name for node in cluster.controllers]
+    for name in spec.nodes:
+        if name not in controllers:
+            yield f"nodes names {name}, which is not a controller", proposal(name, controllers), ".nodes"
+    for layer in ("database", "messaging"):
+        if cluster.pattern(layer) == "active-passive":
+            yield (f"scheduled backups need the layer {layer} on every controller, but it is active-passive",
+                   "remove the layer backup, and run fournines backup from a timer on your own machine", "")
+    if not spec.images and "images" not in cluster.layers:
+        yield "images is false, but there is no layer images", "remove images", ".images"
+
+
+def _nodes(site: Site) -> tuple[str, ...]:
+    """By default, the controllers that have every dataset: the quorum layers may not run on all."""
+    return tuple(dict.fromkeys(_spec(site.cluster).nodes)) or tuple(
+        name for name in site.controllers if all(name in each.nodes for each in site.exchange.datasets))
+
+
+def _settings(site: Site, spec: BackupSpec, node: str) -> NodeFile:
+    datasets = [{"name": each.name, "title": each.title, "ready": each.ready, "dump": each.dump,
+                 "harmless": each.harmless} for each in contents.chosen(site, images=spec.images)]
+    settings = {"node": node, "directory": spec.directory, "keep": spec.keep, "copy": spec.copy,
+                "last_success": LAST_SUCCESS, "datasets": datasets,
+                "description": contents.description(site, images=spec.images),
+                "operator": json.loads(site.secrets.get(contents.OPERATOR_FILES, "{}"))}
+    return NodeFile(SETTINGS, json.dumps(settings, indent=1).encode() + b"\n", 0o600, secret=True)
+
+
+def _units(spec: BackupSpec) -> tuple[NodeFile, ...]:
+    service = systemd.document({
+        "Unit": {"Description": "Back up the control plane", "RequiresMountsFor": spec.directory},
+        "Service": {"Type": "oneshot", "ExecStart": systemd.command(("/usr/bin/python3", *NODE_PYTHON[1:],
+                                                                     SCRIPT, SETTINGS)),
+                    "TimeoutStartSec": _LONGEST_S, "Nice": 10, "UMask": "0077"}})
+    # Not Persistent: after a power loss, every node would start a backup before the databases are up.
+    timer = systemd.document({
+        "Unit": {"Description": "Back up the control plane on schedule"},
+        "Timer": {"OnCalendar": [f"*-*-* {each}:00 UTC" for each in spec.at],
+                  "RandomizedDelaySec": _SPREAD_S, "FixedRandomDelay": True},
+        "Install": {"WantedBy": "timers.target"}})
+    return (NodeFile(f"/etc/systemd/system/{UNIT}", systemd.emit(service).encode()),
+            NodeFile(_TIMER_FILE, systemd.emit(timer).encode()))
+
+
+def parse_last(reply: JsonValue) -> LastBackup:
+    """The age is by the node's own clock."""
+    try:
+        result, now, *last = str(reply["stdout"] if isinstance(reply, dict) else "").split()
+        at_s = int(last[0]) if last else None
+        return LastBackup(result, at_s, float("inf") if at_s is None else round((int(now) - at_s) / 3600, 1))
+    except (KeyError, ValueError):
+        raise Unreadable(f"{LAST_SUCCESS} does not hold a time") from None
+
+
+def contribute(site: Site) -> Contribution:
+    """The first backup is taken at once, which proves the settings."""
+    spec, nodes = _spec(site.cluster), _nodes(site)
+    for name in nodes:
+        if lacking := [each.title for each in site.exchange.datasets if name not in each.nodes]:
+            raise ClusterFileError([Finding(Severity.ERROR, f"{name} does not have {lacking[0]}",
+                                            "name one of the first controllers",
+                                            where="layers.backup.nodes")])
+    shared = (script("backup", SCRIPT), *library("archive_writer", "data_command"), *_units(spec))
+    has_one = OnAny(nodes, Fact(LAST, "at_s", Test.NE, None))
+    remedy = f"read journalctl -u {UNIT} on that node, then run systemctl start {UNIT}"
+    return Contribution(
+        packages=dict.fromkeys(nodes, site.distro.optional_layers["backup"]),
+        files={name: (*shared, _settings(site, spec, name)) for name in nodes},
+        services=(Service(TIMER, nodes, (_TIMER_FILE, f"/etc/systemd/system/{UNIT}"),
+                          Gate(Fact(TIMER_ACTIVE), 30.0)),),
+        steps=(Step("backup: take the first backup", On.FIRST,
+                    dict.fromkeys(nodes, (Unit("start", UNIT, timeout_s=_LONGEST_S),)),
+                    why="a wrong setting should fail now, not at night", unless=has_one,
+                    until=Gate(has_one, 30.0), needs=(f"backup: start {TIMER}",)),),
+        probes=(Probe(LAST, dict.fromkeys(nodes, Run(("sh", "-c", _PRINT_LAST, "sh", UNIT, LAST_SUCCESS))),
+                      parse_last), active(TIMER_ACTIVE, TIMER, nodes)),
+        invariants=(
+            Invariant(f"the last backup is at most {spec.max_age_hours:g} hours old",
+                      OnAny(nodes, Fact(LAST, "age_hours", Test.LE, spec.max_age_hours)), remedy,
+                      Severity.WARNING),
+            Invariant("the last scheduled backup succeeded on every node that takes them",
+                      OnEvery(nodes, Fact(LAST, "result", Test.EQ, "success")), remedy, Severity.WARNING)),
+        proofs=(Proof("backup", (Fact(LAST, "at_s"),), nodes),))

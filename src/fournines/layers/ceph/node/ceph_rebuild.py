@@ -1,0 +1,119 @@
+#!/usr/bin/python3
+"""Rebuilds a monitor's store from stopped OSDs. The store travels from node to node as a tar stream.
+
+    ceph_rebuild.py collect FSID PATH...                       add the maps and keys of this node's OSDs
+    ceph_rebuild.py monitor FSID NAME ADDRESSES KEYRING...     make this node the only monitor
+
+Source: Ceph's "Troubleshooting Monitors", Recovery using OSDs. Uses only the standard library.
+"""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
+from fournines.layers.node.disk_content import Refused, tool
+
+DATA = Path("/var/lib/ceph")
+WORK = DATA / "tmp" / "fournines-rebuild"
+STORE = WORK / "store"
+TIMEOUT_S = 3000.0
+
+
+def receive_store() -> None:
+    """The first node gets no input."""
+    shutil.rmtree(WORK, ignore_errors=True)
+    WORK.mkdir(0o700, parents=True)
+    STORE.mkdir()
+    with (WORK / "store.tar").open("wb") as file:
+        shutil.copyfileobj(sys.stdin.buffer, file)
+        received = file.tell()
+    if received:
+        tool("tar", "--extract", f"--file={WORK}/store.tar", f"--directory={STORE}", timeout_s=TIMEOUT_S)
+
+
+def blocks(path: Path) -> Iterator[Path]:
+    """Where BlueStore is: in a file, or in the logical volume that ceph-volume made on a device."""
+    if path.is_file():
+        if "ceph_bluestore" in tool("blkid", "--probe", str(path), check=False):
+            yield path
+        return
+    listed = tool("pvs", "--noheadings", "--options", "lv_path,lv_tags", str(path), check=False)
+    for volume in dict.fromkeys(line.split()[0] for line in listed.splitlines() if "ceph.type=block" in line):
+        tool("lvchange", "--activate", "y", volume)
+        yield Path(volume)
+
+
+def data_directory(block: Path, fsid: str) -> Path:
+    """The OSD's directory. On a reinstalled node it is made again from BlueStore's label."""
+    [label] = json.loads(tool("ceph-bluestore-tool", "show-label", "--dev", str(block))).values()
+    if label.get("ceph_fsid") != fsid:
+        raise Refused(f"{block} holds an OSD of Ceph cluster {label.get('ceph_fsid')}, not of {fsid}")
+    number = int(label["whoami"])
+    final, draft = DATA / "osd" / f"ceph-{number}", WORK / f"osd-{number}"
+    if (final / "ready").exists():
+        return final
+    draft.mkdir(0o750)
+    tool("ceph-bluestore-tool", "prime-osd-dir", "--dev", str(block), "--path", str(draft), "--no-mon-config")
+    (draft / "block").symlink_to(block)
+    if not (draft / "keyring").exists():   # only ceph-volume puts the key in the label
+        tool("ceph-authtool", "--create-keyring", str(draft / "keyring"), "--gen-key", "-n", f"osd.{number}")
+    if not block.is_file():
+        return draft   # ceph-volume makes the final one when it activates the OSD
+    tool("chown", "-R", "ceph:ceph", str(draft), str(block))
+    tool("sync", "--file-system", str(draft))
+    return draft.rename(final)
+
+
+def collect(fsid: str, *paths: str) -> None:
+    """Pass the store on with this node's additions."""
+    for block in (each for path in paths for each in blocks(Path(path))):
+        tool("ceph-objectstore-tool", "--data-path", str(data_directory(block, fsid)), "--no-mon-config",
+             "--op", "update-mon-db", "--mon-store-path", str(STORE), timeout_s=TIMEOUT_S)
+    subprocess.run(("tar", "--create", "--file=-", f"--directory={STORE}", "."), check=True)
+
+
+def monitor(fsid: str, name: str, addresses: str, *keyrings: str) -> None:
+    """The store appears complete or not at all, so one that exists is from an earlier run."""
+    final = DATA / "mon" / f"ceph-{name}"
+    if (final / "store.db").exists():
+        return
+    if not (STORE / "store.db").exists():
+        raise Refused("no device holds an OSD")
+    keyring, monmap = WORK / "keyring", str(WORK / "monmap")
+    keyring.write_text("".join(Path(each).read_text() for each in keyrings if Path(each).exists()))
+    tool("monmaptool", "--create", "--fsid", fsid, "--addv", name, addresses, monmap)
+    tool("ceph-monstore-tool", str(STORE), "rebuild", "--", "--keyring", str(keyring), "--monmap", monmap,
+         timeout_s=TIMEOUT_S)
+    # The other files of a monitor's directory come from a new one, whose empty store is replaced.
+    made = WORK / "monitor"
+    tool("ceph-mon", "--mkfs", "--id", name, "--mon-data", str(made), "--monmap", monmap,
+         "--keyring", keyrings[0], "--log-file", "")
+    shutil.rmtree(made / "store.db")
+    (STORE / "store.db").rename(made / "store.db")
+    (made / "ceph_fsid").write_text(f"{fsid}\n")
+    tool("chown", "-R", "ceph:ceph", str(made))
+    tool("sync", "--file-system", str(made))
+    made.rename(final)
+    Path(keyrings[-1]).unlink(missing_ok=True)
+
+
+def main(command: str, *arguments: str) -> int:
+    try:
+        receive_store()
+        (collect if command == "collect" else monitor)(*arguments)
+    except (Refused, OSError, subprocess.CalledProcessError) as problem:
+        print(problem, file=sys.stderr)
+        return 1
+    finally:
+        shutil.rmtree(WORK, ignore_errors=True)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))

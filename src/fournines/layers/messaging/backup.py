@@ -1,0 +1,52 @@
+"""RabbitMQ in a backup: its definitions, without messages."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection
+from functools import partial
+
+from fournines.blueprint.contribution import Exchange
+from fournines.blueprint.datasets import Dataset
+from fournines.cluster.rotation import SUFFIX
+from fournines.cluster.topology import Cluster
+from fournines.layers.messaging.accounts import DRILL_ACCOUNT, DRILL_VHOST, VHOST
+from fournines.layers.messaging.artifacts import DATADIR
+
+_OURS = (VHOST, DRILL_VHOST)
+
+
+def datasets(cluster: Cluster, requests: Exchange) -> tuple[Dataset, ...]:
+    """Any running broker has all definitions."""
+    users = frozenset(account.user + suffix for account in (*requests.broker_accounts, DRILL_ACCOUNT)
+                      for suffix in ("", SUFFIX))
+    return (Dataset(
+        "broker-definitions.json", "the broker's definitions",
+        tuple(node.name for node in cluster.controllers),
+        ready=("rabbitmq-diagnostics", "--quiet", "check_running"),
+        dump=("rabbitmqctl", "--quiet", "export_definitions", "-"),
+        load=("rabbitmqctl", "--quiet", "import_definitions"),
+        traces=(DATADIR, "-type", "d", "(", "-path", "*/queues/*", "-o", "-path", "*/quorum/*/*", ")"),
+        edit=partial(added_by_operator, users)),)
+
+
+def added_by_operator(our_users: Collection[str], exported: bytes) -> bytes:
+    """The definitions that neither ``apply`` nor the services create.
+
+    Our accounts get their passwords from the secret store. The services declare their own queues, often with
+    names that they never use again, and such a queue would fill up without a consumer.
+    """
+    found = json.loads(exported)
+
+    def without(kind: str, key: str, ours: Collection[str]) -> list[object]:
+        return [each for each in found.get(kind, ()) if each.get(key) not in ours]
+
+    return json.dumps({
+        "users": without("users", "name", our_users),
+        "vhosts": without("vhosts", "name", _OURS),
+        "global_parameters": without("global_parameters", "name", ("cluster_name", "internal_cluster_id")),
+        **{kind: found.get(kind, []) for kind in ("topic_permissions", "parameters", "policies")},
+        "permissions": [each for each in found.get("permissions", ())
+                        if each["user"] not in our_users or each["vhost"] not in _OURS],
+        **{kind: without(kind, "vhost", _OURS) for kind in ("exchanges", "queues", "bindings")},
+    }).encode()
