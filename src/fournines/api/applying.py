@@ -10,8 +10,8 @@ from pathlib import Path
 from fournines.api import signals, tls_stages
 from fournines.api.connection import Via, connected, is_real
 from fournines.api.context import Notify, Opened, ignore
-from fournines.api.operations.lab_nodes import boot_added_machines, predates_lab
 from fournines.api.operations.backup.progress import refuse_half_loaded
+from fournines.api.operations.lab_nodes import boot_added_machines, predates_lab
 from fournines.api.planning import check_hosts, snapshot_for_plan
 from fournines.api.rotation import note_keys
 from fournines.cluster.secrets import SecretStore

@@ -41,7 +41,7 @@ class Scene:
         for name in ("rows", "extra"):
             self[name].unlink(missing_ok=True)
         for name, node in self.world.nodes.items():
-            node.script(lambda request: isinstance(request, Run) and request.argv in (READY, EMPTY), {"rc": 0})
+            node.script(lambda request: isinstance(request, Run) and request.argv in (READY, EMPTY), {})
             node.script(lambda request: isinstance(request, Run) and "/var/lib/store" in request.argv,
                         lambda _, name=name: {"stdout": "/var/lib/store/x" if name in self.has_data else ""})
 
@@ -96,7 +96,7 @@ def test_a_backup_changes_nothing_and_reports_what_it_holds(scene, capsys):
     assert run("backup", "--json") == 0
     result = json.loads(capsys.readouterr().out.splitlines()[-1])["result"]
     assert result["archive"].startswith("demo-20")
-    assert [(each["name"], each["bytes"]) for each in result["datasets"]] == [("rows", len(ROWS)), ("extra", 5)]
+    assert {each["name"]: each["bytes"] for each in result["datasets"]} == {"rows": len(ROWS), "extra": 5}
     assert writes(scene) == []
     assert run("restore", result["archive"], "--check", "--json") == 0
     assert json.loads(capsys.readouterr().out) == result

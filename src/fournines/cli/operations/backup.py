@@ -40,9 +40,8 @@ def backup(
 
     Example: `fournines backup cluster.yaml --output /mnt/vault`
     """
-    from fournines.cli.operations.run import run_operation
-
     from fournines.api.operations.backup import taking
+    from fournines.cli.operations.run import run_operation
 
     operation = taking.backup(output, images=not no_images, via=via, ssh_config=ssh_config)
     return run_operation(open_cluster(file), operation, dry_run=dry_run, as_json=as_json, via=via,
@@ -67,10 +66,9 @@ def restore(
 
     Example: `fournines restore prod-20270104T023000Z.tar.age cluster.yaml`
     """
-    from fournines.cli.operations.run import run_operation
-
     from fournines.api.operations.backup import restoring, unpacking
     from fournines.api.operations.backup.archive import read_archive
+    from fournines.cli.operations.run import run_operation
     from fournines.cli.work import print_note
     from fournines.cluster.identity import identity_file, read_identity
 

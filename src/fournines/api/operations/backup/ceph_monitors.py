@@ -12,10 +12,9 @@ from functools import partial
 from pathlib import Path
 from typing import IO
 
-from fournines.api.operations.operation import Context, Local, Stage, Steps
-
 from fournines.api.connection import Via
 from fournines.api.operations.backup.streams import streams
+from fournines.api.operations.operation import Context, Local, Stage, Steps
 from fournines.blueprint.node_names import name_list
 from fournines.errors import Refused
 from fournines.layers.ceph import backup

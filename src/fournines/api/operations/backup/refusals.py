@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from fournines.api.operations.operation import Context
-
 from fournines.api.operations.backup import progress
 from fournines.api.operations.backup.archive import Archive, Header
 from fournines.api.operations.backup.progress import Phase, Progress
+from fournines.api.operations.operation import Context
 from fournines.blueprint.datasets import Dataset
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.preconditions import first_entry

@@ -9,15 +9,14 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 
-from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage, Steps
-from fournines.blueprint.operation import Work
-
 from fournines.api.connection import Via
 from fournines.api.operations.backup import ceph_monitors, progress, refusals
 from fournines.api.operations.backup.archive import Archive
 from fournines.api.operations.backup.progress import Phase, Progress
 from fournines.api.operations.backup.streams import ready_node, size_text, streams
+from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage, Steps
 from fournines.blueprint.datasets import ONE_LOAD, Dataset
+from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Fact, Test
 from fournines.blueprint.requests import Failed, Run
 from fournines.blueprint.steps import On, Step

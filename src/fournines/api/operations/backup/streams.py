@@ -12,9 +12,8 @@ from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from fournines.api.operations.operation import Context
-
 from fournines.api.connection import Via, doors_of, leave
+from fournines.api.operations.operation import Context
 from fournines.blueprint.datasets import Dataset
 from fournines.blueprint.requests import Failed, Run
 from fournines.errors import Interrupted, Refused, RequestFailed, Unreachable

@@ -9,12 +9,11 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
 
-from fournines.api.operations.operation import Context, Local, Operation, Stage
-
 from fournines.api.connection import Via
 from fournines.api.operations.backup import operator_files
 from fournines.api.operations.backup.archive import Archive, new_archive
 from fournines.api.operations.backup.streams import ready_node, size_text, streams
+from fournines.api.operations.operation import Context, Local, Operation, Stage
 from fournines.blueprint.requests import FileFacts
 from fournines.engine import os_release
 from fournines.errors import Refused
