@@ -10,6 +10,8 @@ from collections.abc import Iterator
 
 import pytest
 
+from fournines.lab.paths import Places
+from fournines.layers.ceph.artifacts import OSD_FILE
 from lab.capture import FRAMES, captured
 from lab.conftest import on
 from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
@@ -151,3 +153,39 @@ def test_a_volume_survives_the_loss_of_all_power(plane: ControlPlane, address: s
     in_guest(plane, address, f"test -b /dev/vdb && echo {MARK} | sudo dd of=/dev/vdb conv=fsync")
     plane.lose_all_power()
     assert in_guest(plane, address, "sudo head -n 1 /dev/vdb") == MARK
+
+
+def reinstall_all_but_the_osds(plane: ControlPlane, nodes: tuple[str, ...]) -> None:
+    """A lab's OSD is a file on the system disk. It is put aside, as a server's data disk would survive."""
+    places = Places().lab(plane.lab.name)
+    files = {places.node(name).srv / OSD_FILE.removeprefix("/srv/"): places.directory / f"{name}.osd"
+             for name in nodes}
+    for name in nodes:
+        plane.lab.machine(name).power_off()
+    for file, aside in files.items():
+        file.rename(aside)
+    plane.lab.reinstall(nodes)
+    for file, aside in files.items():
+        file.parent.mkdir(parents=True)
+        aside.rename(file)
+
+
+def test_a_restore_on_blank_controllers_brings_everything_back(plane: ControlPlane, address: str) -> None:
+    def listed() -> dict[str, list[str]]:
+        return {kind: sorted(openstack(plane, *kind.split(), "list", "-fvalue").splitlines())
+                for kind in ("user", "image", "server", "volume", "floating ip")}
+
+    in_guest(plane, address, "test -b /dev/vdb && echo before-the-backup | sudo dd of=/dev/vdb conv=fsync")
+    before = listed()
+    said = plane.run("backup", "--output", "cloud.tar.age")
+    assert said.code == 0, said.out + said.err
+    reinstall_all_but_the_osds(plane, ("ctl1", "ctl2", "ctl3"))
+
+    said = plane.run("restore", "cloud.tar.age", "--yes", timeout_s=3600)
+
+    assert said.code == 0, said.out + said.err
+    assert listed() == before
+    openstack(plane, "image", "save", "--file", "saved", "test")   # the client compares the checksum
+    openstack(plane, "server", "reboot", "--hard", "--wait", "test")
+    assert in_guest(plane, address, "sudo head -n 1 /dev/vdb") == "before-the-backup"
+    plane.assert_no_plan()

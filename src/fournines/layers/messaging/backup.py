@@ -45,8 +45,7 @@ def added_by_operator(our_users: Collection[str], exported: bytes) -> bytes:
         "users": without("users", "name", our_users),
         "vhosts": without("vhosts", "name", _OURS),
         "global_parameters": without("global_parameters", "name", ("cluster_name", "internal_cluster_id")),
-        **{kind: found.get(kind, []) for kind in ("topic_permissions", "parameters", "policies")},
-        "permissions": [each for each in found.get("permissions", ())
-                        if each["user"] not in our_users or each["vhost"] not in _OURS],
+        **{kind: found.get(kind, []) for kind in ("parameters", "policies")},
+        **{kind: without(kind, "user", our_users) for kind in ("permissions", "topic_permissions")},
         **{kind: without(kind, "vhost", _OURS) for kind in ("exchanges", "queues", "bindings")},
     }).encode()

@@ -25,6 +25,7 @@ from fournines.engine.compile import Blueprint
 from fournines.errors import Refused, RequestFailed
 from fournines.layers.api import procedures as api_steps
 from fournines.layers.compute import restore as compute
+from fournines.layers.layer import Site
 from fournines.layers.ovn import backup as ovn
 
 _BEFORE_RESTORE = {"compute": compute.before_restore, "ovn": ovn.before_restore}
@@ -41,6 +42,12 @@ def restore(archive: Archive, *, empty_ceph: bool = False, via: Via = Via.AUTO,
 
     return Operation(f"restore the backup of {archive.header.created}", stages,
                      question="Restore it? Changes after the backup was taken are not in it")
+
+
+def held_back(site: Site) -> set[str]:
+    """The steps that would create data, or change a schema, before the backup is loaded."""
+    return {*(name for each in site.exchange.datasets for name in each.before),
+            *(api_steps.before_start(site.cluster) if "api" in site.cluster.layers else ())}
 
 
 def up_to(steps: Collection[str], blueprint: Blueprint) -> Blueprint:
@@ -88,12 +95,10 @@ class _Restore:
     async def _loading(self, context: Context, datasets: Sequence[Dataset]) -> list[Stage]:
         site = context.site
         rebuild = await ceph_monitors.stages(context, self.empty_ceph, self.via, self.ssh_config)
-        held_back = {*(name for each in site.exchange.datasets for name in each.before),
-                     *(api_steps.before_start(site.cluster) if "api" in site.cluster.layers else ())}
         return [
             Steps("reserve the controllers for this restore",
                   self._reserve(site.controllers).then(context.of_layers(_BEFORE_RESTORE))),
-            Apply("install, and start what holds the data", adapt=partial(up_to, held_back)),
+            Apply("install, and start what holds the data", adapt=partial(up_to, held_back(site))),
             *(Local(f"load {each.title}, {size_text(self.archive.sizes[each.name])}",
                     partial(self._load, each)) for each in datasets if each.name not in self.progress.loaded),
             *rebuild]

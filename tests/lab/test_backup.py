@@ -1,0 +1,124 @@
+"""Back up, reinstall every controller and restore, on 2025.1 and from Zed to 2025.1."""
+
+from __future__ import annotations
+
+import json
+import random
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from fournines.lab.paths import Places
+from lab.conftest import on
+from lab.controlplane import EXAMPLE, ControlPlane, kill_once, up_and_applied
+
+CONTROLLERS = ("ctl1", "ctl2", "ctl3")
+IMAGE = random.Random(1).randbytes(20 << 20)  # noqa: S311 - more than one piece of the archive
+AS_ADA = ("--os-username", "ada", "--os-password", "pässwörd 1", "--os-project-name", "analytics")
+SCHEDULE = "  backup: {keep: 2, copy: [cp, '{}', /srv/copied]}\n  cache:"
+
+
+def openstack(plane: ControlPlane, *words: str | Path) -> str:
+    said = plane.run("lab", "run", "--cluster", plane.file, "--", "openstack", *words)
+    assert said.code == 0, said.out + said.err
+    return said.out
+
+
+def succeed(plane: ControlPlane, *argv: str | Path) -> None:
+    said = plane.run(*argv)
+    assert said.code == 0, said.out + said.err
+
+
+def populate(plane: ControlPlane) -> None:
+    (plane.file.parent / "disk").write_bytes(IMAGE)
+    openstack(plane, "project", "create", "--description", "données d'Ada", "analytics")
+    openstack(plane, "user", "create", "--password", AS_ADA[3], "ada")
+    openstack(plane, "role", "add", "--user", "ada", "--project", "analytics", "member")
+    openstack(plane, *AS_ADA, "image", "create", "--file", plane.file.parent / "disk", "disk")
+    openstack(plane, *AS_ADA, "ec2", "credentials", "create")
+    on(plane.lab, "ctl1", "sh", "-ec", "rabbitmqctl add_vhost billing; rabbitmqctl add_user billing made-up; "
+                                       "rabbitmqctl set_permissions -p billing billing '.*' '.*' '.*'")
+
+
+def state(plane: ControlPlane) -> dict[str, object]:
+    """What the user sees with her own password. Her EC2 secret needs Keystone's credential keys."""
+    saved = plane.file.parent / "saved"
+    openstack(plane, *AS_ADA, "image", "save", "--file", saved, "disk")
+    assert saved.read_bytes() == IMAGE
+    on(plane.lab, "ctl2", "rabbitmqctl", "authenticate_user", "billing", "made-up")
+    return {"users": sorted(openstack(plane, "user", "list", "-fvalue").splitlines()),
+            "project": openstack(plane, "project", "show", "analytics", "-fvalue", "-cid", "-cdescription"),
+            "image": openstack(plane, *AS_ADA, "image", "show", "disk", "-fvalue", "-cid", "-cchecksum"),
+            "ec2": openstack(plane, *AS_ADA, "ec2", "credentials", "list", "-fvalue")}
+
+
+class TestOneRelease:
+    """One lab serves these tests, in this order."""
+
+    @pytest.fixture(scope="class")
+    def plane(self, can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
+        with up_and_applied(tmp_path_factory.mktemp("backup"), EXAMPLE,
+                            {"cluster: demo": "cluster: backups", "  cache:": SCHEDULE}) as made:
+            populate(made)
+            yield made
+
+    def test_a_restore_killed_halfway_brings_users_and_images_back(self, plane: ControlPlane) -> None:
+        before = state(plane)
+        plane.under_load("fournines backup --output taken.tar.age")
+        refused = plane.run("restore", "taken.tar.age", "--yes")
+        assert (refused.code, "these hold data" in refused.err) == (1, True)
+
+        succeed(plane, "lab", "reinstall", *CONTROLLERS)
+        kill_once(plane.start("restore", "taken.tar.age", "--yes", "--json"),
+                  lambda event: str(event.get("title")).startswith("load the image files"))
+        assert "has not finished loading" in plane.run("apply").err
+        succeed(plane, "restore", "taken.tar.age", "--yes")
+
+        assert state(plane) == before
+        plane.assert_no_plan()
+
+    def test_scheduled_backups_are_pruned_and_watched(self, plane: ControlPlane) -> None:
+        for _ in range(3):
+            on(plane.lab, "ctl1", "systemctl", "start", "fournines-backup.service")
+        assert len(on(plane.lab, "ctl1", "ls", "-A", "/var/backups/fournines").split()) == 2
+        assert not_holding(plane) == []
+        for node in CONTROLLERS:
+            on(plane.lab, node, "sh", "-c", "date -d '2 days ago' +%s >/var/lib/fournines/last-backup")
+        assert not_holding(plane) == ["the last backup is at most 36 hours old"]
+
+    def test_a_scheduled_backup_also_brings_the_operators_files_back(self, plane: ControlPlane) -> None:
+        before, text = state(plane), plane.file.read_text()
+        shutil.copy(Places().lab("backups").node("ctl1").srv / "copied", plane.file.parent / "copied")
+        succeed(plane, "lab", "reinstall", *CONTROLLERS)
+        shutil.rmtree(plane.file.parent / ".fournines")
+        plane.file.unlink()
+
+        succeed(plane, "restore", "copied", plane.file, "--yes")
+
+        assert plane.file.read_text() == text
+        assert state(plane) == before
+
+
+def not_holding(plane: ControlPlane) -> list[str]:
+    said = plane.run("verify", "--json")
+    assert said.code == 0, said.out
+    return [each["invariant"] for each in json.loads(said.out) if "backup" in each["invariant"]
+            and not each["holds"]]
+
+
+def test_keystone_and_glance_move_from_zed_to_2025_1(can_host: None, tmp_path: Path) -> None:
+    with up_and_applied(tmp_path, EXAMPLE.with_name("three-controllers-zed.yaml"),
+                        {"cluster: demo": "cluster: migration"}) as plane:
+        populate(plane)
+        before = state(plane)
+        succeed(plane, "backup", "--output", "zed.tar.age")
+        succeed(plane, "lab", "down", plane.file)
+        plane.change("release: zed", "release: 2025.1")
+        succeed(plane, "lab", "up", "--machines-only", plane.file)
+
+        succeed(plane, "restore", "zed.tar.age", "--yes")
+
+        assert state(plane) == before
+        plane.assert_no_plan()
