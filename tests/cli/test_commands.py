@@ -16,7 +16,7 @@ from tls_cluster import cluster_file
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "three-controllers.yaml"
 COMMANDS = ["check", "schema", "render", "audit", "plan", "apply", "status", "verify", "exporter", "rotate",
-            "rotate fernet", "rotate passwords", "rotate corosync", "credentials",
+            "rotate fernet", "rotate passwords", "rotate corosync", "upgrade", "credentials",
             "lab", "lab check", "lab image", "lab up", "lab status", "lab down", "lab shell", "lab exec",
             "lab power", "lab freeze", "lab thaw", "lab link", "lab console", "lab forward", "drill",
             "drill list", "drill run", "report"]

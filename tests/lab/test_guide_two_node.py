@@ -223,3 +223,16 @@ def test_both_replicas_are_in_sync_again(plane: ControlPlane) -> None:
 
 def test_the_cluster_recovers_from_a_total_power_loss(plane: ControlPlane) -> None:
     lose_all_power(plane, loads(plane), NODES)
+
+
+def test_corosync_takes_a_new_key_without_a_new_membership(plane: ControlPlane) -> None:
+    def state() -> list[str]:
+        return [on(plane.lab, node, "sh", "-c", "corosync-quorumtool -s | grep 'Ring ID'") for node in NODES]
+
+    before, key = state(), plane.secrets()["membership.authkey"]
+    rotated = plane.run("rotate", "corosync")
+    assert rotated.code == 0, rotated.out + rotated.err
+    assert (state(), plane.secrets()["membership.authkey"] != key) == (before, True)
+    plane.assert_no_plan()
+    on(plane.lab, "node2", "systemctl", "restart", "corosync")   # it rejoins only if node1 uses the new key
+    plane.wait_healthy()

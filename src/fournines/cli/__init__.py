@@ -29,7 +29,7 @@ from fournines.cli import (
     secret_import,
     status,
 )
-from fournines.cli.operations import backup, maintenance, node
+from fournines.cli.operations import backup, maintenance, node, upgrade
 from fournines.errors import ClusterFileError, FourninesError, Interrupted
 
 app = typer.Typer(
@@ -37,7 +37,7 @@ app = typer.Typer(
     context_settings={"help_option_names": ["-h", "--help"]},
     help="Deploy a highly available OpenStack cloud from one file, verify it, measure its failover with "
          "fault injection, and audit its configuration.")
-for part in (init, check, audit, apply, credentials, secret_import, status, backup):
+for part in (init, check, audit, apply, credentials, secret_import, status, backup, upgrade):
     part.add_to(app)
 maintenance.add_to(app)
 app.add_typer(node.app, name="node")

@@ -18,6 +18,7 @@ from fournines.errors import Refused
 from fournines.layers.layer import Site
 
 if TYPE_CHECKING:
+    from fournines.blueprint.contribution import Invariant
     from fournines.blueprint.snapshot import Probe, Snapshot
     from fournines.cluster.secrets import SecretStore
     from fournines.nodes.node import Node
@@ -115,6 +116,8 @@ class Steps:
     """The nodes that this wait leaves out."""
     batched: bool = False
     """Treat compute-only nodes as an apply does: change them in batches, and skip those that fail."""
+    awaits: Callable[[Invariant], bool] | None = None
+    """Chooses the invariants to wait for, if not all."""
 
 
 @dataclass(frozen=True, slots=True)

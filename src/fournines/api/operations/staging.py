@@ -23,7 +23,8 @@ def blueprint_of(context: Context, stage: Steps, work: Work) -> Blueprint:
     refuse_twice("step", (step.name for step in work.steps))
     probes = {probe.name: probe for probe in (*base.probes, *work.probes)}
     return replace(base, steps=work.steps, probes=tuple(probes.values()), distro=None,
-                   invariants=() if stage.healthy_within_s is None else base.invariants,
+                   invariants=() if stage.healthy_within_s is None else
+                   tuple(filter(stage.awaits, base.invariants)),
                    computes=base.computes if stage.batched else frozenset())
 
 

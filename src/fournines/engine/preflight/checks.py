@@ -28,7 +28,7 @@ def problems(cluster: Cluster, blueprint: Blueprint, ports: Sequence[Port], node
     yield from _disk(node, host)
     if host.upgrades:
         yield _warning("unattended-upgrades is enabled, and can restart services on several nodes at once",
-                       "run systemctl disable --now apt-daily-upgrade.timer, and upgrade one node at a time")
+                       "apply turns it off; install updates with fournines upgrade instead")
     if host.deployed:
         return
     yield from _platform(node, host)

@@ -21,15 +21,17 @@ RECORD = "api: record accounts and catalogue"
 _READY_S, _SEEN_S = 600.0, 60.0
 
 
-def _migration(database: Database) -> str:
+def migration_name(database: Database) -> str:
+    """The step that migrates it."""
     return f"api: migrate the schema of {database.name}"
 
 
 def _migration_names(service: ApiService) -> tuple[str, ...]:
-    return tuple(map(_migration, service.databases))
+    return tuple(map(migration_name, service.databases))
 
 
-def _migrate(site: Site, service: ApiService, database: Database, node: Node) -> tuple[RunInUnit, ...]:
+def migration_requests(site: Site, service: ApiService, database: Database,
+                       node: Node) -> tuple[RunInUnit, ...]:
     """MariaDB cannot roll back half a migration. So the commands use the node's own database member, and run
     in a unit that continues if ``apply`` is interrupted."""
     connections = {name: url for each in service.databases if not each.owner
@@ -42,8 +44,9 @@ def _migrations(site: Site, service: ApiService) -> Iterator[Step]:
     """One step per database, each after the one before."""
     for number, database in enumerate(service.databases):
         current = health.schema_current(site, service, database)
-        yield Step(_migration(database), On.FIRST,
-                   {node.name: _migrate(site, service, database, node) for node in site.cluster.controllers},
+        yield Step(migration_name(database), On.FIRST,
+                   {node.name: migration_requests(site, service, database, node)
+                    for node in site.cluster.controllers},
                    why="the schema must match the installed version before the service starts",
                    unless=current, until=Gate(current, _SEEN_S), needs=_migration_names(service)[:number])
 

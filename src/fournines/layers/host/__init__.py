@@ -10,7 +10,7 @@ from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers import tls
-from fournines.layers.host import apt, artifacts, health, interfaces, maintenance, ports, trust
+from fournines.layers.host import apt, artifacts, health, interfaces, maintenance, ports, trust, unattended
 from fournines.layers.host.spec import HostSpec
 from fournines.layers.layer import Layer, Site
 
@@ -39,11 +39,11 @@ def contribute(site: Site) -> Contribution:
         steps=(Step("host: load the kernel settings", On.EACH,
                     {name: (Run(("sysctl", "--load", artifacts.SYSCTL_FILE)),) for name in nodes},
                     why="the kernel reads the file only at boot",
-                    unless=health.kernel_as(kernel)), *secure.steps),
+                    unless=health.kernel_as(kernel)), *secure.steps, unattended.step(nodes)),
         probes=(*health.probes(site.cluster, kernel), *secure.probes, *interfaces.probes(links),
-                drained.probe(nodes)),
+                drained.probe(nodes), unattended.probe(nodes)),
         invariants=(*health.invariants(site.cluster, kernel), *secure.invariants,
-                    *interfaces.invariants(links), maintenance.invariant(nodes)))
+                    *interfaces.invariants(links), maintenance.invariant(nodes), unattended.invariant(nodes)))
 
 
 LAYER = Layer("host", HostSpec, after=("firewall",), exchange=exchange, contribute=contribute,

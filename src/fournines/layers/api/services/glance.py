@@ -83,6 +83,8 @@ SERVICE = ApiService(
     name="glance", unit=UNIT, agent="glance-api", port=PORT, packages=("glance-api",),
     endpoint=Endpoint("image", "OpenStack Image"), errand="/v2/images?limit=1", config=CONFIG,
     migrate=Run(("glance-manage", "db", "sync"), user="glance", timeout_s=600.0),
+    expand=tuple(Run(("glance-manage", "db", phase), user="glance", timeout_s=600.0)
+                 for phase in ("expand", "migrate")),
     migrations="db/sqlalchemy/alembic_migrations/versions",
     files=files, store=_store, releases=("2025.1", "zed"), listing="/v2/images?limit=1",
     directories=tuple(NodeDirectory(directory, 0o750, "glance", "glance") for directory in (STAGING, TASKS)),

@@ -100,6 +100,7 @@ SERVICE = ApiService(
     packages=("keystone",), releases=("2025.1", "zed"),
     endpoint=Endpoint("identity", "OpenStack Identity", "/v3"), config=CONFIG,
     migrate=Run(("keystone-manage", "db_sync"), user="keystone", timeout_s=600.0),
+    expand=(Run(("keystone-manage", "db_sync", "--expand"), user="keystone", timeout_s=600.0),),
     migrations="common/sql/migrations/versions",
     files=files, wsgi=KEYSTONE_WSGI, keys=keys,
     directories=tuple(NodeDirectory(directory, 0o700, "keystone", "keystone")

@@ -86,5 +86,6 @@ SERVICE = ApiService(
     packages=("neutron-api", "neutron-rpc-server"),
     endpoint=Endpoint("network", "OpenStack Networking"), errand="/v2.0/networks?limit=1", config=CONFIG,
     migrate=Run(("neutron-db-manage", *ARGUMENTS, "upgrade", "heads"), user="neutron", timeout_s=900.0),
+    expand=(Run(("neutron-db-manage", *ARGUMENTS, "upgrade", "--expand"), user="neutron", timeout_s=900.0),),
     migrations="db/migration/alembic_migrations/versions", files=files, wsgi=NEUTRON_WSGI,
     identity_secret=IDENTITY_SECRET, listing="/v2.0/networks?limit=1")

@@ -117,6 +117,7 @@ SERVICE = ApiService(
                                 _as_nova("sh", "-c", _CREATE_CELL_ONCE), _SYNC),
                  _CELL_REVISIONS, owner="nova"),
         Database("nova", (_SYNC,), _CELL_REVISIONS)),
+    migrate_data=Run(("nova-manage", "db", "online_data_migrations"), user="nova", timeout_s=3600.0),
     endpoint=Endpoint("compute", "OpenStack Compute", "/v2.1"), identity_secret=IDENTITY_SECRET,
     administrator=True, secrets=(SecretNeed(backends.METADATA_SECRET, SecretKind.PASSWORD),),
     client_certificate=True, check_path="/", errand="/v2.1/flavors?limit=1", listing="/v2.1/servers?limit=1",

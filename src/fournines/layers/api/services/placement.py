@@ -45,5 +45,7 @@ SERVICE = ApiService(
     config=CONFIG, files=files, wsgi=PLACEMENT_WSGI, uses_broker=False,
     databases=(Database("placement", (_SYNC,), "db/sqlalchemy/alembic/versions",
                         section="placement_database"),),
+    migrate_data=Run(("placement-manage", "db", "online_data_migrations"), user="placement",
+                     timeout_s=3600.0),
     endpoint=Endpoint("placement", "OpenStack Placement"), identity_secret=IDENTITY_SECRET,
     check_path="/", errand=_USAGES, listing=_USAGES, headers={"OpenStack-API-Version": "placement 1.9"})

@@ -99,6 +99,10 @@ class ApiService:
     migrate: Run | None = None
     """With ``migrations``: shorthand for one entry in ``databases``, named after the service."""
     migrations: str = ""
+    expand: tuple[Run, ...] = ()
+    """The part of its migration that older servers tolerate. Empty if they tolerate all of it."""
+    migrate_data: Run | None = None
+    """Its online data migrations, which run after every server has been upgraded."""
     companions: tuple[str, ...] = ()
     """Its other systemd units."""
     directories: tuple[NodeDirectory, ...] = ()

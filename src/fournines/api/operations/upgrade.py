@@ -1,0 +1,195 @@
+"""Install the platform's package updates, one drained node at a time.
+
+The layers that use an updated package lose their stamps on the node before the installation. An ordinary
+apply then restarts their units in its own order and with its own gates. So whatever stops an upgrade, the
+nodes show what is left: their updates, their stamps, and whether they are drained.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import partial
+
+from fournines.api.operations.maintenance import drain_stages, drained, reboot_stages, resume_stages
+from fournines.api.operations.operation import Apply, Context, Operation, Stage, Steps
+from fournines.api.operations.settled import pending_changes, require_settled
+from fournines.blueprint.contribution import Contribution
+from fournines.blueprint.node_names import name_list
+from fournines.blueprint.operation import Work, can_spare
+from fournines.blueprint.predicate import All
+from fournines.blueprint.requests import RemoveFile, Run
+from fournines.blueprint.snapshot import Probe
+from fournines.blueprint.steps import On, Step
+from fournines.cluster.topology import COMPUTE, CONTROLLER
+from fournines.cluster.wording import proposal
+from fournines.engine.apply import COMES_LATE_S
+from fournines.engine.compile import Blueprint, chosen
+from fournines.engine.steps.desired_state import Phase, UnitIn, When
+from fournines.errors import Refused
+from fournines.layers import LAYERS
+from fournines.layers.api import rolling_upgrade
+from fournines.layers.host import updates
+from fournines.layers.host.updates import Update, Updates, UpToDate
+from fournines.layers.layer import Site
+
+# These load code long after their start, so their files must not change while they run. The others keep
+# running until their restart: Open vSwitch, for one, may carry the connection to the node.
+_STOPPED_FIRST = ("api", "messaging", "database")
+_STOP_S = 900.0
+
+
+def upgrade(nodes: Collection[str] = (), *, refresh: bool = True) -> Operation:
+    """Upgrade every node, or those in ``nodes``. With ``refresh``, planning runs ``apt-get update``."""
+    return Operation("upgrade", _Upgrade(tuple(nodes), refresh).stages, "Install these updates?")
+
+
+@dataclass
+class _Upgrade:
+    only: tuple[str, ...]
+    refresh: bool
+    found: dict[str, Updates] = field(default_factory=dict)
+    """By node. It is kept from the preview, so that the run installs the versions that were confirmed."""
+
+    async def stages(self, context: Context) -> Sequence[Stage]:
+        site, is_resumed = context.site, bool(context.remembered)
+        names = _in_order(site)
+        if unknown := [name for name in self.only if name not in names]:
+            raise Refused(f"the cluster has no node {unknown[0]}", hint=proposal(unknown[0], names))
+        parts = {layer.name: layer.contribute(site) for layer in chosen(site.cluster, LAYERS)}
+        if not self.found:
+            self.found = await _survey(context, parts, refresh=self.refresh)
+            _describe(context, {name: self.found[name] for name in self.only or names})
+        pending = {name: self.found[name].packages for name in names
+                   if self.found[name].packages and name in (self.only or names)}
+        context.result["updates"] = {name: [{"name": each.name, "old": each.old, "new": each.new}
+                                            for each in packages] for name, packages in pending.items()}
+        if not pending and not is_resumed:
+            return []
+        _refuse_new_series(pending)
+        if not is_resumed:
+            await require_settled(context, await pending_changes(context))
+        stages = [replace(each, awaits=rolling_upgrade.holds_meanwhile) if isinstance(each, Steps) else each
+                  for each in await _node_stages(context, parts, pending)]
+        return [*_download(pending), *stages, *self._last_stages(context, pending)]
+
+    def _last_stages(self, context: Context, pending: Mapping[str, Sequence[Update]]) -> list[Stage]:
+        """Migrations are completed by the run that leaves no node with old OpenStack code."""
+        openstack = {name for name, found in self.found.items()
+                     if any({"api", "compute"} & set(each.layers) for each in found.packages)}
+        changed = _accumulated(context, "openstack", openstack & pending.keys())
+        if not changed or openstack - pending.keys():
+            return []
+        data = rolling_upgrade.online_migrations(context.site)
+        return [Apply("complete the schema migrations"),
+                *([Steps("run the online data migrations", data)] if data.steps else [])]
+
+
+def _in_order(site: Site) -> list[str]:
+    """Controllers first and computes last, because servers accept older clients, but not newer ones."""
+    return [node.name for node in sorted(site.cluster.nodes,
+                                         key=lambda node: (not node.has(CONTROLLER), node.has(COMPUTE)))]
+
+
+async def _survey(context: Context, parts: Mapping[str, Contribution], *,
+                  refresh: bool) -> dict[str, Updates]:
+    requests = {node: updates.listing({layer: part.packages.get(node, ()) for layer, part in parts.items()},
+                                      refresh=refresh) for node in context.nodes}
+    snapshot = await context.observe([Probe(updates.PROBE, requests, updates.parse_updates)])
+    found = {}
+    for node in requests:
+        value = snapshot.value(node, updates.PROBE)
+        if not isinstance(value, Updates):
+            raise Refused(context.store.mask(f"{node}: cannot list its updates: {value}"),
+                          hint="bring it back, or remove it from the cluster" if node in snapshot.gone else
+                          "correct apt's sources there, or add --no-refresh to use the lists that it has")
+        found[node] = value
+    return found
+
+
+def _describe(context: Context, found: Mapping[str, Updates]) -> None:
+    """One line for each update, with the nodes that get it."""
+    lines: dict[str, list[str]] = {}
+    for node, each in found.items():
+        for text in (*map(str, each.packages), *(f"{name} is kept back by apt" for name in each.kept)):
+            lines.setdefault(text, []).append(node)
+    for text, nodes in sorted(lines.items()):
+        context.notice(f"{text} on {name_list(nodes)}")
+
+
+def _refuse_new_series(pending: Mapping[str, Sequence[Update]]) -> None:
+    for node, packages in pending.items():
+        if new := [each for each in packages if each.changes_series]:
+            raise Refused(f"{node}: {new[0]} is a new release, not an update of the installed one",
+                          hint="remove that release from apt's sources on the node. A cluster moves to "
+                               "another platform by backup and restore")
+
+
+def _accumulated(context: Context, key: str, nodes: Collection[str]) -> list[str]:
+    """The nodes, with those that an unfinished run noted under this key."""
+    context.remembered[key] = both = sorted({*context.remember(key, list(nodes)), *nodes})
+    return both
+
+
+def _download(pending: Mapping[str, Sequence[Update]]) -> list[Stage]:
+    step = Step("packages: download the updates", On.EACH,
+                {node: updates.download(packages) for node, packages in pending.items()},
+                why="a failing mirror or a full disk is found before any node is drained", unless=UpToDate())
+    return [Steps("download the updates", Work((step,), (updates.probe(tuple(pending)),)))] if pending else []
+
+
+async def _node_stages(context: Context, parts: Mapping[str, Contribution],
+                       pending: Mapping[str, Sequence[Update]]) -> list[Stage]:
+    """A node that an unfinished run left drained comes first. One that the operator drained stays so."""
+    now, is_resumed = set(await drained(context)), bool(context.remembered)
+    by_operator = context.remember("drained", sorted(now))
+    rebooted = _accumulated(context, "reboot", [node for node, packages in pending.items()
+                                                if any(each.needs_reboot for each in packages)])
+    begun = _accumulated(context, "nodes", pending)
+    stages: list[Stage] = []
+    if is_resumed and not now & set(begun):
+        stages.append(Steps("wait until the cluster is healthy", Work(), COMES_LATE_S))
+    for node in sorted(_in_order(context.site), key=lambda node: node not in now):
+        packages, is_unfinished = pending.get(node, ()), node in now and node in begun
+        layers = [layer for layer in parts if any(layer in each.layers for each in packages)]
+        install = [_install(context, {layer: parts[layer] for layer in layers}, node, packages)
+                   ] if packages else []
+        if not (layers or is_unfinished or (packages and node in rebooted)):
+            stages += install
+            continue
+        if any(each.needs_reboot for each in packages):   # a reboot before the installation does not count
+            context.remembered.pop(f"boot id of {node}", None)
+        stages += [*drain_stages(context, node), *install,
+                   Apply(f"restart the services of {node}", every_node=True,
+                         adapt=partial(_while_mixed, context.site, node)),
+                   *(await reboot_stages(context, node) if node in rebooted else ()),
+                   *(() if node in by_operator else resume_stages(context, node))]
+    return stages
+
+
+def _install(context: Context, parts: Mapping[str, Contribution], node: str,
+             packages: Sequence[Update]) -> Stage:
+    """``parts`` are the layers that use one of the packages."""
+    stamps = [RemoveFile(by_node[node].path) for step, by_node in context.blueprint.stamps.items()
+              if node in by_node and step.partition(": ")[0] in parts]
+    stopped = [services for layer in _STOPPED_FIRST if layer in parts
+               if (services := [each for each in parts[layer].services if node in each.nodes])]
+    stops = [Run(("systemctl", "stop", *(each.unit for each in services)), timeout_s=_STOP_S)
+             for services in stopped]
+    others_ok = tuple(When(UnitIn(each.unit, Phase.UP), each.others_ok)
+                      for services in stopped for each in services if each.others_ok)
+    step = Step("packages: install the updates", On.EACH,
+                {node: (*stamps, *stops, updates.install(packages))},
+                why=f"they are used by {', '.join(parts)}" if parts else "no layer uses them",
+                unless=UpToDate(), only_if=All(others_ok) if others_ok else None,
+                refusal="bring the other members back first (fournines status), then upgrade again")
+    spared = can_spare(context.blueprint.members, node) if parts else ()
+    return Steps(f"install the updates on {node}", Work((step,), (updates.probe((node,)),), requires=spared))
+
+
+def _while_mixed(site: Site, node: str, blueprint: Blueprint) -> Blueprint:
+    """The blueprint for the time in which old and new servers run."""
+    if "api" not in site.cluster.layers:
+        return blueprint
+    return replace(blueprint, steps=rolling_upgrade.expanding(site, node, blueprint.steps),
+                   invariants=tuple(filter(rolling_upgrade.holds_meanwhile, blueprint.invariants)))

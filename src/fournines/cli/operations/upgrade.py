@@ -1,0 +1,40 @@
+"""The command ``upgrade``."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+import typer
+
+from fournines.api.connection import Via
+from fournines.api.context import open_cluster
+from fournines.cli.options import DryRun, JsonOperation, MaybeFile, SshConfig, Verbose, ViaOption, Yes
+
+
+def add_to(app: typer.Typer) -> None:
+    """Register the command."""
+    app.command()(upgrade)
+
+
+def upgrade(
+    file: MaybeFile = None,
+    nodes: Annotated[list[str] | None, typer.Option(
+        "--node", metavar="NODE", help="Upgrade only this node. May be repeated.")] = None,
+    no_refresh: Annotated[bool, typer.Option(
+        "--no-refresh", help="Use the package lists that the nodes have, without apt-get update.")] = False,
+    dry_run: DryRun = False, yes: Yes = False, as_json: JsonOperation = False, via: ViaOption = Via.AUTO,
+    ssh_config: SshConfig = None, verbose: Verbose = False,
+) -> int:
+    """Install the platform's package updates, one node at a time.
+
+    It lists the packages and versions, and asks. Each node is then drained, upgraded and resumed, and is
+    rebooted for a new kernel. The first failure stops the upgrade and leaves that node drained, while the
+    others keep serving. Run it again to continue. It does not move to another release.
+
+    Examples: `fournines upgrade --dry-run` · `fournines upgrade --node ctl1` · `fournines upgrade --yes`
+    """
+    from fournines.api.operations.upgrade import upgrade as operation
+    from fournines.cli.operations.run import run_operation
+
+    return run_operation(open_cluster(file), operation(nodes or (), refresh=not no_refresh), dry_run=dry_run,
+                         yes=yes, as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)

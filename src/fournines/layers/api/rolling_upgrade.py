@@ -1,0 +1,48 @@
+"""Schema migrations in upstream's order for a rolling upgrade.
+
+The schema is expanded before the first new server starts. It is contracted by an ordinary apply once no old
+server is left, and online data migrations come last. (Each service's administrator guide, "Upgrades".)
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from fournines.blueprint.contribution import Invariant
+from fournines.blueprint.operation import Work
+from fournines.blueprint.predicate import Fact
+from fournines.blueprint.requests import RunInUnit
+from fournines.blueprint.steps import On, Step
+from fournines.layers.api import procedures, records
+from fournines.layers.api.services import chosen
+from fournines.layers.layer import Site
+
+
+def expanding(site: Site, node: str, steps: tuple[Step, ...]) -> tuple[Step, ...]:
+    """The steps of an apply, with migrations that only expand, and run only with the code on ``node``."""
+    own = [each for each in site.cluster.controllers if each.name == node]
+    changed = {}
+    for service in chosen(site.cluster):
+        for database in service.databases:
+            commands = replace(database, migrate=service.expand or database.migrate)
+            changed[procedures.migration_name(database)] = (
+                {each.name: procedures.migration_requests(site, service, commands, each) for each in own},
+                Fact(records.FACTS, f"schemas.{database.name}.current"))
+    return tuple(replace(step, do=changed[step.name][0], unless=changed[step.name][1], until=None,
+                         why="old and new servers both work with the expanded schema")
+                 if step.name in changed else step for step in steps)
+
+
+def holds_meanwhile(invariant: Invariant) -> bool:
+    """An expanded schema matches neither the old version nor the new one."""
+    return not invariant.name.startswith("the schema of ")
+
+
+def online_migrations(site: Site) -> Work:
+    """They convert rows in small batches while the services run, and end at once if there are none."""
+    return Work(tuple(
+        Step(f"api: run the online data migrations of {service.name}", On.FIRST,
+             dict.fromkeys(site.controllers, (RunInUnit(f"fournines-migrate-{service.name}-data.service",
+                                                        run.argv, user=run.user, timeout_s=run.timeout_s),)),
+             why="every server now runs the new version")
+        for service in chosen(site.cluster) if (run := service.migrate_data)))

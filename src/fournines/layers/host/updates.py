@@ -1,0 +1,118 @@
+"""A node's package updates, and the requests that list, download and install them."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+
+from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Request, Run, RunInUnit, WriteFile
+from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.layers.shipped_library import script
+
+PROBE, SCRIPT = "host.updates", "/usr/lib/fournines/package_updates.py"
+LIST_S, INSTALL_S = 600.0, 3600.0
+# Restarting the cluster's units does not renew these. glusterd leaves its bricks running.
+_NEEDS_REBOOT = re.compile(r"linux-image-.*|.*-microcode|glusterfs-server")
+# How many parts of a package's version name its release series. Members of two series may not work together.
+_SERIES = {"base-files": 1, "ceph-base": 1, "keystone": 1, "mariadb-server": 2, "nova-compute": 1,
+           "pacemaker": 1, "rabbitmq-server": 2}
+
+
+@dataclass(frozen=True, slots=True)
+class Update:
+    """One package that apt would install."""
+
+    name: str
+    old: str
+    """Empty for a new dependency."""
+    new: str
+    layers: tuple[str, ...] = ()
+    """The layers whose packages include it or depend on it."""
+
+    @property
+    def needs_reboot(self) -> bool:
+        """Whether it takes effect only at a reboot."""
+        return _NEEDS_REBOOT.fullmatch(self.name) is not None
+
+    @property
+    def changes_series(self) -> bool:
+        """Whether it is a new major version of Debian, OpenStack or a clustered server."""
+        old, new = (re.findall(r"\d+", version.split(":", 1)[-1])[:_SERIES.get(self.name, 0)]
+                    for version in (self.old, self.new))
+        return bool(self.old) and old != new
+
+    def __str__(self) -> str:
+        if self.old == self.new:
+            return f"{self.name} {self.new} (unfinished)"
+        return f"{self.name} {self.old} -> {self.new}" if self.old else f"{self.name} {self.new} (new)"
+
+
+@dataclass(frozen=True, slots=True)
+class Updates:
+    """What ``apt-get upgrade --with-new-pkgs`` would do on one node."""
+
+    packages: tuple[Update, ...] = ()
+    kept: tuple[str, ...] = ()
+    """The packages that it keeps back."""
+
+
+def parse_updates(reply: JsonValue) -> Updates:
+    """Parse the output of ``package_updates.py list``."""
+    try:
+        said = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")
+        return Updates(tuple(Update(name, old, new, tuple(layers))
+                             for name, old, new, layers in said["updates"]), tuple(said["kept"]))
+    except (ValueError, KeyError, TypeError) as problem:
+        raise Unreadable(f"not a list of updates: {problem}") from None
+
+
+def _script(*arguments: str, env: Mapping[str, str], timeout_s: float) -> Run:
+    return Run((*NODE_PYTHON, "-", *arguments), stdin=script("host", SCRIPT).content.decode(), env=env,
+               timeout_s=timeout_s)
+
+
+def listing(layers: Mapping[str, Sequence[str]], *, refresh: bool = False) -> Run:
+    """The request that lists a node's updates. ``layers`` are its packages, by layer."""
+    return _script("refresh" if refresh else "list", env={"LAYERS": json.dumps(layers)}, timeout_s=LIST_S)
+
+
+def probe(nodes: Sequence[str]) -> Probe:
+    """The updates that are left on these nodes, without their layers."""
+    return Probe(PROBE, dict.fromkeys(nodes, listing({})), parse_updates, costly=True)
+
+
+def _versions(packages: Sequence[Update]) -> Iterator[str]:
+    """New dependencies are left to apt, so that it can remove them when nothing needs them."""
+    return (f"{each.name}={each.new}" for each in packages if each.old)
+
+
+def download(packages: Sequence[Update]) -> tuple[Request, ...]:
+    """The requests that fetch exactly these versions into apt's cache."""
+    own = script("host", SCRIPT)
+    return (WriteFile(own.path, own.content, own.mode),
+            Run((*NODE_PYTHON, SCRIPT, "download", *_versions(packages)), timeout_s=INSTALL_S))
+
+
+def install(packages: Sequence[Update]) -> Request:
+    """The request that installs them. Packages that no layer uses, such as sshd, restart as usual."""
+    others = " ".join(each.name for each in packages if each.old and not each.layers)
+    return RunInUnit("fournines-upgrade.service", (*NODE_PYTHON, SCRIPT, "install", *_versions(packages)),
+                     {"MAY_RESTART": others}, timeout_s=INSTALL_S)
+
+
+@dataclass(frozen=True, slots=True)
+class UpToDate:
+    """The node has no update left. If it has, the reason lists them."""
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        found = snapshot.value(node, PROBE)
+        if not isinstance(found, Updates):
+            return Judgement(None, f"{node}: updates: {found}", ((node, PROBE, str(found)),))
+        left = ", ".join(map(str, found.packages))
+        return Judgement(not left, f"{node}: {left or 'no updates'}", ((node, PROBE, left),))
+
+    def __str__(self) -> str:
+        return "no update is left"

@@ -1,0 +1,98 @@
+"""``upgrade`` on the three-controller example, with Debian's own packages and maintainer scripts.
+
+HAProxy goes from the older version in the archive to the newer one. Where the archive has a single version,
+the newer one is a rebuild with a higher number.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from lab.conftest import on
+from lab.controlplane import EXAMPLE, ControlPlane, kill_once, up_and_applied
+from lab.package_updates import Archive, offer, put, rebuilt
+
+NODES = ("ctl1", "ctl2", "ctl3")
+UNITS = {"haproxy": "haproxy", "keystone": "keystone", "mariadb-server": "mariadb",
+         "rabbitmq-server": "rabbitmq-server"}
+# Its preinst fails, so dpkg keeps the installed version.
+BROKEN = {"preinst": "#!/bin/sh\necho this package is broken >&2\nexit 1\n"}
+
+
+@pytest.fixture(scope="module")
+def archive(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Archive:
+    return Archive(tmp_path_factory.mktemp("archive"), "trixie")
+
+
+@pytest.fixture(scope="module")
+def plane(archive: Archive, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
+    older = archive.download("haproxy", archive.versions("haproxy")[-1])
+
+    def downgrade(lab) -> None:
+        for node in NODES:
+            put(lab.machine(node), "/var/tmp/older.deb", older.read_bytes())
+            on(lab, node, "dpkg", "--force-confold", "--install", "/var/tmp/older.deb")
+
+    with up_and_applied(tmp_path_factory.mktemp("plane"), EXAMPLE, {"cluster: demo": "cluster: upgrade"},
+                        before=downgrade) as made:
+        yield made
+
+
+def version(plane: ControlPlane, node: str, package: str) -> str:
+    return on(plane.lab, node, "dpkg-query", "--show", "--showformat=${Version}", package)
+
+
+def invocation(plane: ControlPlane, node: str, unit: str) -> str:
+    return on(plane.lab, node, "systemctl", "show", "--value", "--property=InvocationID", unit)
+
+
+def newer(plane: ControlPlane, archive: Archive, package: str) -> Path:
+    installed, newest = version(plane, "ctl3", package), archive.versions(package)[0]
+    deb = archive.download(package, newest)
+    return deb if installed in archive.versions(package)[1:] else rebuilt(deb, f"{installed}+b1")
+
+
+def test_an_upgrade_under_load_restarts_what_uses_the_packages(plane, archive):
+    offer(plane.lab.machines, [newer(plane, archive, package) for package in UNITS])
+    old = {package: version(plane, "ctl1", package) for package in UNITS}
+    started = {(node, unit): invocation(plane, node, unit) for node in NODES
+               for unit in (*UNITS.values(), "memcached")}
+    shown = plane.run("upgrade", "--dry-run")
+    assert shown.code == 2, shown.out + shown.err
+    assert all(f"{package} {before} -> " in shown.out for package, before in old.items())
+
+    failed = plane.under_load("fournines upgrade --yes")
+
+    assert failed["Keystone token"] == 0, failed
+    assert not [node for node in NODES for package in UNITS if version(plane, node, package) == old[package]]
+    kept = {unit for (node, unit), run in started.items() if invocation(plane, node, unit) == run}
+    assert kept == {"memcached"}
+    assert "nothing to do" in plane.run("upgrade").out
+    plane.assert_no_plan()
+
+
+def test_a_broken_package_stops_at_the_first_node_and_a_fixed_one_continues(plane, archive):
+    installed = version(plane, "ctl1", "keystone")
+    deb = archive.download("keystone", archive.versions("keystone")[0])
+    offer(plane.lab.machines, [rebuilt(deb, f"{installed}+broken", BROKEN)])
+    started = [invocation(plane, node, "keystone") for node in NODES[1:]]
+
+    stopped = plane.run("upgrade", "--yes")
+
+    assert stopped.code == 1
+    assert "this package is broken" in stopped.out + stopped.err
+    assert [invocation(plane, node, "keystone") for node in NODES[1:]] == started
+    assert plane.run("lab", "run", "--", "openstack", "token", "issue").code == 0
+
+    offer(plane.lab.machines, [rebuilt(deb, f"{installed}+fixed")])
+    kill_once(plane.start("upgrade", "--yes", "--json"),
+              lambda event: event.get("title") == "restart the services of ctl2")
+    finished = plane.run("upgrade", "--yes")
+
+    assert finished.code == 0, finished.out + finished.err
+    assert [version(plane, node, "keystone") for node in NODES] == [f"{installed}+fixed"] * 3
+    plane.wait_healthy()
+    plane.assert_no_plan()
