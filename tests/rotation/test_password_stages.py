@@ -123,3 +123,8 @@ def test_a_second_rotation_returns_to_the_plain_names():
     assert changed == {"a": "third"}
     assert Rotation.from_json(state.as_json()) == state
     assert "second" not in repr(state)
+
+
+def test_verify_warns_during_a_rotation_only():
+    assert [any("rotation" in each.name for each in blueprint(site).invariants)
+            for site in sites("three-node-active-passive")] == [False, True, True, True, False]

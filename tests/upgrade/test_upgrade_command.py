@@ -4,12 +4,18 @@ from __future__ import annotations
 
 import json
 from dataclasses import dataclass, field
+from pathlib import Path
 
 import pytest
 
 from cli.test_apply import file as file
 from cli.test_apply import run
+from fournines import api
+from fournines.api.operations.operation import Context, Steps
+from fournines.api.operations.upgrade import _Turn, _turn
+from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import Failed, Reply, Request, Run, RunInUnit
+from fournines.layers.layer import Site
 from fournines.nodes.fake import FakeUnit
 from maintenance_cluster import HOST, Boots
 from maintenance_cluster import boots as boots
@@ -132,6 +138,16 @@ def test_a_node_that_was_installed_but_not_restarted_is_finished(apt, world):
     assert ([node for node, _ in apt.boots.seen], apt.boots.marks()) == (list(NODES), {})
 
 
+async def test_a_pacemaker_member_is_online_during_the_apply():
+    opened = api.load(Path(__file__).parents[2] / "examples" / "guide-two-node.yaml")
+    context = Context(opened, {}, uses_secrets=False)
+    context.site = Site(opened.cluster, opened.timers, {})
+    turn = _Turn("node1", stays_drained=False, reboots=True)
+    stages = await _turn(context, turn, [Steps("install", Work())])
+    assert [each.title.split()[0] for each in stages] == [
+        "begin", "drain", "install", "resume", "restart", "drain", "reboot", "wait", "resume"]
+
+
 @pytest.mark.parametrize("command", ["refresh", "download"])
 def test_a_failing_mirror_is_found_before_any_drain(apt, command):
     apt.offer(STORE_UPDATE)
@@ -140,8 +156,7 @@ def test_a_failing_mirror_is_found_before_any_drain(apt, command):
     assert (apt.installed, apt.boots.marks()) == ([], {})
 
 
-def test_a_cluster_that_fell_ill_after_a_failed_download_is_not_upgraded(apt, world, monkeypatch):
-    monkeypatch.setattr("fournines.api.operations.upgrade.COMES_LATE_S", 0.1)
+def test_a_cluster_that_became_unhealthy_after_a_failed_download_is_not_upgraded(apt, world):
     apt.offer(STORE_UPDATE)
     apt.fails["ctl3"] = "download"
     assert run("upgrade", "--yes") == 1

@@ -79,7 +79,10 @@ async def _password_stages(kinds: Sequence[Accounts], is_choice: bool, on_lab: b
     if state.stage is not rotation.Stage.RETIRE:
         stages += [Apply(f"switch to the new accounts{_restarts(context, asked)}", every_node=True),
                    Local("record that no service uses the old accounts", _advance)]
-    return [*stages, Apply("remove the old accounts"), Local("forget the old passwords", _advance)]
+    stages += [Apply("remove the old accounts"), Local("forget the old passwords", _advance)]
+    if "backup" in opened.cluster.layers:
+        stages.append(Apply("give scheduled backups the new secret store"))
+    return stages
 
 
 def _describe(context: Context, every: Mapping[Accounts, Mapping[str, str]], asked: Collection[str]) -> None:

@@ -2,7 +2,7 @@
 
 The layers that use an updated package lose their stamps on the node before the installation. An ordinary
 apply then restarts their units in its own order and with its own gates. So whatever stops an upgrade, the
-nodes show what is left: their updates, their stamps, and whether they are drained.
+node's updates and stamps show what is left.
 """
 
 from __future__ import annotations
@@ -10,9 +10,10 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
+from typing import NamedTuple
 
 from fournines.api.operations.maintenance import drain_stages, drained, reboot_stages, resume_stages
-from fournines.api.operations.operation import Apply, Context, Operation, Stage, Steps
+from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage, Steps
 from fournines.api.operations.settled import pending_changes, require_settled
 from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.node_names import name_list
@@ -23,7 +24,6 @@ from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import COMPUTE, CONTROLLER
 from fournines.cluster.wording import proposal
-from fournines.engine.apply import COMES_LATE_S
 from fournines.engine.compile import Blueprint, chosen
 from fournines.engine.steps.desired_state import Phase, UnitIn, When
 from fournines.errors import Refused
@@ -37,6 +37,16 @@ from fournines.layers.layer import Site
 # running until their restart: Open vSwitch, for one, may carry the connection to the node.
 _STOPPED_FIRST = ("api", "messaging", "database")
 _STOP_S = 900.0
+_TURN = "turn"
+
+
+class _Turn(NamedTuple):
+    """One node's upgrade. The latest is remembered, because the node cannot tell all this afterwards."""
+
+    node: str
+    stays_drained: bool
+    """The operator had drained it."""
+    reboots: bool
 
 
 def upgrade(nodes: Collection[str] = (), *, refresh: bool = True) -> Operation:
@@ -52,7 +62,7 @@ class _Upgrade:
     """By node. It is kept from the preview, so that the run installs the versions that were confirmed."""
 
     async def stages(self, context: Context) -> Sequence[Stage]:
-        site, is_resumed = context.site, bool(context.remembered)
+        site, is_resumed = context.site, _stopped_at(context) is not None
         names = _in_order(site)
         if unknown := [name for name in self.only if name not in names]:
             raise Refused(f"the cluster has no node {unknown[0]}", hint=proposal(unknown[0], names))
@@ -77,7 +87,8 @@ class _Upgrade:
         """Migrations are completed by the run that leaves no node with old OpenStack code."""
         openstack = {name for name, found in self.found.items()
                      if any({"api", "compute"} & set(each.layers) for each in found.packages)}
-        changed = _accumulated(context, "openstack", openstack & pending.keys())
+        changed = bool(context.remembered.get("openstack") or openstack & pending.keys())
+        context.remembered["openstack"] = changed
         if not changed or openstack - pending.keys():
             return []
         data = rolling_upgrade.online_migrations(context.site)
@@ -125,10 +136,9 @@ def _refuse_new_series(pending: Mapping[str, Sequence[Update]]) -> None:
                                "another platform by backup and restore")
 
 
-def _accumulated(context: Context, key: str, nodes: Collection[str]) -> list[str]:
-    """The nodes, with those that an unfinished run noted under this key."""
-    context.remembered[key] = both = sorted({*context.remember(key, list(nodes)), *nodes})
-    return both
+def _stopped_at(context: Context) -> _Turn | None:
+    noted = context.remembered.get(_TURN)
+    return _Turn(*noted) if isinstance(noted, list) and noted[0] in context.nodes else None
 
 
 def _download(pending: Mapping[str, Sequence[Update]]) -> list[Stage]:
@@ -140,31 +150,44 @@ def _download(pending: Mapping[str, Sequence[Update]]) -> list[Stage]:
 
 async def _node_stages(context: Context, parts: Mapping[str, Contribution],
                        pending: Mapping[str, Sequence[Update]]) -> list[Stage]:
-    """A node that an unfinished run left drained comes first. One that the operator drained stays so."""
-    now, is_resumed = set(await drained(context)), bool(context.remembered)
-    by_operator = context.remember("drained", sorted(now))
-    rebooted = _accumulated(context, "reboot", [node for node, packages in pending.items()
-                                                if any(each.needs_reboot for each in packages)])
-    begun = _accumulated(context, "nodes", pending)
+    """The node at which an unfinished run stopped comes first, and then those that the operator drained."""
+    marked, stopped_at = await drained(context), _stopped_at(context)
+    first = stopped_at.node if stopped_at else ""
     stages: list[Stage] = []
-    if is_resumed and not now & set(begun):
-        stages.append(Steps("wait until the cluster is healthy", Work(), COMES_LATE_S))
-    for node in sorted(_in_order(context.site), key=lambda node: node not in now):
-        packages, is_unfinished = pending.get(node, ()), node in now and node in begun
-        layers = [layer for layer in parts if any(layer in each.layers for each in packages)]
-        install = [_install(context, {layer: parts[layer] for layer in layers}, node, packages)
-                   ] if packages else []
-        if not (layers or is_unfinished or (packages and node in rebooted)):
-            stages += install
-            continue
-        if any(each.needs_reboot for each in packages):   # a reboot before the installation does not count
+    for node in sorted(_in_order(context.site), key=lambda node: (node != first, node not in marked)):
+        packages = pending.get(node, ())
+        used = {layer: part for layer, part in parts.items()
+                if any(layer in each.layers for each in packages)}
+        install = [_install(context, used, node, packages)] if packages else []
+        reboots = any(each.needs_reboot for each in packages)
+        if reboots:   # a reboot before the installation does not count
             context.remembered.pop(f"boot id of {node}", None)
-        stages += [*drain_stages(context, node), *install,
-                   Apply(f"restart the services of {node}", every_node=True,
-                         adapt=partial(_while_mixed, context.site, node)),
-                   *(await reboot_stages(context, node) if node in rebooted else ()),
-                   *(() if node in by_operator else resume_stages(context, node))]
+        if stopped_at and node == first:
+            turn = stopped_at._replace(reboots=reboots or stopped_at.reboots)
+            stages += await _turn(context, turn, install)
+        elif used or reboots:
+            stages += await _turn(context, _Turn(node, node in marked, reboots), install)
+        else:
+            stages += install
     return stages
+
+
+async def _turn(context: Context, turn: _Turn, install: Sequence[Stage]) -> list[Stage]:
+    async def note(context: Context) -> None:
+        context.remembered[_TURN] = list(turn)
+
+    node = turn.node
+    begin = [Local(f"begin with {node}", note), *drain_stages(context, node), *install]
+    restart = Apply(f"restart the services of {node}", every_node=True,
+                    adapt=partial(_while_mixed, context.site, node))
+    reboot = await reboot_stages(context, node) if turn.reboots else []
+    resume = [] if turn.stays_drained else resume_stages(context, node)
+    if "membership" not in context.opened.cluster.layers:
+        return [*begin, restart, *reboot, *resume]
+    # An apply refuses a member in standby. The node gets no resource back, so its restarts disturb none. The
+    # apply precedes the reboot, because a package may have enabled a unit that only Pacemaker may start.
+    online = [replace(each, healthy_within_s=None) if isinstance(each, Steps) else each for each in resume]
+    return [*begin, *online, restart, *([*drain_stages(context, node), *reboot, *resume] if reboot else [])]
 
 
 def _install(context: Context, parts: Mapping[str, Contribution], node: str,

@@ -10,7 +10,17 @@ from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers import tls
-from fournines.layers.host import apt, artifacts, health, interfaces, maintenance, ports, trust, unattended
+from fournines.layers.host import (
+    apt,
+    artifacts,
+    health,
+    interfaces,
+    maintenance,
+    ports,
+    trust,
+    unattended,
+    unfinished_rotation,
+)
 from fournines.layers.host.spec import HostSpec
 from fournines.layers.layer import Layer, Site
 
@@ -43,7 +53,8 @@ def contribute(site: Site) -> Contribution:
         probes=(*health.probes(site.cluster, kernel), *secure.probes, *interfaces.probes(links),
                 drained.probe(nodes), unattended.probe(nodes)),
         invariants=(*health.invariants(site.cluster, kernel), *secure.invariants,
-                    *interfaces.invariants(links), maintenance.invariant(nodes), unattended.invariant(nodes)))
+                    *interfaces.invariants(links), maintenance.invariant(nodes), unattended.invariant(nodes),
+                    *unfinished_rotation.invariants(site)))
 
 
 LAYER = Layer("host", HostSpec, after=("firewall",), exchange=exchange, contribute=contribute,
