@@ -262,3 +262,10 @@ def test_a_wrong_verb_ends_with_usage(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("sys.argv", ["identity_records.py", "guess"])
     with pytest.raises(SystemExit, match="usage"):
         identity_records.main()
+
+
+def test_a_retired_user_is_disabled_and_its_password_does_not_return_with_it(keystone: Keystone) -> None:
+    apply(wanted(keystone))
+    apply({**wanted(keystone), "users": [], "retired": ["glance", "never-made"]})
+    _, user = keystone.records["users"]
+    assert (user["enabled"], user["password"] == "secret") == (False, False)
