@@ -13,6 +13,7 @@ from fournines.blueprint import drained
 from fournines.blueprint.snapshot import Snapshot
 from fournines.engine import graph
 from fournines.engine.observe import consulted
+from fournines.engine.planner import make_plan
 from fournines.engine.verify import verify_one
 from fournines.findings import Severity
 from fournines.layers.loadbalancer import health
@@ -62,6 +63,19 @@ def test_the_steps_run_in_order_and_have_their_probes(context_of, example, node,
 def test_the_scripts_on_the_nodes_read_the_mark(context_of, example, node, scripts) -> None:
     files = context_of(example).blueprint.files[node]
     assert {Path(each.path).name for each in files if drained.MARK.encode() in each.content} == scripts
+
+
+@pytest.mark.parametrize(("example", "node"), [("cloud.yaml", "cmp1"), ("guide-two-node.yaml", "node2")])
+def test_a_drained_node_whose_services_are_stopped_needs_no_step(context_of, example, node) -> None:
+    context = context_of(example)
+    (stage,) = maintenance.drain_stages(context, node)
+    blueprint = staging.blueprint_of(context, stage, stage.work)
+
+    def steps(state: str) -> int:
+        return len(make_plan(blueprint, Snapshot({node: {drained.PROBE: state}}, {}), str).steps)
+
+    assert steps(drained.FULLY) == 0
+    assert steps(drained.PARTLY) > 1
 
 
 def test_only_the_servers_of_a_drained_node_may_be_down() -> None:

@@ -60,3 +60,21 @@ class UnlessDrained:
 
     def __str__(self) -> str:
         return str(self.part)
+
+
+@dataclass(frozen=True, slots=True)
+class DoneOrStopped:
+    """A step of the drain of ``drained`` is done. Once that drain is complete, a service that does not answer
+    counts as done, because it may have been stopped since."""
+
+    drained: str
+    done: Predicate
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        inner, state = self.done.judge(snapshot, node), snapshot.value(self.drained, PROBE)
+        if inner.truth is None and state == FULLY:
+            return Judgement(True, f"{self.drained}: is {FULLY}", ((self.drained, PROBE, FULLY),))
+        return inner
+
+    def __str__(self) -> str:
+        return str(self.done)

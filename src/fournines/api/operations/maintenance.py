@@ -107,7 +107,9 @@ def drain_stages(context: Context, node: str) -> list[Stage]:
     work = (Work(requires=(*_can_spare(context, node), *_reads_mark(context, node)))
             .then(context.of_layers(_HAND_OVER, node)).then(host.begin_drain(site, node))
             .then(context.of_layers(_DRAIN, node)).then(host.end_drain(site, node)))
-    return [Steps(f"drain {node}", work)]
+    steps = tuple(replace(step, unless=step.unless and mark.DoneOrStopped(node, step.unless))
+                  for step in work.steps)
+    return [Steps(f"drain {node}", replace(work, steps=steps))]
 
 
 def resume_stages(context: Context, node: str, healthy_within_s: float = COMES_LATE_S) -> list[Stage]:
