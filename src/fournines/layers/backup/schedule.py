@@ -90,7 +90,7 @@ def _units(spec: BackupSpec) -> tuple[NodeFile, ...]:
         "Unit": {"Description": "Back up the control plane", "RequiresMountsFor": spec.directory},
         "Service": {"Type": "oneshot", "ExecStart": systemd.command(("/usr/bin/python3", *NODE_PYTHON[1:],
                                                                      SCRIPT, SETTINGS)),
-                    "TimeoutStartSec": _LONGEST_S, "Nice": 10, "UMask": "0077"}})
+                    "TimeoutStartSec": _LONGEST_S, "UMask": "0077"}})
     # Not Persistent: after a power loss, every node would start a backup before the databases are up.
     timer = systemd.document({
         "Unit": {"Description": "Back up the control plane on schedule"},

@@ -7,13 +7,16 @@ from collections.abc import Collection
 from functools import partial
 
 from fournines.blueprint.contribution import Exchange
-from fournines.blueprint.datasets import Dataset
+from fournines.blueprint.datasets import Dataset, pipeline
 from fournines.cluster.rotation import SUFFIX
 from fournines.cluster.topology import Cluster
 from fournines.layers.messaging.accounts import DRILL_ACCOUNT, DRILL_VHOST, VHOST
 from fournines.layers.messaging.artifacts import DATADIR
 
 _OURS = (VHOST, DRILL_VHOST)
+# RabbitMQ 4.0's tool hangs if it is told to read standard input. It runs as the user rabbitmq.
+_LOAD = ('file=$(mktemp /run/fournines-definitions.XXXXXX); trap \'rm "$file"\' EXIT; cat >"$file"; '
+         'chown rabbitmq "$file"; rabbitmqctl --quiet --timeout=300 import_definitions "$file"')
 
 
 def datasets(cluster: Cluster, requests: Exchange) -> tuple[Dataset, ...]:
@@ -25,7 +28,7 @@ def datasets(cluster: Cluster, requests: Exchange) -> tuple[Dataset, ...]:
         tuple(node.name for node in cluster.controllers),
         ready=("rabbitmq-diagnostics", "--quiet", "check_running"),
         dump=("rabbitmqctl", "--quiet", "export_definitions", "-"),
-        load=("rabbitmqctl", "--quiet", "import_definitions"),
+        load=pipeline(_LOAD),
         traces=(DATADIR, "-type", "d", "(", "-path", "*/queues/*", "-o", "-path", "*/quorum/*/*", ")"),
         edit=partial(added_by_operator, users)),)
 
