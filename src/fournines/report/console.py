@@ -36,7 +36,8 @@ def seconds(duration_s: float) -> str:
         return f"{duration_s:.2f} s"
     if duration_s < 120:
         return f"{duration_s:.0f} s"
-    return f"{int(duration_s // 60)} min {duration_s % 60:.0f} s"
+    minutes, rest = divmod(round(duration_s), 60)
+    return f"{minutes} min {rest} s"
 
 
 def count(number: int, what: str) -> str:

@@ -116,7 +116,8 @@ def test_a_short_gap_long_after_the_fault_is_said_to_have_begun_late() -> None:
     assert shown(show_result, result)[6] == "longest gap began later than the fault: Keystone after 11 s"
 
 
-@pytest.mark.parametrize(("duration_s", "text"), [(0.354, "0.35 s"), (12.4, "12 s"), (125.0, "2 min 5 s")])
+@pytest.mark.parametrize(("duration_s", "text"), [
+    (0.354, "0.35 s"), (12.4, "12 s"), (125.0, "2 min 5 s"), (179.7, "3 min 0 s")])
 def test_durations_are_written_as_exactly_as_they_matter(duration_s: float, text: str) -> None:
     assert seconds(duration_s) == text
 
