@@ -5,20 +5,22 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping
 from contextlib import nullcontext
+from dataclasses import replace
 from pathlib import Path
 
 from fournines.api import signals, tls_stages
 from fournines.api.connection import Via, connected, is_real
 from fournines.api.context import Notify, Opened, ignore
+from fournines.api.operations import roster
 from fournines.api.operations.backup.progress import refuse_half_loaded
 from fournines.api.operations.lab_nodes import boot_added_machines, predates_lab
 from fournines.api.planning import check_hosts, snapshot_for_plan
 from fournines.api.rotation import note_keys
 from fournines.cluster.secrets import SecretStore
-from fournines.engine.apply import ActionOutcome
+from fournines.engine.apply import COMES_LATE_S, ActionOutcome
 from fournines.engine.apply import apply as run_plan
 from fournines.engine.compile import Blueprint
-from fournines.engine.events import CARRIED_OUT, ApplyEnded, Event
+from fournines.engine.events import CARRIED_OUT, ApplyEnded, Event, NodeSkipped
 from fournines.engine.journal import Journal, last_run
 from fournines.engine.lock import only_one
 from fournines.engine.plan import Plan
@@ -26,6 +28,8 @@ from fournines.engine.plan_file import refuse_stale
 from fournines.engine.planner import make_plan
 from fournines.findings import Severity
 from fournines.nodes.node import Node
+
+_JOINED_S = 600.0   # a joining node may still be copying data after the last step
 
 
 def apply(opened: Opened, saved: Plan | None = None, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
@@ -69,17 +73,26 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
         before = last_run(opened.state)
         resumes = before.resumes if before and not predates_lab(opened, via, before.began) else ""
         on_plan(plan)
+        if not plan.blocking:
+            await roster.record(members.begun(), members, nodes)
         with Journal(opened.state) as journal, \
                 nullcontext(stop) if stop else signals.stop_on_signals() as stopping:
             def tell(event: Event) -> None:
                 journal.write(event)
+                if isinstance(event, NodeSkipped):
+                    skipped.add(event.node)
                 on_event(event)
 
-            return await run_plan(plan, blueprint, nodes, tell, store.mask, stop=stopping, resumes=resumes)
+            return await run_plan(plan, blueprint, nodes, tell, store.mask, stop=stopping, resumes=resumes,
+                                  comes_late_s=_JOINED_S if members.joining else COMES_LATE_S)
 
     blueprint = compiled(opened)
     for note in store.notes:
         on_notice(note)
+    members, skipped = await roster.survey(opened.cluster, blueprint, nodes), set[str]()
+    if members.joining != opened.joining:
+        opened = replace(opened, joining=members.joining)
+        blueprint = compiled(opened)
     findings = await check_hosts(opened, blueprint, nodes) if preflight else ()
     for finding in findings:
         if finding.severity is not Severity.ERROR:
@@ -93,10 +106,11 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
             refuse_stale(saved, plan)
         if len(stages) > 1:
             on_notice(tls_stages.describe(stage))
-        ended = await carry_out(plan.after_preflight(findings), staged)
+        ended = await carry_out(plan.after_preflight((*members.findings, *findings)), staged)
         if stage is not opened and (is_saved or ended.outcome != ActionOutcome.DONE):
             on_notice("TLS is not fully on yet; the next apply continues")
             break
     if ended.outcome in (*CARRIED_OUT, ActionOutcome.PARTIAL):   # every controller has the Fernet keys
         note_keys(opened, store, via)
+        await roster.record(members.finished(skipped), members, nodes)
     return ended

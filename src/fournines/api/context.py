@@ -7,7 +7,7 @@ import json
 import os
 import sys
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeAlias
 
@@ -48,6 +48,8 @@ class Opened:
     cluster: Cluster
     timers: Timers
     """The timers derived from the recovery target, with the file's overrides."""
+    joining: frozenset[str] = field(default=frozenset(), kw_only=True)
+    """The nodes that enter the running cluster. ``plan`` and ``apply`` find them out from the nodes."""
 
     @property
     def state(self) -> Path:
@@ -153,7 +155,7 @@ class Opened:
         from fournines.engine.compile import compile
         from fournines.layers import LAYERS
 
-        return compile(self.cluster, self.timers, self.secrets(store), LAYERS)
+        return compile(self.cluster, self.timers, self.secrets(store), LAYERS, self.joining)
 
     def blueprint_with_placeholders(self) -> Blueprint:
         """The blueprint with a placeholder for each secret. It does not touch the secret store."""

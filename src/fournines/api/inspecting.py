@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -33,11 +34,16 @@ def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
     async def run() -> Plan:
         async with _prepared(opened, store, via, ssh_config) as (nodes, blueprint):
             from fournines.api import tls_stages
+            from fournines.api.operations.roster import survey
             from fournines.api.planning import check_hosts, plan_with_diffs
 
             checked = preflight and is_real(opened, via, ssh_config)
-            findings = await check_hosts(opened, blueprint, nodes) if checked else ()
-            for stage in (await tls_stages.stages(opened, store, nodes))[:-1]:
+            members = await survey(opened.cluster, blueprint, nodes)
+            entering = replace(opened, joining=members.joining)
+            if members.joining:
+                blueprint = entering.blueprint(store)
+            findings = (*members.findings, *(await check_hosts(opened, blueprint, nodes) if checked else ()))
+            for stage in (await tls_stages.stages(entering, store, nodes))[:-1]:
                 staged = await plan_with_diffs(stage.blueprint(store), nodes, store.mask)
                 if staged.exit_code:
                     on_notice(f"{tls_stages.describe(stage)}; apply continues with the later stages")

@@ -107,3 +107,5 @@ class Service:
     a file from the list restarts nothing."""
     joint_restart: JointRestart | None = None
     """Restart all members at once with their new files, before any other step acts on the unit."""
+    starts_last: tuple[str, ...] = ()
+    """The nodes on which it starts only after the running members have their new files."""

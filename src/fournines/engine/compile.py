@@ -106,9 +106,9 @@ def exchange(cluster: Cluster, timers: Timers, layers: Sequence[Layer]) -> Excha
 
 
 def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
-            layers: Sequence[Layer]) -> Blueprint:
+            layers: Sequence[Layer], joining: frozenset[str] = frozenset()) -> Blueprint:
     """Phase two: merge the layers' contributions and order their steps."""
-    site = Site(cluster, timers, secrets, exchange(cluster, timers, layers))
+    site = Site(cluster, timers, secrets, exchange(cluster, timers, layers), joining)
     parts = {layer.name: config.configured(site, layer.contribute(site)) for layer in chosen(cluster, layers)}
     nodes = tuple(node.name for node in cluster.nodes)
     services = {layer: [service_steps(layer, service, part.files, _gates(service, parts))

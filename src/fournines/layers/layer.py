@@ -25,6 +25,8 @@ class Site:
     timers: Timers
     secrets: Mapping[str, str] = field(repr=False)
     exchange: Exchange = field(default_factory=Exchange)
+    joining: frozenset[str] = frozenset()
+    """The new or reinstalled nodes that enter a running cluster. They change steps, but never files."""
 
     def secret(self, name: str) -> str:
         """The value of a secret that the layer requested in its ``exchange``."""
@@ -61,6 +63,11 @@ class Site:
     def controllers(self) -> tuple[str, ...]:
         """The names of the nodes that run services, in the order of the cluster file."""
         return tuple(node.name for node in self.cluster.controllers)
+
+    @property
+    def established(self) -> tuple[str, ...]:
+        """The controllers that are not joining."""
+        return tuple(name for name in self.controllers if name not in self.joining)
 
 
 @dataclass(frozen=True, slots=True)

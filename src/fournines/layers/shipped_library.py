@@ -10,14 +10,24 @@ from importlib.resources import files as package_files
 from pathlib import PurePosixPath
 
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.requests import NODE_PYTHON, Request, Run, WriteFile
 
 PLACE = "/usr/lib/fournines/python"
+_SENT = "/run/fournines-scripts"
 
 
 def script(layer: str, path: str, mode: int = 0o755) -> NodeFile:
     """A layer's script. It has the same file name on the node as in the source."""
     source = package_files(f"fournines.layers.{layer}") / "node" / PurePosixPath(path).name
     return NodeFile(path, source.read_bytes(), mode)
+
+
+def run_once(layer: str, name: str, *arguments: str, python: tuple[str, ...] = NODE_PYTHON, stdin: str = "",
+             user: str = "", timeout_s: float = 120.0) -> tuple[Request, ...]:
+    """Send a script that is rarely needed, and run it. It is not installed, and is gone after a reboot."""
+    sent = script(layer, f"{_SENT}/{name}")
+    return (WriteFile(sent.path, sent.content),
+            Run((*python, sent.path, *arguments), stdin=stdin, user=user, timeout_s=timeout_s))
 
 
 def library(*modules: str) -> tuple[NodeFile, ...]:

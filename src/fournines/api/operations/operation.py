@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from contextlib import AsyncExitStack
 from dataclasses import dataclass, field, replace
 from functools import cached_property
+from pathlib import Path
 from typing import TYPE_CHECKING, Concatenate, ParamSpec, TypeAlias, TypeVar, cast
 
+from fournines.api.connection import Via
 from fournines.api.context import Notify, Opened, ignore
 from fournines.blueprint.operation import Work
 from fournines.engine.compile import Blueprint
@@ -42,6 +45,10 @@ class Context:
     """Plain data for the caller, without secrets. It ends up in ``OperationEnded``."""
     stop: asyncio.Event = field(default_factory=asyncio.Event)
     """Set by the first Ctrl-C. Long local work should check it, and raise ``Interrupted``."""
+    via: Via = Via.AUTO
+    ssh_config: Path | None = None
+    closing: AsyncExitStack = field(default_factory=AsyncExitStack)
+    """Closed when the preview or run ends."""
 
     @cached_property
     def store(self) -> SecretStore:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable, Sequence
+from contextlib import AsyncExitStack
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
@@ -35,9 +36,10 @@ def preview(opened: Opened, operation: Operation, *, via: Via = Via.AUTO, ssh_co
             on_notice: Notify = ignore) -> Preview:
     """What ``operate`` would do. Changes no node. Raises ``Refused`` if the operation makes no sense now."""
     async def run() -> Preview:
-        async with connected(opened, via, ssh_config) as nodes:
+        async with connected(opened, via, ssh_config) as nodes, AsyncExitStack() as closing:
             context = Context(opened, nodes, on_notice, is_cloud_lab(opened, via),
-                              _Unfinished.of(opened, operation, via).read()[1], operation.uses_secrets)
+                              _Unfinished.of(opened, operation, via).read()[1], operation.uses_secrets,
+                              via=via, ssh_config=ssh_config, closing=closing)
             stages = await operation.stages(context)
             planned: list[PlannedStage] = []
             for stage in stages:
@@ -60,9 +62,9 @@ def operate(opened: Opened, operation: Operation, confirmed: Preview | None = No
     async def run() -> OperationEnded:
         unfinished = _Unfinished.of(opened, operation, via)
         began, remembered = unfinished.read()
-        async with connected(opened, via, ssh_config) as nodes:
+        async with connected(opened, via, ssh_config) as nodes, AsyncExitStack() as closing:
             context = Context(opened, nodes, on_notice, is_cloud_lab(opened, via), remembered,
-                              operation.uses_secrets)
+                              operation.uses_secrets, via=via, ssh_config=ssh_config, closing=closing)
             stages = await operation.stages(context)
             if confirmed is not None and not set(_destroyed(stages)) <= set(confirmed.destroys):
                 raise PlanStale("the cluster has changed since the plan was shown, so nothing was done",

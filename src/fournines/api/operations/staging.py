@@ -22,7 +22,9 @@ def blueprint_of(context: Context, stage: Steps, work: Work) -> Blueprint:
     base = context.blueprint
     refuse_twice("step", (step.name for step in work.steps))
     probes = {probe.name: probe for probe in (*base.probes, *work.probes)}
+    leaving = {node: () for step in work.steps for node in step.do if node not in base.files}
     return replace(base, steps=work.steps, probes=tuple(probes.values()), distro=None,
+                   nodes=(*base.nodes, *leaving), files={**base.files, **leaving},
                    invariants=() if stage.healthy_within_s is None else
                    tuple(filter(stage.awaits, base.invariants)),
                    computes=base.computes if stage.batched else frozenset())

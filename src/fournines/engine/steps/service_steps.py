@@ -55,11 +55,13 @@ class ServiceSteps:
     """The stop and start of all members, if the service has one."""
     restamp: tuple[Step, ...] = ()
     """Replaces the stamps of earlier versions, if the service has ``former_files``."""
+    last: tuple[Step, ...] = ()
+    """The start of the members that wait for ``changes``, if there are any."""
 
     @property
     def all(self) -> tuple[Step, ...]:
         """The steps that act on the unit."""
-        return (*self.restamp, self.correct, *self.joint, self.start, *self.changes)
+        return (*self.restamp, self.correct, *self.joint, self.start, *self.changes, *self.last)
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,7 +145,7 @@ def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[Nod
     joint = _restart_jointly(layer, service, install, ready, correct.name)
     start = Step(
         f"{layer}: start {service.unit}", On.ROLLING if service.start_rolling else On.EACH,
-        dict.fromkeys(service.nodes, _start(service)),
+        {node: _start(service) for node in service.nodes if node not in service.starts_last},
         why="it must be running, enabled at boot and ready",
         # A member with outdated files is left to the restart step: they may be why it is not ready.
         unless=All((UnitUp(service.unit), When(every.stamped, service.ready.holds))),
@@ -152,12 +154,15 @@ def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[Nod
     changes: list[Step] = []
     for each in wanted:
         changes.append(_change(layer, service, each, owned, ready, (changes or [start])[-1].name))
+    last = replace(start, name=f"{start.name} on the joining nodes", needs=(changes[-1].name,),
+                   do=dict.fromkeys(service.starts_last, _start(service)))
     return ServiceSteps(
         configure=Step(
             f"{layer}: configure {service.unit}", On.EACH, install,
             why="it is not running, so its files can be written on all nodes at once",
             unless=When(UnitIn(service.unit, Phase.STOPPED), All(tuple(each.current for each in wanted)))),
         correct=correct, start=start, changes=tuple(changes), joint=joint, restamp=restamp,
+        last=(last,) if last.do else (),
         stamps={step.name: each.stamps for step, each in zip(changes, wanted, strict=True)})
 
 

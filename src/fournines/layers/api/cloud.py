@@ -32,30 +32,37 @@ _SUBNET_FIELDS = ("cidr", "gateway_ip", "allocation_pools")
 _SEEN_S = 120.0
 
 
-def _registries(site: Site) -> Iterator[tuple[ApiService, Registry]]:
+def registries(site: Site) -> Iterator[tuple[ApiService, Registry]]:
+    """The lists of daemons, each with its service."""
     return ((service, registry) for service in chosen(site.cluster) for registry in service.registries)
 
 
 def files(site: Site) -> tuple[NodeFile, ...]:
     """The script, for clusters that use it."""
-    return (script("api", SCRIPT),) if any(_registries(site)) else ()
+    return (script("api", SCRIPT),) if any(registries(site)) else ()
+
+
+def login(site: Site, node: Node) -> dict[str, str]:
+    """How a script logs in to the node's own Keystone as the administrator."""
+    return {"url": f"{keystone.SERVICE.member_url(site, node)}/v3", "user": records.ADMIN,
+            "project": records.ADMIN_PROJECT, "password": site.secret(records.ADMIN_SECRET)}
 
 
 def _request(site: Site, node: Node, command: str, arguments: Mapping[str, object],
              timeout_s: float = 60.0) -> Run:
-    login = {"url": f"{keystone.SERVICE.member_url(site, node)}/v3", "user": records.ADMIN,
-             "project": records.ADMIN_PROJECT, "password": site.secret(records.ADMIN_SECRET)}
-    return Run((*NODE_PYTHON, SCRIPT, command), stdin=json.dumps({"login": login, **arguments}),
+    return Run((*NODE_PYTHON, SCRIPT, command), stdin=json.dumps({"login": login(site, node), **arguments}),
                timeout_s=timeout_s)
 
 
-def _list_request(site: Site, node: Node, service: ApiService, registry: Registry) -> Run:
+def list_request(site: Site, node: Node, service: ApiService, registry: Registry) -> Run:
+    """Read a list from the node's own member of the service."""
     wanted = {"url": service.member_url(site, node) + registry.path, "key": registry.key,
               "fields": registry.fields, "headers": dict(registry.headers)}
     return _request(site, node, "list", {"lists": {"rows": wanted}})
 
 
-def _rows(reply: JsonValue) -> list[list[Any]]:
+def rows(reply: JsonValue) -> list[list[Any]]:
+    """Parse the reply to ``list_request``."""
     try:
         return list(json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")["rows"])
     except (ValueError, KeyError, TypeError) as problem:
@@ -65,7 +72,7 @@ def _rows(reply: JsonValue) -> list[list[Any]]:
 def parse_registry(key: str, reply: JsonValue) -> frozenset[str]:
     """``program host`` of each daemon that is up. Hosts lose their domain and Cinder's ``@backend``."""
     return frozenset(f"{program or key.removesuffix('s')} {str(host).partition('@')[0].partition('.')[0]}"
-                     for program, host, state in _rows(reply) if state in ("up", True))
+                     for program, host, state in rows(reply) if state in ("up", True))
 
 
 def _describe(cidr: str, gateway: str | None, pools: list[dict[str, str]]) -> str:
@@ -75,20 +82,20 @@ def _describe(cidr: str, gateway: str | None, pools: list[dict[str, str]]) -> st
 
 def parse_subnets(reply: JsonValue) -> tuple[str, ...]:
     """One line for each subnet of an external network."""
-    return tuple(_describe(*row) for row in _rows(reply))
+    return tuple(_describe(*row) for row in rows(reply))
 
 
 def probes(site: Site) -> Iterator[Probe]:
     """Each controller asks its own members."""
     nodes = site.cluster.controllers
-    for service, registry in _registries(site):
+    for service, registry in registries(site):
         yield Probe(registry.probe,
-                    {node.name: _list_request(site, node, service, registry) for node in nodes},
+                    {node.name: list_request(site, node, service, registry) for node in nodes},
                     partial(parse_registry, registry.key), costly=True)
     if "ovn" in site.cluster.layers:
         subnets = Registry(SUBNETS, "/v2.0/subnets?router:external=true", "subnets", _SUBNET_FIELDS)
         yield Probe(SUBNETS,
-                    {node.name: _list_request(site, node, neutron.SERVICE, subnets) for node in nodes},
+                    {node.name: list_request(site, node, neutron.SERVICE, subnets) for node in nodes},
                     parse_subnets, costly=True)
 
 
@@ -124,7 +131,7 @@ def steps(site: Site) -> Iterator[Step]:
 
 def invariants(site: Site) -> Iterator[Invariant]:
     """A daemon is up only if its heartbeats reach the database, which a running unit does not show."""
-    for service, registry in _registries(site):
+    for service, registry in registries(site):
         for program in registry.programs:
             yield Invariant(f"{service.title} lists {program} as up on every controller",
                             OnEvery(site.controllers, Registered(site.controllers, registry.probe, program)),

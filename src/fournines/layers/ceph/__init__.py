@@ -14,6 +14,7 @@ from fournines.layers.ceph import (
     existing_data,
     external,
     health,
+    lost_osds,
     ports,
     procedures,
     topology,
@@ -56,6 +57,7 @@ def contribute(site: Site) -> Contribution:
     imported, pools = users.imported(ceph.monitors, clients), users.pools(clients)
     has_users = health.HasUsers(tuple(user.digest(site.secrets) for user in imported))
     keyring = "".join(user.keyring(site.secrets, with_caps=True) for user in imported)
+    joining = tuple(name for name in ceph.storage if name in site.joining)
     return Contribution(
         packages={name: _packages(ceph, name) for name in names},
         directories={name: artifacts.directories(ceph, name) for name in names},
@@ -66,10 +68,11 @@ def contribute(site: Site) -> Contribution:
                              why="its ceph.conf and keyrings would be replaced",
                              refusal="to use that cluster, write external: under ceph. Otherwise remove the "
                                      "node from that cluster and move those paths away"),),
-        services=procedures.services(ceph),
+        services=procedures.services(ceph, (lost_osds.RECOVERED,) if joining else ()),
         steps=(*procedures.monitor_steps(site.cluster, ceph),
-               *procedures.daemon_steps(ceph, keyring, has_users), *procedures.pool_steps(ceph, pools)),
-        probes=(existing_data.probe(names), *health.probes(ceph)),
+               *procedures.daemon_steps(ceph, keyring, has_users), *procedures.pool_steps(ceph, pools),
+               *lost_osds.steps(ceph, joining)),
+        probes=(existing_data.probe(names), *health.probes(ceph), *lost_osds.probes(ceph, joining)),
         invariants=health.invariants(ceph, pools, has_users),
         members=health.members(ceph))
 

@@ -98,6 +98,11 @@ def _admin_socket(daemon: str, command: str) -> UnixAsk:
                    timeout_s=5.0)
 
 
+def monitor_status(node: str) -> UnixAsk:
+    """The request whose reply ``parse_monitor`` reads."""
+    return _admin_socket(f"mon.{node}", "mon_status")
+
+
 def _admin_reply(reply: JsonValue) -> Any:
     return json.loads(UnixAsk.answer(reply)[4:])   # after its length
 
@@ -154,8 +159,7 @@ def parse_permission(reply: JsonValue) -> Permission:
 def probes(ceph: Topology) -> tuple[Probe, ...]:
     """The first three read admin sockets, so they are cheap and answer without a quorum."""
     return (
-        Probe(MONITOR, {name: _admin_socket(f"mon.{name}", "mon_status") for name in ceph.monitors},
-              parse_monitor),
+        Probe(MONITOR, {name: monitor_status(name) for name in ceph.monitors}, parse_monitor),
         Probe(MANAGER, {name: _admin_socket(f"mgr.{name}", "version") for name in ceph.monitors},
               parse_manager),
         Probe(OSDS, {name: Run((*NODE_PYTHON, SETUP, "osds", str(count)))

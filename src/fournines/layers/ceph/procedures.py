@@ -45,16 +45,17 @@ def _start(daemon: str, node: str) -> tuple[Request, ...]:
     return (Unit("enable", unit), Unit("daemon-reload"), Unit("start", unit))
 
 
-def services(ceph: Topology) -> tuple[Service, ...]:
+def services(ceph: Topology, before_osds: tuple[str, ...] = ()) -> tuple[Service, ...]:
     """Managers restart last, because a new manager cannot answer ``ok-to-stop`` for a while. A daemon that
-    does not serve may always be restarted."""
+    does not serve may always be restarted. ``before_osds`` are steps that precede a restart of OSDs."""
     return (
         Service(MONITORS, ceph.monitors, (artifacts.drop_in_path("mon"),), Gate(health.IN_QUORUM, START_S),
                 others_ok=Either((Not(Surely(health.IN_QUORUM)), OnOthers(ceph.monitors, health.IN_QUORUM))),
                 needs=(JOIN,)),
         Service(OSDS, ceph.storage, (artifacts.drop_in_path("osd"),), Gate(health.OSDS_ACTIVE, RECOVERY_S),
                 others_ok=health.MAY_STOP_OSDS, refusal="`ceph status` shows the recovery",
-                needs=(CREATE_OSDS,), before_change=(f"ceph: restart {MONITORS}", f"ceph: start {MANAGERS}")),
+                needs=(CREATE_OSDS,),
+                before_change=(f"ceph: restart {MONITORS}", f"ceph: start {MANAGERS}", *before_osds)),
         Service(MANAGERS, ceph.monitors, (artifacts.drop_in_path("mgr"),),
                 Gate(All((Answers(health.MANAGER), health.MANAGER_ACTIVE)), START_S),
                 needs=(ENABLE_MANAGERS,), before_change=(f"ceph: restart {OSDS}",)),

@@ -11,7 +11,7 @@ from fournines.cluster.topology import COMPUTE, CONTROLLER, Cluster
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 from fournines.layers import backends
-from fournines.layers.compute import artifacts, encryption, health, migration, ports
+from fournines.layers.compute import artifacts, encryption, health, identity, migration, ports
 from fournines.layers.compute.spec import ComputeSpec
 from fournines.layers.layer import Layer, Site
 
@@ -61,13 +61,14 @@ def _contribute(site: Site) -> Contribution:
                            why="Nova would schedule instances to a host that cannot start them",
                            refusal="enable virtualization in the node's firmware, or write hypervisor: qemu"),
               ) if spec.hypervisor == "kvm" else ()
-    steps = (*checks, *encryption.steps(site, nodes, artifacts.LIBVIRT_UNIT))
+    joining = tuple(name for name in nodes if name in site.joining)
+    steps = (*checks, *encryption.steps(site, nodes, artifacts.LIBVIRT_UNIT), *identity.steps(joining))
     return Contribution(
         packages=dict.fromkeys(nodes, site.distro.cloud_layers["compute"]),
         files={node.name: artifacts.files(site, spec, node) for node in site.cluster.with_role(COMPUTE)},
         services=_services(site, steps),
         steps=steps,
-        probes=(*health.probes(nodes), *encryption.probes(site, nodes)),
+        probes=(*health.probes(nodes), *encryption.probes(site, nodes), *identity.probes(joining)),
         invariants=health.invariants(site, nodes),
         members=(health.members(site, nodes),))
 

@@ -39,7 +39,8 @@ def services(members: tuple[str, ...]) -> tuple[Service, ...]:
                                foreign_data.may_join(members))),
                 refusal=f"this member has databases in {artifacts.DATADIR} and was never in this cluster, so "
                         f"a state transfer would replace them: {_OUT_OF_THE_WAY}"),
-        Service(artifacts.GUARD_UNIT, members, (scripts[1], f"/etc/systemd/system/{artifacts.GUARD_UNIT}"),
+        Service(artifacts.GUARD_UNIT, members,
+                (scripts[1], artifacts.SETTINGS_FILE, f"/etc/systemd/system/{artifacts.GUARD_UNIT}"),
                 ready=Gate(Fact(health.GUARD), 30.0), needs=(START_HEALTH,)),
     )
 

@@ -8,7 +8,7 @@ from fournines.blueprint.steps import Gate, Service
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import CONTROLLER, Cluster
 from fournines.layers import backends
-from fournines.layers.etcd import artifacts, encryption, health, ports
+from fournines.layers.etcd import artifacts, encryption, health, joining, ports
 from fournines.layers.etcd.spec import EtcdSpec
 from fournines.layers.layer import Layer, Site
 
@@ -36,9 +36,10 @@ def _contribute(site: Site) -> Contribution:
         packages=dict.fromkeys(members, site.distro.cloud_layers["etcd"]),
         files={node.name: artifacts.files(site, node) for node in backends.raft_members(site.cluster)},
         services=(Service(artifacts.UNIT, members, artifacts.FILES, Gate(health.HEALTHY, _READY_S),
-                          others_ok=OnOthers(members, health.HEALTHY)),),
-        steps=encryption.steps(site),
-        probes=(*health.probes(site), *encryption.probes(site)),
+                          others_ok=OnOthers(members, health.HEALTHY), may_start=joining.may_start(site),
+                          refusal="bring back a majority of the members", needs=(joining.JOIN,)),),
+        steps=(joining.step(site), *encryption.steps(site)),
+        probes=(*health.probes(site), joining.probe(members), *encryption.probes(site)),
         invariants=health.invariants(members),
         seats=(health.leader(members),),
         members=(health.members(members),))

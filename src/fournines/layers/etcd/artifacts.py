@@ -27,11 +27,13 @@ def peer_url(node: Node, scheme: str) -> str:
     return f"{scheme}://{node.replication}:{PEER_TLS_PORT if scheme == 'https' else PEER_PORT}"
 
 
-def etcdctl(cluster: Cluster, node: Node) -> tuple[str, ...]:
-    """The start of a command for the node's own member."""
-    if not backends.uses_tls(cluster):
-        return ("etcdctl", f"--endpoints={client_url(node)}")
-    return ("etcdctl", f"--endpoints={client_url(node, 'https')}", f"--cacert={IDENTITY.ca}",
+def etcdctl(cluster: Cluster, *nodes: Node) -> tuple[str, ...]:
+    """The start of a command for any of these members."""
+    encrypted = backends.uses_tls(cluster)
+    endpoints = ",".join(client_url(node, "https" if encrypted else "http") for node in nodes)
+    if not encrypted:
+        return ("etcdctl", f"--endpoints={endpoints}")
+    return ("etcdctl", f"--endpoints={endpoints}", f"--cacert={IDENTITY.ca}",
             f"--cert={IDENTITY.certificate}", f"--key={IDENTITY.key}")
 
 

@@ -2,21 +2,25 @@
 
 from __future__ import annotations
 
+import base64
 import json
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.preconditions import first_entry
 from fournines.blueprint.predicate import All, Fact, OnEvery, Test
-from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, UnixAsk
+from fournines.blueprint.requests import NODE_PYTHON, JsonValue, ReadFile, Run, UnixAsk
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.unit_active import active
-from fournines.layers.images import glusterd_rpc
+from fournines.layers.images import artifacts, glusterd_rpc
 from fournines.layers.images.artifacts import GUARD_UNIT, MOUNT, SCRIPT
 
 VOLUME, DAEMON, GUARD = "images.volume", "images.daemon", "images.guard"
 LOCAL_FILES, BRICK_FILES = "images.local files", "images.brick files"
+BRICKS = "images.bricks"
+_DEFINITION = f"/var/lib/glusterd/vols/{artifacts.VOLUME}/info"
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,6 +57,12 @@ def parse_volume(reply: JsonValue) -> Volume:
         raise Unreadable(f"unexpected output of images_volume.py: {error}") from None
 
 
+def parse_bricks(reply: JsonValue) -> tuple[str, ...]:
+    """The address of each brick, from glusterd's definition of the volume. Empty if it has none."""
+    text = base64.b64decode(str(reply["content"])).decode() if isinstance(reply, dict) else ""
+    return tuple(re.findall(r"^brick-\d+=([^:]+):", text, re.MULTILINE))
+
+
 def parse_daemon(reply: JsonValue) -> bool:
     """Whether glusterd responded."""
     if not glusterd_rpc.is_answer(UnixAsk.answer(reply)):
@@ -84,6 +94,7 @@ def probes(nodes: tuple[str, ...], keepers: tuple[str, ...]) -> tuple[Probe, ...
         Probe(VOLUME, dict.fromkeys(nodes, Run((*NODE_PYTHON, SCRIPT, "facts"), timeout_s=5)),
               parse_volume),
         Probe(DAEMON, dict.fromkeys(nodes, glusterd_rpc.asked()), parse_daemon),
+        Probe(BRICKS, dict.fromkeys(keepers, ReadFile(_DEFINITION)), parse_bricks),
         active(GUARD, GUARD_UNIT, keepers),
         first_entry(LOCAL_FILES, nodes, MOUNT, unless_mounted="fuse.glusterfs", matching=("-type", "f")),
     )

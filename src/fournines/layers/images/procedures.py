@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 from fournines.blueprint.preconditions import no_entry
-from fournines.blueprint.predicate import All, Answers, Fact, OnEvery, OnOthers, Predicate, Test
+from fournines.blueprint.predicate import All, Answers, Either, Fact, OnEvery, OnOthers, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, Request, Run
 from fournines.blueprint.steps import Gate, On, Service, Step
+from fournines.cluster.topology import Node
 from fournines.layers.images import artifacts, health
 from fournines.layers.images.spec import ImagesSpec
 from fournines.layers.layer import Site
+from fournines.layers.shipped_library import run_once
 
 INTRODUCE, REACH = ("images: introduce the members to one another",
                     "images: wait until every member has reached every other")
 CREATE, SET, START = ("images: create the volume", "images: set the volume's options",
                       "images: start the volume")
+ADD, BRICKS_SCRIPT = "images: add the missing bricks", "images_bricks.py"
 REACH_S = 90.0
 START_DAEMON = f"images: start {artifacts.GLUSTERD_UNIT}"
 
@@ -33,7 +36,7 @@ def services(site: Site) -> tuple[Service, ...]:
         Service(artifacts.MOUNT_UNIT, site.controllers,
                 (f"/etc/systemd/system/{artifacts.MOUNT_UNIT}", artifacts.SETTINGS_FILE, artifacts.SCRIPT),
                 ready=Gate(health.usable(len(members)), 90.0),
-                others_ok=OnOthers(site.controllers, health.usable(len(members))), needs=(START,),
+                others_ok=OnOthers(site.controllers, health.usable(len(members))), needs=(ADD,),
                 may_start=no_entry(health.LOCAL_FILES),
                 refusal=f"the mount would hide the images in {artifacts.MOUNT}: stop Glance, move them to "
                         "another directory, apply again, and copy them back onto the mounted volume"),
@@ -43,9 +46,10 @@ def services(site: Site) -> tuple[Service, ...]:
 
 
 def steps(site: Site, spec: ImagesSpec) -> tuple[Step, ...]:
-    """The commands run on the first member, and glusterd propagates them."""
+    """The commands run on the first member that is not joining, and glusterd propagates them."""
     members = artifacts.copies(site.cluster)
-    names, first = tuple(node.name for node in members), members[0].name
+    names = tuple(node.name for node in members)
+    first = next((name for name in names if name not in site.joining), names[0])
     bricks = [f"{node.replication}:{artifacts.brick(spec)}" for node in members]
     options = artifacts.volume_options(site)
     known = Fact(health.VOLUME, "peers", Test.GE, len(members) - 1)
@@ -56,7 +60,7 @@ def steps(site: Site, spec: ImagesSpec) -> tuple[Step, ...]:
         return Step(name, On.FIRST, {first: requests}, why, unless=done, until=Gate(done, 60.0),
                     needs=(needs,))
 
-    probing = tuple(gluster("peer", "probe", str(node.replication)) for node in members[1:])
+    probing = tuple(gluster("peer", "probe", str(node.replication)) for node in members if node.name != first)
     introduce = step(INTRODUCE, "glusterd accepts commands only from members of its "
                                 "pool", OnEvery(names, known),
                      probing, START_DAEMON)
@@ -80,4 +84,19 @@ def steps(site: Site, spec: ImagesSpec) -> tuple[Step, ...]:
             step(SET, "they set its timeouts and quorum, and which nodes may mount it", as_wanted,
                  (gluster("volume", "set", artifacts.VOLUME, *words),), CREATE),
             step(START, "a volume can be mounted only after it is started", started,
-                 (gluster("volume", "start", artifacts.VOLUME),), SET))
+                 (gluster("volume", "start", artifacts.VOLUME),), SET),
+            _add_bricks(members, first, bricks))
+
+
+def _add_bricks(members: tuple[Node, ...], first: str, bricks: list[str]) -> Step:
+    """Self-heal fills a new brick while the volume is in use."""
+    has = {node.name: Fact(health.BRICKS, test=Test.HAS, wanted=str(node.replication)) for node in members}
+    complete = All(tuple(has.values()))
+    empty = (Either((present, OnEvery((name,), no_entry(health.BRICK_FILES))))
+             for name, present in has.items())
+    return Step(ADD, On.FIRST, {first: run_once("images", BRICKS_SCRIPT, artifacts.VOLUME, "add", *bricks,
+                                                timeout_s=600.0)},
+                "a node that joins gets a full replica of the images",
+                unless=Either((Fact(health.BRICKS, wanted=()), complete)), only_if=All(tuple(empty)),
+                refusal="a former brick would bring deleted images back: move that directory away, then run "
+                        "the command again", until=Gate(complete, 60.0), needs=(START,))

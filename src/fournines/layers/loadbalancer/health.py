@@ -201,8 +201,12 @@ class Balanced:
 
     listener: str
     balancers: tuple[str, ...]
+    joining: frozenset[str] = frozenset()
+    """Not awaited, because the HAProxies learn their addresses only after the back ends have started."""
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        if node in self.joining:
+            return Judgement(True, f"{node} is joining")
         seen = [self._seen_by(snapshot, each, node) for each in self.balancers]
         consulted = tuple(fact for item in seen for fact in item.consulted)
         for truth in (False, None):
@@ -244,7 +248,7 @@ class SeesAllUp:
 
 def gates(site: Site) -> dict[str, Predicate]:
     """A restarted server is back when every HAProxy has marked it up."""
-    return {each.unit: UnlessDrained(Balanced(each.name, site.controllers))
+    return {each.unit: UnlessDrained(Balanced(each.name, site.controllers, site.joining))
             for each in site.exchange.listeners if each.unit}
 
 

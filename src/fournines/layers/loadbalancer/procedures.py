@@ -110,7 +110,9 @@ def _try_keepalived(site: Site, node: Node, text: str) -> tuple[Request, ...]:
 
 
 def services(site: Site) -> tuple[Service, ...]:
-    """HAProxy starts first, because Keepalived takes no VIP until it responds."""
+    """HAProxy starts first, because Keepalived takes no VIP until it responds.
+
+    A joining node's Keepalived starts last. It would take the VIP while the holder sends it no adverts."""
     names = site.controllers
     balances = Answers(health.HAPROXY)
     takes_part = UnlessDrained(health.takes_part(site, tuple(instance_vips(site))))
@@ -119,6 +121,7 @@ def services(site: Site) -> tuple[Service, ...]:
                 others_ok=OnOthers(names, balances), on_change=OnChange.RELOAD,
                 in_force=health.runs_with_wanted(site), needs=(_HAPROXY_ACCEPTS,)),
         Service(artifacts.KEEPALIVED_UNIT, names, artifacts.KEEPALIVED_FILES, Gate(takes_part, _READY_S),
-                others_ok=OnOthers(names, takes_part), on_change=OnChange.RELOAD,
+                others_ok=OnOthers(site.established, takes_part), on_change=OnChange.RELOAD,
+                starts_last=tuple(name for name in names if name in site.joining),
                 needs=(_KEEPALIVED_ACCEPTS, f"loadbalancer: restart {artifacts.HAPROXY_UNIT}")),
     )

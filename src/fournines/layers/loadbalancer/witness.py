@@ -17,6 +17,7 @@ from fournines.blueprint.steps import Gate, Service
 from fournines.cluster.timers.vrrp import LEASE_ADVERTS
 from fournines.cluster.topology import Node
 from fournines.layers.layer import Site
+from fournines.layers.loadbalancer.artifacts import KEEPALIVED_UNIT
 from fournines.layers.loadbalancer.health import noted
 from fournines.layers.loadbalancer.keepalived_config import (
     WITNESS_NOTES,
@@ -86,10 +87,11 @@ def _unit(site: Site) -> systemd.Document:
 
 
 def services(site: Site) -> tuple[Service, ...]:
-    """The daemon has no dependencies, and nothing depends on it."""
+    """A daemon learns of joining nodes only after they get adverts, or they would outvote the holder."""
     nodes = _nodes(site)
     ready = Gate(Answers(UNHEARD), _READY_S)
-    return (Service(UNIT, nodes, (SETTINGS, _UNIT_FILE, SCRIPT), ready),) if nodes else ()
+    reloaded = (f"loadbalancer: restart {KEEPALIVED_UNIT}",) if site.joining else ()
+    return (Service(UNIT, nodes, (SETTINGS, _UNIT_FILE, SCRIPT), ready, needs=reloaded),) if nodes else ()
 
 
 def probes(site: Site) -> tuple[Probe, ...]:

@@ -28,7 +28,7 @@ def services(site: Site) -> tuple[Service, ...]:
                 (*artifacts.BROKER_FILES, *artifacts.patches(site), *artifacts.plugin_files(site)),
                 ready=Gate(health.well(site), timeout_s=_START_S),
                 others_ok=health.others_enough(site), needs=(f"messaging: restart {artifacts.EPMD_UNIT}",),
-                before_change=(_COMPLETE,) if _all_have_all(site) else (),
+                before_change=(_COMPLETE,) if len(site.controllers) > 1 else (),
                 former_files=(artifacts.DEFINITIONS,),
                 refusal=f"if a broker does not respond, stop it (systemctl stop {artifacts.BROKER_UNIT}) and "
                         "apply again, which starts it with the new files"),
@@ -37,9 +37,20 @@ def services(site: Site) -> tuple[Service, ...]:
     )
 
 
-def _all_have_all(site: Site) -> bool:
-    """Whether there are several brokers and each should have a replica of every quorum queue."""
-    return 1 < len(site.controllers) == artifacts.replicas(len(site.controllers))
+def _growth(site: Site) -> tuple[Run, ...]:
+    """With more brokers than replicas, queues are spread. One that lost a replica has an even number."""
+    def grow(node: str, strategy: str) -> Run:
+        return Run(("rabbitmq-queues", "grow", artifacts.member(node), strategy), timeout_s=_TOOL_S,
+                   check=False)
+
+    names, replicas = site.controllers, artifacts.replicas(len(site.controllers))
+    if len(names) == replicas or len(site.established) < replicas:
+        return tuple(grow(name, "all") for name in (*site.established, *_joining(site))[:replicas])
+    return tuple(grow(name, "even") for name in (*_joining(site), *site.established))
+
+
+def _joining(site: Site) -> tuple[str, ...]:
+    return tuple(name for name in site.controllers if name in site.joining)
 
 
 def steps(site: Site) -> tuple[Step, ...]:
@@ -56,12 +67,10 @@ def steps(site: Site) -> tuple[Step, ...]:
          for name in names},
         why="a broker that started before its definitions were written creates guest with a known password",
         unless=guest_gone, until=Gate(guest_gone, timeout_s=60.0), needs=(_STARTED,))]
-    if _all_have_all(site):
+    if len(names) > 1:
         found.append(Step(
-            _COMPLETE, On.FIRST,
-            {name: tuple(Run(("rabbitmq-queues", "grow", artifacts.member(each), "all"), timeout_s=_TOOL_S,
-                             check=False) for each in names) for name in names},
-            why="a queue declared while a broker was down has no replica on that broker",
+            _COMPLETE, On.FIRST, dict.fromkeys(names, _growth(site)),
+            why="a broker that joins, or was down when a queue was declared, has no replica of it",
             unless=health.complete(site), only_if=health.serves_if_any(site),
             until=Gate(health.complete_as_can_be(site), timeout_s=120.0), needs=(_STARTED,)))
     # After the restart, which may be what makes a broker ready.

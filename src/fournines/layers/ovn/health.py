@@ -40,6 +40,8 @@ class RaftStatus:
     servers: int
     encrypted: bool = False
     """Whether its own Raft address uses TLS."""
+    addresses: tuple[str, ...] = ()
+    """The Raft address of each member."""
 
 
 def _stdout(reply: JsonValue) -> str:
@@ -53,11 +55,11 @@ def parse_raft(reply: JsonValue) -> RaftStatus:
     """The output of ``cluster/status``."""
     text = _stdout(reply)
     fields = dict(re.findall(r"^([A-Z][\w ]*): (.*)$", text, re.MULTILINE))
+    addresses = tuple(sorted(re.findall(r" at ((?:tcp|ssl):[^)\s]+)", text.partition("\nServers:")[2])))
     try:
         return RaftStatus(fields["Cluster ID"], fields["Status"], fields["Role"],
-                          fields["Leader"] != "unknown",
-                          len(re.findall(" at (?:tcp|ssl):", text.partition("\nServers:")[2])),
-                          fields.get("Address", "").startswith("ssl:"))
+                          fields["Leader"] != "unknown", len(addresses),
+                          fields.get("Address", "").startswith("ssl:"), addresses)
     except KeyError as missing:
         raise Unreadable(f"cluster/status has no {missing}") from None
 
@@ -101,6 +103,11 @@ def is_member(database: OvnDatabase) -> Predicate:
 def is_complete(database: OvnDatabase, nodes: tuple[str, ...]) -> Predicate:
     """This node is a member of a cluster that has all of ``nodes``."""
     return All((is_member(database), Fact(_raft(database), "servers", wanted=len(nodes))))
+
+
+def lists(database: OvnDatabase, address: str) -> Predicate:
+    """This node knows of a member with that Raft address."""
+    return Fact(_raft(database), "addresses", Test.HAS, address)
 
 
 def is_encrypted(database: OvnDatabase) -> Predicate:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from fournines.blueprint.predicate import All, Fact, Not, OnAny, OnEvery, OnOthers
 from fournines.blueprint.requests import MakeDirectory, Run, RunInUnit
 from fournines.blueprint.steps import Gate, On, Service, Step
-from fournines.cluster.topology import Stage
+from fournines.cluster.topology import Node, Stage
 from fournines.layers import backends
 from fournines.layers.layer import Site
 from fournines.layers.ovn import central, chassis, health
@@ -25,7 +25,32 @@ def _started(unit: str) -> str:
 def steps(site: Site) -> tuple[Step, ...]:
     """Create the databases. Their members move to TLS when all of them have a certificate."""
     moving = site.cluster.tls.backends is Stage.ACCEPT
-    return (*_creations(site), *(_rejoin(site, each) for each in DATABASES if moving))
+    return (*_creations(site), *(_join(site, each) for each in DATABASES if _joining(site)),
+            *(_rejoin(site, each) for each in DATABASES if moving))
+
+
+def _joining(site: Site) -> tuple[Node, ...]:
+    return tuple(node for node in backends.raft_members(site.cluster) if node.name in site.joining)
+
+
+def _prepared(site: Site, database: OvnDatabase) -> str:
+    """The step after which a member may start."""
+    return f"ovn: join the {database.title} database" if _joining(site) else _create(database)
+
+
+def _join(site: Site, database: OvnDatabase) -> Step:
+    """ovn-ctl would ask only one peer, which may be joining too."""
+    encrypted = bool(site.cluster.tls.backends)
+    peers = [database.raft_address(node, encrypted=encrypted) for node in backends.raft_members(site.cluster)
+             if node.name not in site.joining]
+    return Step(
+        _prepared(site, database), On.EACH,
+        {node.name: (MakeDirectory("/var/lib/ovn"),
+                     Run(("ovsdb-tool", "join-cluster", database.path, database.schema,
+                          database.raft_address(node, encrypted=encrypted), *peers)))
+         for node in _joining(site)},
+        why="a joining member copies the database from the others",
+        unless=Not(health.has_file(database, "none")), needs=(_create(database),))
 
 
 def _rejoin(site: Site, database: OvnDatabase) -> Step:
@@ -71,7 +96,7 @@ def services(site: Site) -> tuple[Service, ...]:
                   Gate(health.is_member(each), _READY_S), others_ok=OnOthers(members, health.is_member(each)),
                   may_start=Not(health.has_file(each, "standalone")),
                   refusal=f"joining would replace the standalone database {each.path}: move it away",
-                  needs=(_create(each),)) for each in DATABASES),
+                  needs=(_prepared(site, each),)) for each in DATABASES),
         Service(central.NORTHD_UNIT, members, (drop_in_path(central.NORTHD_UNIT),),
                 Gate(health.NORTHD_RUNS, _READY_S), others_ok=OnOthers(members, health.NORTHD_RUNS),
                 needs=databases),

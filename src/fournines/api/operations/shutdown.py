@@ -1,0 +1,89 @@
+"""Stop the services of nodes that are being removed, and keep them from starting at boot."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import replace
+
+from fournines.api.connection import connected
+from fournines.api.operations import roster
+from fournines.api.operations.operation import Context
+from fournines.blueprint.operation import Work
+from fournines.blueprint.predicate import Fact
+from fournines.blueprint.requests import JsonValue, Run, UnitFacts
+from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.steps import Gate, On, Step
+from fournines.engine.compile import chosen
+from fournines.errors import LabError
+from fournines.layers import LAYERS
+from fournines.layers.departure import Departure
+from fournines.layers.layer import Site
+from fournines.layers.loadbalancer.artifacts import KEEPALIVED_UNIT
+from fournines.layers.ovn.chassis import SETUP_UNIT, SWITCH_UNIT
+
+_HOST_NAME = "members.host name"
+_STAY = ("firewall", "host")
+_NETWORK_UNITS = (SWITCH_UNIT, SETUP_UNIT)   # the node's address may be on one of their bridges
+_STOP_S = 600.0
+# One transaction, so that systemd stops the units in the order of a shutdown. Other units start some of them
+# even if they are disabled, so they are masked too. That fails for a unit file in /etc.
+_STOP = ('units=$(systemctl list-unit-files --no-legend "$@" | cut -d" " -f1); systemctl stop $units && '
+         '{ systemctl disable --no-reload $units; for unit in $units; do systemctl mask --no-reload "$unit"; '
+         'done; systemctl daemon-reload; }')
+
+
+async def running_nodes(context: Context, departure: Departure) -> tuple[str, ...]:
+    """Connect to the removed nodes, and return those that answer. The address may have gone to another
+    machine, so a node must also have its name and belong to this cluster."""
+    for node in departure.nodes:
+        alone = replace(context.opened, cluster=replace(departure.before, nodes=(node,)))
+        with suppress(LabError):   # its machine has been deleted
+            connection = connected(alone, context.via, context.ssh_config)
+            context.nodes = {**context.nodes, **await context.closing.enter_async_context(connection)}
+    names = [name for name in departure.names if name in context.nodes]
+    marks = roster.marks_probe(context.blueprint, names)
+    found = await context.observe((marks, Probe(_HOST_NAME, dict.fromkeys(names, Run(("uname", "-n"))),
+                                                _parse_host_name)))
+    running = tuple(name for name in names if found.value(name, marks.name) == roster.DEPLOYED
+                    and found.value(name, _HOST_NAME) == name)
+    for name in departure.names:
+        if name not in running:
+            context.notice(f"{name} does not answer, so its services cannot be stopped. Reinstall it before "
+                           "it is connected to the cluster's networks again")
+    return running
+
+
+def stop_services(site: Site, departure: Departure) -> Work:
+    """The VIPs move first. Then the layers stop in the reverse order of their start."""
+    work = Work()
+    for title, units in _groups(site) if departure.running else ():
+        probe = Probe(f"members.{title}", dict.fromkeys(departure.running, UnitFacts(units)), _parse_running)
+        stopped = Fact(probe.name, wanted=())
+        request = Run(("sh", "-c", _STOP, "sh", *units), timeout_s=_STOP_S)
+        step = Step(title, On.EACH, dict.fromkeys(departure.running, (request,)),
+                    "the node leaves the cluster", unless=stopped, until=Gate(stopped, 60.0))
+        work = work.then(Work((step,), (probe,)))
+    return work
+
+
+def _groups(site: Site) -> Iterator[tuple[str, tuple[str, ...]]]:
+    if "loadbalancer" in site.cluster.layers:
+        yield "loadbalancer: hand over the VIPs", (KEEPALIVED_UNIT,)
+    for layer in reversed(chosen(site.cluster, LAYERS)):
+        units = tuple(service.unit for service in layer.contribute(site).services
+                      if service.unit not in (KEEPALIVED_UNIT, *_NETWORK_UNITS))
+        if units and layer.name not in _STAY:
+            yield f"{layer.name}: stop the services", units
+
+
+def _parse_host_name(reply: JsonValue) -> str:
+    return str(reply.get("stdout") if isinstance(reply, dict) else "").strip().partition(".")[0]
+
+
+def _parse_running(reply: JsonValue) -> tuple[str, ...]:
+    """The units that run, or would start at boot."""
+    if not isinstance(reply, dict):
+        raise Unreadable("no table of units")
+    return tuple(unit for unit, facts in reply.items() if isinstance(facts, dict)
+                 and (facts.get("active") not in ("inactive", "failed") or facts.get("enabled") == "enabled"))

@@ -1,0 +1,105 @@
+"""Delete the services, agents and resource providers of removed nodes. A reinstalled node keeps them."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator
+from functools import partial
+
+from fournines.blueprint.contribution import Invariant
+from fournines.blueprint.node_names import name_list
+from fournines.blueprint.operation import Work
+from fournines.blueprint.predicate import All, Fact, OnAny
+from fournines.blueprint.requests import JsonValue, Request
+from fournines.blueprint.snapshot import Probe
+from fournines.blueprint.steps import On, Step
+from fournines.cluster.topology import COMPUTE
+from fournines.layers.api import cloud, health
+from fournines.layers.api.services import chosen, keystone
+from fournines.layers.api.services.service import ApiService, Registry
+from fournines.layers.departure import Departure
+from fournines.layers.layer import Site
+from fournines.layers.shipped_library import run_once
+
+# For each service: the path, key and host field of the list that records hosts.
+_RECORDS = {"nova": ("/v2.1/os-services", "services", "host"),
+            "placement": ("/resource_providers", "resource_providers", "name"),
+            "neutron": ("/v2.0/agents", "agents", "host"),
+            "cinder": ("/v3/{project}/os-services", "services", "host")}
+_ENABLED = Registry("api.enabled computes", "/v2.1/os-services?binary=nova-compute", "services",
+                    ("host", "status"))
+_MOVE = ("put the node back into the cluster file and run fournines node drain, or if it is dead, run "
+         "openstack server evacuate for each; or delete them")
+
+
+def parse_hosts(names: tuple[str, ...], reply: JsonValue) -> tuple[str, ...]:
+    """Those of ``names`` that are the host in a row. Further fields must say ``enabled``."""
+    hosts = {str(host).partition("@")[0].partition(".")[0] for host, *status in cloud.rows(reply)
+             if status in ([], ["enabled"])}
+    return tuple(name for name in names if name in hosts)
+
+
+def _parse_ids(reply: JsonValue) -> tuple[str, ...]:
+    return tuple(row[0] for row in cloud.rows(reply))
+
+
+def prepare(site: Site, departure: Departure) -> Work:
+    """Refuse a compute that has instances. Check again once the scheduler can add none."""
+    computes = departure.split(departure.before.with_role(COMPUTE)).names
+    controllers = departure.split(departure.before.controllers)
+    if departure.returns or not computes or "nova" not in _services(site):
+        return Work()
+    servers = [Registry(f"api.instances on {name}", f"/v2.1/servers?all_tenants=1&host={name}", "servers",
+                        ("id",)) for name in computes]
+    empty = OnAny(controllers.staying, All(tuple(Fact(each.probe, wanted=()) for each in servers)))
+    disable = controllers.step(
+        f"api: disable {name_list(computes)} in Nova", "the scheduler must place no more instances there",
+        partial(_run, site, computes, "disable"), done=Fact(_ENABLED.probe, wanted=()),
+        well=health.well(keystone.SERVICE))
+    again = Step(f"api: check again for instances on {name_list(computes)}", On.FIRST,
+                 dict.fromkeys(controllers.staying, ()), "one may just have been scheduled", only_if=empty,
+                 refusal=_MOVE, needs=(disable.name,))
+    probe = partial(_probe, site, controllers.staying, "nova")
+    return Work((disable, again),
+                (probe(_ENABLED, partial(parse_hosts, computes)),
+                 *(probe(each, _parse_ids) for each in servers)),
+                (Invariant(f"no instance is on {name_list(computes)}", empty, _MOVE),))
+
+
+def forget(site: Site, departure: Departure) -> Work:
+    """It must run after the nodes' daemons have stopped, or they would register again."""
+    if departure.returns or not any(cloud.registries(site)):
+        return Work()
+    controllers = departure.split(departure.before.controllers)
+    probes = tuple(_probe(site, controllers.staying, service, registry, partial(parse_hosts, departure.names))
+                   for service, registry in _lists(site))
+    step = controllers.step(
+        f"api: delete the records of {name_list(departure.names)}",
+        "its services, agents and resource providers would be listed as down",
+        partial(_run, site, departure.names, "delete"),
+        done=All(tuple(Fact(probe.name, wanted=()) for probe in probes)), well=health.well(keystone.SERVICE))
+    return Work((step,), probes)
+
+
+def _services(site: Site) -> dict[str, ApiService]:
+    return {service.name: service for service in chosen(site.cluster) if service.name in _RECORDS}
+
+
+def _lists(site: Site) -> Iterator[tuple[str, Registry]]:
+    for name in _services(site):
+        path, key, field = _RECORDS[name]
+        yield name, Registry(f"api.former hosts in {name}", path, key, (field,))
+
+
+def _probe(site: Site, nodes: tuple[str, ...], service: str, registry: Registry,
+           parse: Callable[[JsonValue], object]) -> Probe:
+    api = _services(site)[service]
+    return Probe(registry.probe, {name: cloud.list_request(site, site.cluster.node(name), api, registry)
+                                  for name in nodes}, parse)
+
+
+def _run(site: Site, hosts: tuple[str, ...], command: str, controller: str) -> tuple[Request, ...]:
+    node = site.cluster.node(controller)
+    urls = {name: service.member_url(site, node) for name, service in _services(site).items()}
+    return run_once("api", "host_records.py", command, timeout_s=900.0,
+                    stdin=json.dumps({"login": cloud.login(site, node), "urls": urls, "hosts": hosts}))

@@ -1,0 +1,90 @@
+#!/usr/bin/python3
+"""Change the records that Nova, Placement, Neutron and Cinder keep of removed hosts.
+
+    host_records.py disable   schedule no more instances to them
+    host_records.py delete    delete their services, agents and resource providers
+
+The arguments are JSON on standard input, because they include the password. Both commands may be repeated.
+"""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
+from fournines.layers.node.openstack_rest import Json, Refusal, ask, cached_login
+
+TOKEN_CACHE = Path("/run/fournines/admin.token")
+WRITE_S = 240.0
+MICROVERSIONS = {"nova": "compute 2.53", "placement": "placement 1.28"}
+
+
+class Cloud:
+    """The APIs of one controller. ``urls`` has those that the cloud runs."""
+
+    def __init__(self, urls: dict[str, str], token: str, hosts: list[str]) -> None:
+        self.urls, self._token, self._hosts = urls, token, hosts
+
+    def ask(self, method: str, service: str, path: str, body: Json | None = None) -> Json:
+        version = {"OpenStack-API-Version": MICROVERSIONS[service]} if service in MICROVERSIONS else {}
+        return ask(method, self.urls[service] + path, body, {"X-Auth-Token": self._token, **version},
+                   WRITE_S)[0]
+
+    def of_hosts(self, service: str, path: str, key: str, field: str = "host") -> list[Json]:
+        """The records of the removed hosts. A host may have a domain, or Cinder's ``@backend``."""
+        listed = self.ask("GET", service, path)[key] if service in self.urls else ()
+        return [each for each in listed if each[field].partition("@")[0].partition(".")[0] in self._hosts]
+
+
+def disable(cloud: Cloud) -> None:
+    for each in cloud.of_hosts("nova", "/v2.1/os-services?binary=nova-compute", "services"):
+        cloud.ask("PUT", "nova", f"/v2.1/os-services/{each['id']}",
+                  {"status": "disabled", "disabled_reason": "fournines node remove"})
+
+
+def delete(cloud: Cloud, project: str) -> None:
+    """Nova refuses to delete a compute that has instances, which ends the script before Placement."""
+    for each in cloud.of_hosts("nova", "/v2.1/os-services", "services"):
+        cloud.ask("DELETE", "nova", f"/v2.1/os-services/{each['id']}")
+    for each in cloud.of_hosts("placement", "/resource_providers", "resource_providers", "name"):
+        delete_provider(cloud, each["uuid"])
+    for each in cloud.of_hosts("neutron", "/v2.0/agents", "agents"):
+        try:
+            cloud.ask("DELETE", "neutron", f"/v2.0/agents/{each['id']}")
+        except Refusal as refusal:
+            if refusal.status != 404:   # the agents of one chassis go together
+                raise
+    for each in cloud.of_hosts("cinder", f"/v3/{project}/os-services", "services"):   # it has no API for this
+        subprocess.run(["runuser", "-u", "cinder", "--", "cinder-manage", "service", "remove", each["binary"],
+                        each["host"]], check=True, stdout=sys.stderr)
+
+
+def delete_provider(cloud: Cloud, provider: str) -> None:
+    """Nova leaves a provider behind if instances were evacuated from it, because they keep an allocation."""
+    path = f"/resource_providers/{provider}"
+    for consumer in cloud.ask("GET", "placement", f"{path}/allocations")["allocations"]:
+        held = cloud.ask("GET", "placement", f"/allocations/{consumer}")
+        del held["allocations"][provider]
+        cloud.ask("PUT", "placement", f"/allocations/{consumer}", held)
+    cloud.ask("DELETE", "placement", path)
+
+
+def main(command: str) -> None:
+    """A failure is one line on standard error."""
+    arguments = json.load(sys.stdin)
+    try:
+        token, described = cached_login(arguments["login"], TOKEN_CACHE)
+        cloud = Cloud(arguments["urls"], token, arguments["hosts"])
+        if command == "disable":
+            disable(cloud)
+        else:
+            delete(cloud, described["project"]["id"])
+    except (Refusal, OSError, subprocess.CalledProcessError) as error:
+        sys.exit(str(error))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

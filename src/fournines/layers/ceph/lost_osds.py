@@ -1,0 +1,110 @@
+"""Purge the OSDs that a reinstalled node has lost.
+
+OSDs on disks that survived the installation start again with their data. So only when all the node's devices
+have an active OSD is it known that its other OSDs are gone.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from fournines.blueprint.predicate import All, Fact, OnEvery, Predicate
+from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.steps import Gate, On, Step
+from fournines.layers.ceph import health
+from fournines.layers.ceph.procedures import COMMAND_S, MANAGERS, OSDS, START_S
+from fournines.layers.ceph.topology import Topology
+
+RECOVERED, INACTIVE = "ceph: wait for the recovery", "ceph.inactive placement groups"
+RECOVERY_S = 24 * 3600.0   # for the data of a whole node
+_ENOENT = 2
+_PURGE_DOWN = ('set -e; down=$(ceph osd tree-from "$1" down); '
+               'for osd in $(echo "$down" | grep -o "osd[.][0-9]*"); do ceph osd purge "$osd" --force; done')
+
+
+@dataclass(frozen=True, slots=True)
+class CrushHost:
+    """A storage node in the CRUSH map."""
+
+    exists: bool
+    osds: tuple[str, ...] = ()
+    down: tuple[str, ...] = ()
+
+
+def parse_host(reply: JsonValue) -> CrushHost:
+    """From ``ceph osd tree-from``."""
+    if isinstance(reply, dict) and reply.get("rc") == _ENOENT:
+        return CrushHost(exists=False)
+    try:
+        items = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")["nodes"]
+        osds = {item["name"]: item["status"] for item in items if item["type"] == "osd"}
+    except (ValueError, KeyError, TypeError):
+        raise Unreadable("not a CRUSH tree") from None
+    return CrushHost(True, tuple(osds), tuple(name for name, status in osds.items() if status != "up"))
+
+
+def parse_inactive(reply: JsonValue) -> tuple[str, ...]:
+    """From ``ceph pg stat``: the states of placement groups that cannot serve all their objects."""
+    try:
+        summary = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")["pg_summary"]
+        states = [each["name"] for each in summary["num_pg_by_state"]]
+    except (ValueError, KeyError, TypeError):
+        raise Unreadable("not a summary of placement groups") from None
+    return tuple(state for state in states
+                 if "active" not in state.split("+") or "stale" in state or "unfound" in state)
+
+
+def host_probe(monitors: tuple[str, ...], node: str) -> Probe:
+    """Its value is a ``CrushHost``."""
+    request = Run(("ceph", "osd", "tree-from", node, "--format=json"), check=False)
+    return Probe(host_name(node), dict.fromkeys(monitors, request), parse_host, costly=True)
+
+
+def host_name(node: str) -> str:
+    """The name of ``host_probe``."""
+    return f"ceph.host {node}"
+
+
+def inactive_probe(monitors: tuple[str, ...]) -> Probe:
+    """The probe for ``all_active``."""
+    return Probe(INACTIVE, dict.fromkeys(monitors, Run(("ceph", "pg", "stat", "--format=json"))),
+                 parse_inactive, costly=True)
+
+
+def all_active(monitors: tuple[str, ...]) -> Predicate:
+    """The running OSDs have every object."""
+    return health.Reported(monitors, Fact(INACTIVE, wanted=()))
+
+
+def probes(ceph: Topology, joining: tuple[str, ...]) -> tuple[Probe, ...]:
+    """One monitor is enough, because these steps run after all are in the quorum."""
+    first = ceph.monitors[:1]
+    return (inactive_probe(first), *(host_probe(first, node) for node in joining)) if joining else ()
+
+
+def steps(ceph: Topology, joining: tuple[str, ...]) -> Iterator[Step]:
+    """``joining`` are the storage nodes that enter the cluster."""
+    if not joining:
+        return
+    first, started = ceph.monitors[:1], OnEvery(joining, health.OSDS_ACTIVE)
+
+    def wait(name: str, why: str, holds: Predicate, within_s: float, *needs: str) -> Step:
+        return Step(name, On.FIRST, dict.fromkeys(first, ()), why, unless=holds, until=Gate(holds, within_s),
+                    needs=needs)
+
+    serving = All((started, all_active(first)))
+    peered = wait("ceph: wait for the new OSDs", "an OSD that is down may have the only copy of an object",
+                  serving, START_S, f"ceph: start {OSDS}", f"ceph: start {MANAGERS}")
+    none_down = All((started, *(Fact(host_name(node), "down", wanted=()) for node in joining)))
+    purge = Step("ceph: purge lost OSDs", On.FIRST,
+                 dict.fromkeys(first, tuple(Run(("sh", "-c", _PURGE_DOWN, "sh", node), timeout_s=START_S)
+                                            for node in joining)),
+                 "their disks were replaced or wiped", unless=none_down, until=Gate(none_down, COMMAND_S),
+                 needs=(peered.name,))
+    yield from (peered, purge)
+    yield wait(RECOVERED, "the cluster tolerates another failure only when every object has all its replicas",
+               All((none_down, Fact(health.CLUSTER, "clean", reason="placement_groups"))), RECOVERY_S,
+               purge.name)

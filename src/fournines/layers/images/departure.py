@@ -1,0 +1,52 @@
+"""Take bricks out of the images volume, and their nodes out of glusterd's pool.
+
+Every acknowledged write is on a majority of the bricks. So if a majority stays, one of them has it.
+"""
+
+from __future__ import annotations
+
+import re
+
+from fournines.blueprint.node_names import name_list
+from fournines.blueprint.operation import Work
+from fournines.blueprint.predicate import All, Answers, Fact, OnEvery
+from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.layers.departure import Departure
+from fournines.layers.images import artifacts, health
+from fournines.layers.images.procedures import BRICKS_SCRIPT
+from fournines.layers.layer import Site
+from fournines.layers.shipped_library import run_once
+
+FORMER, BRICK_RUNS = "images.former peers", "images.brick"
+_PEERS = Run(("find", "/var/lib/glusterd/peers", "-type", "f", "-exec", "cat", "{}", "+"))
+
+
+def parse_peers(reply: JsonValue) -> frozenset[str]:
+    """The addresses in glusterd's files of its peers."""
+    text = reply.get("stdout") if isinstance(reply, dict) else None
+    if not isinstance(text, str):
+        raise Unreadable("not the output of a command")
+    return frozenset(re.findall(r"^hostname1=(\S+)", text, re.MULTILINE))
+
+
+def forget(site: Site, departure: Departure) -> Work:
+    """The next apply gives the volume its third brick again."""
+    former = artifacts.copies(departure.before)
+    members = departure.split(former)
+    if not members.leaving:
+        return Work()
+    kept = [str(node.replication) for node in departure.before.controllers if node.name not in members.names]
+    step = members.step(
+        f"images: remove the brick of {name_list(members.names)}",
+        "glusterd accepts neither a new identity for a peer nor an empty directory for a brick",
+        lambda _: run_once("images", BRICKS_SCRIPT, artifacts.VOLUME, "keep", *kept, timeout_s=600.0),
+        done=OnEvery(members.staying, Fact(FORMER, wanted=())), well=Answers(health.DAEMON))
+    serves = All((Answers(health.DAEMON), Fact(BRICK_RUNS), health.usable(len(former))))
+    return Work(
+        (step,),
+        (Probe(FORMER, dict.fromkeys(members.staying, _PEERS),
+               lambda reply: tuple(sorted(parse_peers(reply).difference(kept)))),
+         Probe(BRICK_RUNS, dict.fromkeys(members.staying, Run(("pidof", "glusterfsd"), check=False)),
+               lambda reply: isinstance(reply, dict) and reply.get("rc") == 0)),
+        (members.majority("the volume of the images", serves),))

@@ -1,0 +1,64 @@
+#!/usr/bin/python3
+"""Change the bricks of a replicated volume. Both commands may be repeated.
+
+    images_bricks.py VOLUME add ADDRESS:PATH...   add those of the bricks that the volume lacks
+    images_bricks.py VOLUME keep ADDRESS...       remove the bricks and peers at all other addresses
+
+The replica count in GlusterFS's commands depends on the bricks of the moment. Standard library only.
+"""
+
+from __future__ import annotations
+
+import re
+import subprocess
+import sys
+import time
+
+RETRY_S = 60.0   # a peer that was just probed refuses commands until it is connected to all others
+
+
+def gluster(*words: str) -> str:
+    """The command's output. Ends the script with its error if it keeps failing."""
+    deadline = time.monotonic() + RETRY_S
+    while True:
+        done = subprocess.run(["gluster", "--mode=script", *words], capture_output=True, text=True,
+                              check=False)
+        if done.returncode == 0:
+            return done.stdout
+        if time.monotonic() > deadline:
+            sys.exit(f"gluster {' '.join(words)}: {(done.stderr or done.stdout).strip()}")
+        time.sleep(2)
+
+
+def bricks(volume: str) -> list[str]:
+    """Each as ``ADDRESS:PATH``."""
+    return re.findall(r"^Brick\d+: (\S+)", gluster("volume", "info", volume), re.MULTILINE)
+
+
+def address(brick: str) -> str:
+    return brick.partition(":")[0]
+
+
+def add(volume: str, wanted: list[str]) -> None:
+    """``force`` allows a brick on the root file system."""
+    present = bricks(volume)
+    if others := [brick for brick in present if address(brick) not in map(address, wanted)]:
+        sys.exit(f"the volume has the brick {others[0]}, which is not on one of the first three controllers: "
+                 "restore their order and addresses in the cluster file")
+    if missing := [brick for brick in wanted if address(brick) not in map(address, present)]:
+        gluster("volume", "add-brick", volume, "replica", str(len(wanted)), *missing, "force")
+
+
+def keep(volume: str, addresses: list[str]) -> None:
+    """``force`` is the only way for a replica, which has no data to migrate, and for a peer that is down."""
+    present = bricks(volume)
+    if others := [brick for brick in present if address(brick) not in addresses]:
+        left = len(present) - len(others)
+        gluster("volume", "remove-brick", volume, "replica", str(left), *others, "force")
+    for peer in re.findall(r"^Hostname: (\S+)", gluster("peer", "status"), re.MULTILINE):
+        if peer not in addresses:
+            gluster("peer", "detach", peer, "force")
+
+
+if __name__ == "__main__":
+    {"add": add, "keep": keep}[sys.argv[2]](sys.argv[1], sys.argv[3:])

@@ -1,0 +1,67 @@
+"""Take members out of OVN's two Raft databases, and delete the chassis of removed nodes."""
+
+from __future__ import annotations
+
+from fournines.blueprint.contribution import Invariant
+from fournines.blueprint.node_names import name_list
+from fournines.blueprint.operation import Work
+from fournines.blueprint.predicate import All, Fact, Not, OnAny, OnEvery, Test
+from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.steps import Step
+from fournines.cluster.topology import GATEWAY, Node
+from fournines.layers import backends
+from fournines.layers.departure import Departure, Split
+from fournines.layers.layer import Site
+from fournines.layers.ovn import chassis, health
+from fournines.layers.ovn.central import DATABASES, SOUTHBOUND, OvnDatabase
+
+CHASSIS = "ovn.chassis names"
+_SBCTL = ("ovn-sbctl", "--db=unix:/var/run/ovn/ovnsb_db.sock", "--no-leader-only", "--timeout=20")
+_LIST = Run((*_SBCTL, "--bare", "--columns=name", "list", "Chassis"))
+
+
+def parse_chassis(reply: JsonValue) -> frozenset[str]:
+    """The names of all chassis."""
+    text = reply.get("stdout") if isinstance(reply, dict) else None
+    if not isinstance(text, str):
+        raise Unreadable("not the output of ovn-sbctl")
+    return frozenset(text.split())
+
+
+def forget(site: Site, departure: Departure) -> Work:
+    """A reinstalled node keeps its chassis, which ovn-controller takes over by name."""
+    members = departure.split(backends.raft_members(departure.before))
+    work = Work(requires=(*(members.majority(f"the OVN {each.title} database", health.is_member(each))
+                            for each in DATABASES if members.leaving), *_gateway_stays(departure)))
+    for node in members.leaving:
+        work = work.then(Work(tuple(_kick(site, members, each, node) for each in DATABASES)))
+    removed = () if departure.returns else departure.split(chassis.nodes(departure.before)).names
+    if not removed:
+        return work
+    delete = members.step(
+        f"ovn: delete the chassis of {name_list(removed)}", "the other chassis keep tunnels to it",
+        lambda _: tuple(Run((*_SBCTL, "--if-exists", "chassis-del", name)) for name in removed),
+        done=All(tuple(Not(Fact(CHASSIS, test=Test.HAS, wanted=name)) for name in removed)),
+        well=health.is_member(SOUTHBOUND))
+    return work.then(Work((delete,), (Probe(CHASSIS, dict.fromkeys(members.staying, _LIST), parse_chassis),)))
+
+
+def _gateway_stays(departure: Departure) -> tuple[Invariant, ...]:
+    gateways = departure.split(departure.before.with_role(GATEWAY))
+    if set(gateways.names).isdisjoint(departure.running):
+        return ()
+    return (Invariant("another gateway can take over the routers",
+                      OnAny(gateways.staying, All((health.SWITCH_RUNS, health.CONNECTED))),
+                      "bring another gateway back, or add one first"),)
+
+
+def _kick(site: Site, members: Split, database: OvnDatabase, node: Node) -> Step:
+    address = database.raft_address(node, encrypted=bool(site.cluster.tls.backends))
+    kick = Run(("ovn-appctl", "--timeout=20", "-t", database.control, "cluster/kick", database.schema,
+                address))
+    return members.step(
+        f"ovn: remove {node.name} from the {database.title} database",
+        "the others count it towards their majority, and refuse another member at its address",
+        lambda _: (kick,), done=OnEvery(members.staying, Not(health.lists(database, address))),
+        well=All((health.is_member(database), health.lists(database, address))))
