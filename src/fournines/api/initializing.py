@@ -24,7 +24,6 @@ if TYPE_CHECKING:
     from fournines.inventory.writer import Outline
 
 DEFAULT_EXAMPLE = "three-controllers"
-_TLS = "tls: {}                         # encrypt traffic, with certificates from a generated CA\n"
 _FIREWALL = "  firewall: {}                  # list other hosts, such as one for drills, as backend_clients\n"
 _PACKAGE = Path(__file__).resolve().parents[1]
 
@@ -56,7 +55,7 @@ def summary(example: Path) -> str:
 
 
 def from_example(name: str, file: Path) -> Written:
-    """Copy an example with the files that it names, and turn on TLS and the firewall.
+    """Copy an example with the files that it names, and turn on the firewall.
 
     Raises ``FourninesError`` if there is no such example, or if the file exists.
     """
@@ -70,21 +69,18 @@ def from_example(name: str, file: Path) -> Written:
     text = known[name].read_text(encoding="utf-8")
     if re.fullmatch(r"[\w./-]+", str(file)):   # for the commands in its comments
         text = text.replace(f"examples/{name}.yaml", str(file))
-    text, skipped = _secured(text, known[name])
+    text, skipped = _secured(text)
     _create(file, text)
     _copy_named_files(known[name], text, file.parent)
     return Written(file, _errors(text, file), skipped=skipped)
 
 
-def _secured(text: str, example: Path) -> tuple[str, tuple[Finding, ...]]:
-    """Add the firewall, and TLS if the example can have it."""
+def _secured(text: str) -> tuple[str, tuple[Finding, ...]]:
+    """Add the firewall, which some examples lack for the lab's sake, and say if TLS is impossible."""
     if not re.search(r"(?m)^  firewall:", text):
         text = re.sub(r"(?m)^layers:.*\n", lambda heading: heading[0] + _FIREWALL, text, count=1)
     if re.search(r"(?m)^tls:", text):
         return text, ()
-    cluster = open_cluster(example).cluster
-    if {"host", "loadbalancer"} <= cluster.layers.keys() and cluster.pattern("api") != "active-passive":
-        return text + _TLS, ()
     return text, (Finding(Severity.WARNING, "TLS needs the layer loadbalancer and active-active APIs",
                           "keep this cluster's networks private"),)
 

@@ -271,7 +271,11 @@ class Lab:
                          own_kernel: bool = False) -> Mapping[str, Made]:
         """The machines that the cluster needs. Raises ``LabUnavailable`` if this host cannot run them."""
         wanted = machines_of(self._cluster, hardware, own_kernel=own_kernel)
-        demand(own_kernel=any(made.driver is Driver.UML for made in wanted.values()),
+        uml = any(made.driver is Driver.UML for made in wanted.values())
+        if uml and "firewall" in self._cluster.layers:
+            raise LabError("the kernel of the lab's User-Mode Linux machines cannot run the layer firewall",
+                           hint="use a copy of the cluster file without that layer")
+        demand(own_kernel=uml,
                shared_disks=any(disk.shared for made in wanted.values() for disk in made.disks))
         return wanted
 

@@ -22,8 +22,10 @@ from fournines.lab.drivers.uml import Card, Disks, UmlMachine
 from fournines.lab.drivers.uml_kernel import Kernel, fetch, sources
 from fournines.lab.image.apt_sources import Archive
 from fournines.lab.image.rootfs import OwnFile
+from fournines.lab.lab import Lab
 from fournines.lab.layout import Driver, Layout, choose, machines_of, read_layout, write_layout
-from fournines.lab.paths import LabPlaces
+from fournines.lab.paths import LabPlaces, Places
+from fournines.layers.firewall.spec import FirewallSpec
 from fournines.layers.layer import Layer, Site
 from lab_cluster import small_cluster
 
@@ -198,3 +200,10 @@ def test_missing_tools_for_uml_are_one_finding(monkeypatch: pytest.MonkeyPatch) 
     assert [finding.summary for finding in found] == [
         "programs of these packages are missing: e2fsprogs"]
     assert "apt-get install" in found[0].remedy
+
+
+def test_the_firewall_is_refused_before_anything_is_built(tmp_path: Path) -> None:
+    cluster = replace(small_cluster(), layers={"firewall": FirewallSpec()})
+    with pytest.raises(LabError, match="cannot run the layer firewall"):
+        Lab(cluster, places=Places(images=tmp_path / "images", labs=tmp_path / "labs")).up(own_kernel=True)
+    assert not list(tmp_path.iterdir())
