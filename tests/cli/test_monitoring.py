@@ -101,6 +101,7 @@ def test_prometheus_format_with_a_node_down(deployed, world, capsys):
     assert run("verify", "--format", "prometheus") == 1
     assert samples(capsys.readouterr().out).items() >= {
         ("poll_success",): 1, ("available",): 1, ("node_reachable", "ctl3"): 0, ("node_reachable", "ctl1"): 1,
+        ("node_drained", "ctl1"): 0,
         ("layer_failure_tolerance", "store"): 0, ("member_healthy", "store", "ctl3"): 0,
         ("role_holder", "ctl1", "account"): 1, ("role_unknown_candidates", "account"): 1,
         ("loss_stopped_layers", "node ctl1"): 1, ("loss_stopped_layers", "node ctl3"): 0,

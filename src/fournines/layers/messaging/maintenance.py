@@ -11,6 +11,7 @@ from fournines.blueprint.predicate import All, Either, Fact, Not, OnAny, Surely
 from fournines.blueprint.requests import FileFacts, JsonValue, RemoveFile, Run, Unit, WriteFile
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Step
+from fournines.blueprint.unit_active import active
 from fournines.layers.layer import Site
 from fournines.layers.messaging import artifacts, health
 from fournines.layers.messaging.spec import MessagingSpec
@@ -19,6 +20,7 @@ from fournines.layers.shipped_library import script
 SCRIPT = "/usr/lib/fournines/drain.erl"
 DROP_IN = f"/etc/systemd/system/{artifacts.BROKER_UNIT}.d/fournines-drained.conf"
 DRAINS_AT_START, IN_MAINTENANCE = "messaging.drains_at_start", "messaging.in_maintenance"
+STARTED = "messaging.started"
 _DRAIN = ("/usr/sbin/rabbitmqctl", "eval_file", SCRIPT)
 _QUESTION = ('io:format("~p", [rabbit_boot_state:get() =:= ready '
              "andalso rabbit_maintenance:is_being_drained_local_read(node())]).\n")
@@ -40,7 +42,8 @@ def _probes(site: Site, node: str) -> tuple[Probe, ...]:
 
     asking = health.asking(artifacts.query_address(site.cluster, site.cluster.node(node)))
     return (Probe(DRAINS_AT_START, {node: FileFacts((DROP_IN,))}, has_drop_in),
-            Probe(IN_MAINTENANCE, {node: replace(asking, stdin=_QUESTION)}, says_true))
+            Probe(IN_MAINTENANCE, {node: replace(asking, stdin=_QUESTION)}, says_true),
+            active(STARTED, artifacts.BROKER_UNIT, (node,)))
 
 
 def drain(site: Site, node: str) -> Work:
@@ -68,10 +71,12 @@ def resume(site: Site, node: str) -> Work:
     """Leaders and clients do not move back by themselves, but new ones come."""
     if not _is_clustered(site, node):
         return Work()
-    done = Either((Not(Fact(IN_MAINTENANCE)), _STOPPED))
+    # A broker that is ready may not have run its ExecStartPost yet, so the second step waits for the unit.
+    done = All((Not(Fact(DRAINS_AT_START)), Either((Not(Fact(IN_MAINTENANCE)), _STOPPED))))
     at_start = Step("messaging: stop draining the broker at its start", On.EACH,
                     {node: (RemoveFile(DROP_IN), Unit("daemon-reload"), RemoveFile(SCRIPT))},
-                    why="it is to serve after a restart", unless=Not(Fact(DRAINS_AT_START)))
+                    why="it is to serve after a restart", unless=Not(Fact(DRAINS_AT_START)),
+                    until=Gate(Either((Fact(STARTED), _STOPPED)), _TOOL_S))
     now = Step("messaging: accept clients again", On.EACH,
                {node: (Run(("rabbitmq-upgrade", "revive"), timeout_s=_TOOL_S),)},
                why="it ends maintenance mode", unless=done, until=Gate(done, _MOVED_S),

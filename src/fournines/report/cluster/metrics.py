@@ -83,6 +83,8 @@ class Metrics(Collector):
                           (), [((), status.serves)])
         yield self._gauge("node_reachable", "1 if the node answered.", ("node",),
                           (((node,), node not in status.gone) for node in status.nodes))
+        yield self._gauge("node_drained", "1 if the node is drained, even partly.", ("node",),
+                          (((node,), node in status.drained) for node in status.nodes))
         yield self._gauge("member_healthy", "1 if the layer's member is healthy, 0 if unhealthy or unknown.",
                           ("layer", "node"), (((item.layer, node), node not in item.unwell)
                                               for item in status.members
