@@ -189,3 +189,44 @@ def test_a_restore_on_blank_controllers_brings_everything_back(plane: ControlPla
     openstack(plane, "server", "reboot", "--hard", "--wait", "test")
     assert in_guest(plane, address, "sudo head -n 1 /dev/vdb") == "before-the-backup"
     plane.assert_no_plan()
+
+
+def test_the_first_controller_is_replaced(plane: ControlPlane, address: str) -> None:
+    boot = in_guest(plane, address, "cat /proc/sys/kernel/random/boot_id")
+    plane.under_load("fournines lab reinstall ctl1", "fournines node replace ctl1 --yes")
+    assert in_guest(plane, address, "cat /proc/sys/kernel/random/boot_id") == boot
+    plane.assert_no_plan()
+
+
+def test_a_replaced_compute_keeps_its_instance(plane: ControlPlane, address: str) -> None:
+    host = host_of(plane)
+    for command in (("lab", "reinstall", host), ("node", "replace", host, "--yes")):
+        done = plane.run(*command)
+        assert done.code == 0, done.out + done.err
+    openstack(plane, "server", "reboot", "--hard", "--wait", "test")
+    in_guest(plane, address, "true")
+    assert host_of(plane) == host
+
+
+def test_a_compute_is_added_and_removed_with_its_records(plane: ControlPlane, address: str) -> None:
+    def records() -> list[bool]:
+        return ["cmp3" in openstack(plane, *command.split()) for command in (
+            "compute service list", "hypervisor list", "network agent list")] + [
+            "cmp3" in on(plane.lab, "ctl1", "ovn-sbctl", "--no-leader-only", "show"),
+            "cmp3" in on(plane.lab, "ctl1", "mariadb", "-e", "SELECT name FROM placement.resource_providers")]
+
+    without = plane.file.read_text()
+    plane.change("\nlayers:", "\n  - {name: cmp3, roles: [compute], rack: r3, management: 192.168.52.23, "
+                              "tunnel: 10.0.53.23}\nlayers:")
+    added = plane.run("apply")
+    assert added.code == 0, added.out + added.err
+    assert all(records())
+
+    host = host_of(plane)
+    plane.file.write_text("".join(line for line in without.splitlines(keepends=True) if host not in line))
+    assert f"no instance is on {host}" in plane.run("node", "remove", host, "--yes").err
+
+    plane.file.write_text(without)
+    plane.under_load("fournines node remove cmp3 --yes")
+    assert not any(records())
+    plane.assert_no_plan()

@@ -7,7 +7,9 @@ replicas, and only while ``health.others_enough`` holds.
 
 from __future__ import annotations
 
-from fournines.blueprint.predicate import Fact, OnEvery
+from dataclasses import replace
+
+from fournines.blueprint.predicate import Answers, Fact, Not, OnEvery
 from fournines.blueprint.requests import Run
 from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.layers.layer import Site
@@ -27,7 +29,8 @@ def services(site: Site) -> tuple[Service, ...]:
         Service(artifacts.BROKER_UNIT, site.controllers,
                 (*artifacts.BROKER_FILES, *artifacts.patches(site), *artifacts.plugin_files(site)),
                 ready=Gate(health.well(site), timeout_s=_START_S),
-                others_ok=health.others_enough(site), needs=(f"messaging: restart {artifacts.EPMD_UNIT}",),
+                others_ok=health.others_enough(site),
+                needs=(f"messaging: restart {artifacts.EPMD_UNIT}", *(step.name for step in _announce(site))),
                 before_change=(_COMPLETE,) if len(site.controllers) > 1 else (),
                 former_files=(artifacts.DEFINITIONS,),
                 refusal=f"if a broker does not respond, stop it (systemctl stop {artifacts.BROKER_UNIT}) and "
@@ -47,6 +50,20 @@ def _growth(site: Site) -> tuple[Run, ...]:
     if len(names) == replicas or len(site.established) < replicas:
         return tuple(grow(name, "all") for name in (*site.established, *_joining(site))[:replicas])
     return tuple(grow(name, "even") for name in (*_joining(site), *site.established))
+
+
+def _announce(site: Site) -> tuple[Step, ...]:
+    """Erlang reads inetrc only at boot, and the running brokers restart only after the others have joined."""
+    hosts = ", ".join(f'{{"{node.name}", {{{str(node.replication).replace(".", ",")}}}}}'
+                      for node in map(site.cluster.node, _joining(site)))
+    update = ("[begin [inet_db:del_host(Old) || {ok, Found} <- [inet:getaddrs(Name, inet)], Old <- Found, "
+              f"Old =/= New], inet_db:add_host(New, [Name]) end || {{Name, New}} <- [{hosts}]].\n")
+    asked = {name: health.asking(artifacts.query_address(site.cluster, site.cluster.node(name)))
+             for name in site.established}
+    step = Step("messaging: announce the addresses of joining brokers", On.EACH,
+                {name: (replace(request, stdin=update),) for name, request in asked.items()},
+                why="the running brokers must be able to connect to them", unless=Not(Answers(health.BROKER)))
+    return (step,) if hosts else ()
 
 
 def _joining(site: Site) -> tuple[str, ...]:
@@ -74,4 +91,5 @@ def steps(site: Site) -> tuple[Step, ...]:
             unless=health.complete(site), only_if=health.serves_if_any(site),
             until=Gate(health.complete_as_can_be(site), timeout_s=120.0), needs=(_STARTED,)))
     # After the restart, which may be what makes a broker ready.
-    return (*found, *account_steps.steps(site, (f"messaging: restart {artifacts.BROKER_UNIT}",)))
+    return (*found, *_announce(site),
+            *account_steps.steps(site, (f"messaging: restart {artifacts.BROKER_UNIT}",)))
