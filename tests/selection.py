@@ -20,6 +20,7 @@ AREAS = {
     **dict.fromkeys(("active-passive", "arbitrator", "faulty-bmc", "services-together"), "pacemaker"),
     **dict.fromkeys(("existing-data", "guide-two-node", "san", "shared-disk"), "storage"),
     "watchdog": "uml",
+    "replacing-pacemaker": "storage",
 }
 # These run whole drills or real daemons against the clock. Each takes seconds, and a noisy host can fail it.
 REAL_TIME = {

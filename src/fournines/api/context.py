@@ -163,7 +163,7 @@ class Opened:
         from fournines.layers import LAYERS
 
         secrets = {need.name: _placeholder(need) for need in self._exchange().secrets}
-        return compile(self.cluster, self.timers, secrets, LAYERS)
+        return compile(self.cluster, self.timers, secrets, LAYERS, self.joining)
 
     @property
     def has_lab(self) -> bool:

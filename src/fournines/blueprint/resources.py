@@ -34,6 +34,9 @@ PACEMAKER_UNIT: Final = "pacemaker.service"
 LOAD_RESOURCES: Final = "membership: load the cluster's resources"
 """The step that loads ``Exchange.resources`` into Pacemaker."""
 
+JOIN_PACEMAKER: Final = "membership: start pacemaker.service on the joining nodes"
+"""The step after which Pacemaker runs resources on new and reinstalled controllers, if there are any."""
+
 LOAD_SERVICES: Final = "membership: load the services' resources"
 """The step that loads ``Exchange.service_resources``. It exists only if there are any."""
 

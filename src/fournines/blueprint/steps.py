@@ -51,6 +51,8 @@ class Step:
     """The names of the steps that must run first."""
     alone: bool = False
     """Never run at the same time as another such step or a rolling step."""
+    trailing: bool = False
+    """Later layers do not wait for it, so it may need their steps."""
 
 
 class OnChange(StrEnum):
@@ -70,6 +72,19 @@ class JointRestart:
     """The reason and the outage, for plans."""
     needs: tuple[str, ...] = ()
     """The steps that must run first, such as a precondition."""
+
+
+@dataclass(frozen=True, slots=True)
+class LiveChange:
+    """A change to one file that running members take without a restart, and regardless of ``others_ok``."""
+
+    path: str
+    applies: Predicate
+    """The member runs without the change, and it is of that kind. Must stay true until ``load`` has run."""
+    load: tuple[Request, ...]
+    """What to run after the file is written."""
+    why: str
+    until: Gate
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,3 +124,7 @@ class Service:
     """Restart all members at once with their new files, before any other step acts on the unit."""
     starts_last: tuple[str, ...] = ()
     """The nodes on which it starts only after the running members have their new files."""
+    before_last: tuple[str, ...] = ()
+    """Further steps that must run before it starts on those."""
+    live_change: LiveChange | None = None
+    """Takes the place of the restart where it applies, unless other files have changed too."""

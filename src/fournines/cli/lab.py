@@ -94,7 +94,7 @@ def up(file: MaybeFile = None,
     or slower User-Mode Linux machines if a layer needs its own kernel.
 
     A running lab follows the file: a new node gets a machine, and one with other addresses is rebooted with
-    them. The machine of a node that has left the file stays until the node is removed from the cluster.
+    them. The machine of a node that has left the file stays until `fournines node remove`.
 
     Examples: `fournines lab up examples/three-controllers.yaml` · `fournines lab up --machines-only`
     """

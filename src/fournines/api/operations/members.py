@@ -30,13 +30,16 @@ from fournines.layers.departure import Departure
 from fournines.layers.etcd import departure as etcd
 from fournines.layers.images import departure as images
 from fournines.layers.layer import Site
+from fournines.layers.membership import departure as membership
 from fournines.layers.messaging import departure as messaging
 from fournines.layers.ovn import departure as ovn
+from fournines.layers.storage import departure as storage
 
 Table = Mapping[str, Callable[[Site, Departure], Work]]
 PREPARE: Table = {"api": api.prepare, "ceph": ceph.prepare}
 """By layer, in order: what to do while a removed node still runs."""
-FORGET: Table = {"database": database.forget, "messaging": messaging.forget, "images": images.forget,
+FORGET: Table = {"membership": membership.forget, "storage": storage.forget,
+                 "database": database.forget, "messaging": messaging.forget, "images": images.forget,
                  "etcd": etcd.forget, "ovn": ovn.forget, "ceph": ceph.forget, "api": api.forget}
 """By layer, in order: what to do once the node's services have stopped."""
 

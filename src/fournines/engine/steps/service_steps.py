@@ -21,7 +21,7 @@ from typing import Self
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.predicate import All, Either, Not, Predicate, Surely
 from fournines.blueprint.requests import MakeDirectory, RemoveFile, Request, Run, Unit, WriteFile
-from fournines.blueprint.steps import Gate, On, OnChange, Service, Step
+from fournines.blueprint.steps import Gate, LiveChange, On, OnChange, Service, Step
 from fournines.engine.steps.desired_state import (
     FilesAsWanted,
     PathState,
@@ -57,11 +57,13 @@ class ServiceSteps:
     """Replaces the stamps of earlier versions, if the service has ``former_files``."""
     last: tuple[Step, ...] = ()
     """The start of the members that wait for ``changes``, if there are any."""
+    live: tuple[Step, ...] = ()
+    """The change without a restart, if the service has one."""
 
     @property
     def all(self) -> tuple[Step, ...]:
         """The steps that act on the unit."""
-        return (*self.restamp, self.correct, *self.joint, self.start, *self.changes, *self.last)
+        return (*self.restamp, self.correct, *self.live, *self.joint, self.start, *self.changes, *self.last)
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,6 +145,7 @@ def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[Nod
     correct = _reconfigure_starting(layer, service, every, install)
     ready = replace(service.ready, holds=All((service.ready.holds, *gates))) if gates else service.ready
     joint = _restart_jointly(layer, service, install, ready, correct.name)
+    live = _change_live(layer, service, every, correct.name)
     start = Step(
         f"{layer}: start {service.unit}", On.ROLLING if service.start_rolling else On.EACH,
         {node: _start(service) for node in service.nodes if node not in service.starts_last},
@@ -150,11 +153,12 @@ def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[Nod
         # A member with outdated files is left to the restart step: they may be why it is not ready.
         unless=All((UnitUp(service.unit), When(every.stamped, service.ready.holds))),
         only_if=service.may_start, refusal=service.refusal, until=ready,
-        needs=(correct.name, *service.needs, *(step.name for step in (*restamp, *joint))))
+        needs=(correct.name, *service.needs, *(step.name for step in (*restamp, *live, *joint))))
     changes: list[Step] = []
     for each in wanted:
         changes.append(_change(layer, service, each, owned, ready, (changes or [start])[-1].name))
-    last = replace(start, name=f"{start.name} on the joining nodes", needs=(changes[-1].name,),
+    last = replace(start, name=f"{start.name} on the joining nodes",
+                   needs=(changes[-1].name, *service.before_last),
                    do=dict.fromkeys(service.starts_last, _start(service)))
     return ServiceSteps(
         configure=Step(
@@ -162,7 +166,7 @@ def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[Nod
             why="it is not running, so its files can be written on all nodes at once",
             unless=When(UnitIn(service.unit, Phase.STOPPED), All(tuple(each.current for each in wanted)))),
         correct=correct, start=start, changes=tuple(changes), joint=joint, restamp=restamp,
-        last=(last,) if last.do else (),
+        last=(last,) if last.do else (), live=live,
         stamps={step.name: each.stamps for step, each in zip(changes, wanted, strict=True)})
 
 
@@ -177,6 +181,23 @@ def _reconfigure_starting(layer: str, service: Service, wanted: _StartFiles,
          for node, requests in install.items()},
         why="it is starting with outdated files, which may be why it does not finish",
         unless=Not(Surely(older)), needs=service.needs)
+
+
+def _change_live(layer: str, service: Service, wanted: _StartFiles, after: str) -> tuple[Step, ...]:
+    """The stamp is written with the file, because ``applies`` tells whether it has been loaded."""
+    change = service.live_change
+    if change is None:
+        return ()
+    do = {node: (*writes([*(item for item in items if item.path == change.path), wanted.stamps[node]]),
+                 *change.load) for node, items in wanted.files.items() if node not in service.starts_last}
+    return (Step(f"{layer}: reload {service.unit}", On.ROLLING, do, why=change.why,
+                 unless=Not(_is_live(change, wanted)), until=change.until, needs=(after, *service.needs)),)
+
+
+def _is_live(change: LiveChange, wanted: _StartFiles) -> Predicate:
+    others = FilesAsWanted({node: tuple(PathState.wanted(item) for item in items if item.path != change.path)
+                            for node, items in wanted.files.items()})
+    return Surely(All((change.applies, others)))
 
 
 def _restart_jointly(layer: str, service: Service, install: Mapping[str, Sequence[Request]], ready: Gate,
@@ -208,6 +229,8 @@ def _change(layer: str, service: Service, wanted: _StartFiles, owned: Mapping[st
         until = replace(ready, holds=All((ready.holds, service.in_force)))
         if not for_unit_files:   # an unknown running configuration is no reason to restart
             current = All((current, Not(Surely(Not(service.in_force)))))
+    if service.live_change is not None:
+        current = Either((current, _is_live(service.live_change, wanted)))
     verb = "reload" if service.on_change is OnChange.RELOAD and not for_unit_files else "restart"
     return Step(
         f"{layer}: restart {service.unit}" + (" for its unit files" if for_unit_files else ""), On.ROLLING,

@@ -40,7 +40,8 @@ def ordered_steps(layers: Sequence[Layer], parts: Mapping[str, Contribution],
         # Files are written without waiting for other layers, so that a full disk is found before any service
         # is started or changed.
         last = [name for other in parts if other in before[layer]
-                for name in graph.ends(needs, [step.name for step in (*provision[other], *acting[other])])]
+                for name in graph.ends(needs, [step.name for step in (*provision[other], *acting[other])
+                                               if not step.trailing])]
         for name in graph.starts(needs, [step.name for step in acting[layer]]):
             every[name] = replace(every[name], needs=tuple(dict.fromkeys((*every[name].needs, *last))))
     complete = {step.name: step.needs for step in every.values()}

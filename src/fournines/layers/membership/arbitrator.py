@@ -62,6 +62,12 @@ def nodes(site: Site) -> tuple[str, ...]:
     return tuple(node.name for node in site.cluster.arbitrators if node.name == name_of(site.cluster))
 
 
+def address_of(site: Site) -> str:
+    """Where the members reach the arbitrator. Empty without one."""
+    name = name_of(site.cluster)
+    return str(site.cluster.node(name).management) if nodes(site) else name
+
+
 def secrets(cluster: Cluster) -> tuple[SecretNeed, ...]:
     """Generated certificates, or the one that an external arbitrator's operator signed."""
     if not cluster.arbitrated:
@@ -75,14 +81,12 @@ def device(site: Site) -> tuple[Section, ...]:
     """The ``quorum.device`` section of corosync.conf, if there is an arbitrator."""
     if not site.cluster.arbitrated:
         return ()
-    name = name_of(site.cluster)
-    host = str(site.cluster.node(name).management) if nodes(site) else name
     return (units.section("device", {
         "model": "net",
         "votes": 1,
         "timeout": site.timers.ms("corosync.device_timeout"),
         "sync_timeout": site.timers.ms("corosync.device_sync_timeout"),
-    }, units.section("net", _net(host))),)
+    }, units.section("net", _net(address_of(site)))),)
 
 
 def _net(host: str) -> dict[str, Scalar]:
@@ -122,12 +126,13 @@ def services(site: Site, members_well: Predicate) -> tuple[Service, ...]:
     if not site.cluster.arbitrated:
         return ()
     here, members = nodes(site), site.controllers
-    started = (START_QNETD,) if here else ()
+    started, new = (START_QNETD,) if here else (), units.joining(site)
     own = (Service(QNETD_UNIT, here, (BUNDLE, units.drop_in(QNETD_UNIT)), Gate(Answers(ARBITRATOR), _READY_S),
                    others_ok=OnEvery(members, members_well), needs=(GIVE_ARBITRATOR,)),) if here else ()
     return (*own, Service(
         QDEVICE_UNIT, members, (BUNDLE, units.drop_in(QDEVICE_UNIT)), Gate(VOTED, _READY_S),
-        needs=(GIVE_MEMBERS, f"membership: start {units.COROSYNC_UNIT}", *started)))
+        needs=(GIVE_MEMBERS, f"membership: start {units.COROSYNC_UNIT}", *started), starts_last=new,
+        before_last=(units.JOIN_COROSYNC,)))
 
 
 def needed_by_corosync(site: Site) -> tuple[str, ...]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+from collections.abc import Collection
 from functools import lru_cache
 
 from fournines.artifacts import cib, corosync
@@ -54,12 +55,12 @@ def cib_text(site: Site) -> str:
     return cib.emit(configuration.whole(site))
 
 
-def corosync_text(site: Site) -> str:
-    """corosync.conf, the same on every member."""
-    return corosync.emit(_membership(site))
+def corosync_text(site: Site, without: Collection[str] = ()) -> str:
+    """corosync.conf, the same on every member. ``without`` are left out of its list of nodes."""
+    return corosync.emit(_membership(site, without))
 
 
-def _membership(site: Site) -> corosync.Document:
+def _membership(site: Site, without: Collection[str]) -> corosync.Document:
     second = "replication" in site.cluster.networks
     return corosync.Document((
         units.section("totem", {
@@ -82,16 +83,16 @@ def _membership(site: Site) -> corosync.Document:
                if len(site.controllers) == 2 and not site.cluster.arbitrated else {}),
         }, *arbitrator.device(site)),
         units.section("nodelist", {}, *(
-            units.section("node", {"name": node.name, "nodeid": _number(site.cluster, node),
+            units.section("node", {"name": node.name, "nodeid": node_id(site.cluster, node),
                               "ring0_addr": node.management,
                               **({"ring1_addr": node.replication} if second else {})})
-            for node in site.cluster.controllers)),
+            for node in site.cluster.controllers if node.name not in without)),
         units.section("logging", {"to_stderr": False, "to_logfile": False, "to_syslog": True,
                                   "timestamp": "off"}),
     ))
 
 
-def _number(cluster: Cluster, node: Node) -> int:
+def node_id(cluster: Cluster, node: Node) -> int:
     """The node id is the host part of the address. An id from the position in the file would change when an
     earlier node is removed, and Corosync would confuse the two."""
     return int(node.management) - int(cluster.networks["management"].cidr.network_address)

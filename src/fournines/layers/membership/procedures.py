@@ -20,6 +20,8 @@ from fournines.layers.membership import (
     configuration,
     fencing,
     health,
+    nodelist,
+    units,
     watchdog,
 )
 
@@ -36,8 +38,11 @@ _READY_S, _SETTLED_S = 180.0, 600.0
 
 def services(site: Site) -> tuple[Service, ...]:
     """Restarting Corosync also stops Pacemaker, which first moves its resources away. So members restart one
-    at a time, and only while all others are healthy."""
-    names = site.controllers
+    at a time, and only while all others are healthy.
+
+    A joining member starts last, because Pacemaker at once runs the cluster's resources on it."""
+    names, new = site.controllers, units.joining(site)
+    loaded = LOAD_SERVICES if site.exchange.service_resources else LOAD_RESOURCES
     well = health.well(site)
     others, guarded = OnOthers(names, well), [each.path for each in watchdog.files(site)]
     cached = [each.path for each in fencing.cib_secrets(site)]   # the fencer keeps the values it has read
@@ -47,11 +52,13 @@ def services(site: Site) -> tuple[Service, ...]:
         Service(artifacts.COROSYNC_UNIT, names, (*artifacts.COROSYNC_FILES, *guarded), Gate(joined, _READY_S),
                 others_ok=others, former_files=(artifacts.AUTHKEY,),
                 needs=(CHECK_COROSYNC, authkey.LOAD, watchdog.ARM if guarded else watchdog.DISARM,
-                       *arbitrator.needed_by_corosync(site))),
+                       *arbitrator.needed_by_corosync(site)),
+                live_change=nodelist.live_change(site), starts_last=new,
+                before_last=(nodelist.PURGE, loaded)),
         Service(artifacts.PACEMAKER_UNIT, names, (*artifacts.PACEMAKER_FILES, *cached),
                 Gate(All((health.QUORATE, health.Online())), _READY_S), others_ok=others,
                 needs=(TEST_FENCING, SEED, f"membership: restart {artifacts.COROSYNC_UNIT}",
-                       *site.exchange.before_pacemaker)),
+                       *site.exchange.before_pacemaker), starts_last=new, before_last=(units.JOIN_COROSYNC,)),
     )
 
 
@@ -81,6 +88,7 @@ def steps(site: Site) -> tuple[Step, ...]:
                   (START_PACEMAKER, *armed, *trusting, *exchange.before_resources))
     before = (*arbitrator.steps(site), *watchdog.steps(site), _check_corosync(site), _try_fencing(site),
               authkey.step(site), _seed(site),
+              nodelist.purge(site, (f"membership: restart {artifacts.COROSYNC_UNIT}",)),
               *watchdog.disarming(site, OnOthers(site.controllers, health.well(site)), Gate(
                   All((*_joined(site), health.Online())), _READY_S)))
     if not exchange.service_resources:
@@ -121,7 +129,7 @@ def _try_fencing(site: Site) -> Step:
 
 
 def _load(site: Site, name: str, which: str, asked: Resources, needs: tuple[str, ...]) -> Step:
-    names = site.controllers
+    names = site.established
     asked = asked + configuration.addresses(site)
     elected = Fact(answers.PACEMAKER, "dc", Test.NE, "")
     return Step(name, On.FIRST,
@@ -131,5 +139,5 @@ def _load(site: Site, name: str, which: str, asked: Resources, needs: tuple[str,
                 unless=health.AsWanted(which), only_if=All((health.QUORATE, elected, health.Manages())),
                 refusal="nothing was changed. Bring members back until they have quorum and a DC (fournines "
                         "status), end any maintenance mode, then apply again",
-                until=Gate(All((OnAny(names, health.AsWanted(which)), *health.settled(asked, names))),
-                           _SETTLED_S), needs=needs)
+                until=Gate(All((OnAny(names, health.AsWanted(which)),
+                                *health.settled(asked, site.established))), _SETTLED_S), needs=needs)

@@ -12,7 +12,13 @@ from fournines.layers.layer import Site
 
 COROSYNC_UNIT = "corosync.service"
 CIB_FILE = "/var/lib/pacemaker/cib/cib.xml"   # Pacemaker's own copy
+JOIN_COROSYNC = f"membership: start {COROSYNC_UNIT} on the joining nodes"
 LOAD_SCRIPT = "/usr/lib/fournines/cib_load.py"
+
+
+def joining(site: Site) -> tuple[str, ...]:
+    """The new and reinstalled members."""
+    return tuple(name for name in site.controllers if name in site.joining)
 
 
 def drop_in(unit: str) -> str:

@@ -55,17 +55,19 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 
 
 def _contribute(site: Site) -> Contribution:
-    from fournines.layers.storage import artifacts, health, procedures
+    from fournines.layers.storage import artifacts, departure, health, procedures
     from fournines.layers.storage.invariants import invariants
 
     spec, nodes = _spec(site.cluster), site.controllers
+    joining = departure.joining_steps(site, spec.resources)
     return Contribution(
         packages=dict.fromkeys(nodes, PACKAGES),
         files=dict.fromkeys(nodes, artifacts.files(site, spec)),
-        steps=procedures.steps(spec.resources, nodes, artifacts.options(site, spec)),
+        steps=(*procedures.steps(spec.resources, nodes, artifacts.options(site, spec)), *joining),
         probes=health.probes(nodes),
         invariants=invariants(spec.resources, nodes),
-        gates=dict.fromkeys(RESTARTED, health.back(spec.resources, nodes)),
+        # A joining replica is filled only after both units have started.
+        gates={} if joining else dict.fromkeys(RESTARTED, health.back(spec.resources, nodes)),
         seats=health.seats(spec.resources, nodes),
         members=(health.members(spec.resources, nodes),))
 

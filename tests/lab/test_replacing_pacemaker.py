@@ -1,0 +1,86 @@
+"""``node replace`` in the active-passive examples, while the drill's clients work."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from lab.conftest import on
+from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
+
+CLUSTERS = {"guide-two-node": "guide", "three-node-shared-disk": "shared-disk",
+            "two-node-arbitrator": "arbitrated"}
+
+
+@pytest.fixture
+def plane(can_host: None, request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[ControlPlane]:
+    name = CLUSTERS[request.param]
+    with up_and_applied(tmp_path, EXAMPLE.with_name(f"{request.param}.yaml"),
+                        {f"cluster: {name}": f"cluster: test-replace-{name}"}) as made:
+        yield made
+
+
+def holder(plane: ControlPlane, seat: str) -> str:
+    seats = plane.run("status", "--json").data["seats"]
+    assert isinstance(seats, list)
+    ((found,),) = (each["holders"] for each in seats if each["name"] == seat)
+    return str(found)
+
+
+def replacing(node: str, *, readdress: tuple[str, str] | None = None) -> tuple[str, ...]:
+    edit = [f"sed -i s/{readdress[0]}/{readdress[1]}/ cluster.yaml"] if readdress else []
+    return (*edit, f"fournines lab reinstall {node}", f"fournines node replace {node} --yes")
+
+
+def started(plane: ControlPlane, node: str) -> str:
+    """Identifies the running Corosync."""
+    return on(plane.lab, node, "systemctl", "show", "--property=InvocationID", "corosync")
+
+
+@pytest.mark.parametrize("plane", ["guide-two-node"], indirect=True)
+def test_each_side_of_the_drbd_pair_is_replaced_in_turn(plane: ControlPlane) -> None:
+    """The row survives only if both copies went in the right direction."""
+    first = holder(plane, "database")
+    second = "node2" if first == "node1" else "node1"
+    on(plane.lab, first, "mariadb", "-e", "CREATE TABLE fournines_drill.kept (word CHAR(9) PRIMARY KEY); "
+                                          "INSERT INTO fournines_drill.kept VALUES ('original')")
+
+    plane.under_load(*replacing(first))
+    corosync = started(plane, first)
+    address = str(plane.lab.status().machines[int(second[-1]) - 1].addresses["replication"])
+    plane.under_load(*replacing(second, readdress=(f"'{address}}}'", "'10.0.42.50}'")))
+
+    assert holder(plane, "database") == first
+    assert on(plane.lab, first, "mariadb", "-N", "-e", "SELECT word FROM fournines_drill.kept") == "original"
+    assert started(plane, first) == corosync
+    plane.assert_no_plan()
+
+
+@pytest.mark.parametrize("plane", ["three-node-shared-disk"], indirect=True)
+def test_a_node_of_a_san_is_replaced_with_a_new_node_id(plane: ControlPlane) -> None:
+    node = holder(plane, "database")
+    other = "node2" if node == "node1" else "node1"
+    corosync = started(plane, other)
+
+    plane.under_load(*replacing(node, readdress=(f"192.168.42.8{node[-1]}", "192.168.42.50")))
+
+    assert f'id="50" uname="{node}"' in on(plane.lab, other, "cibadmin", "--query", "--scope=nodes")
+    assert started(plane, other) == corosync
+    plane.assert_no_plan()
+
+
+@pytest.mark.parametrize("plane", ["two-node-arbitrator"], indirect=True)
+def test_a_member_and_the_arbitrator_are_replaced(plane: ControlPlane) -> None:
+    """This example serves nothing that clients could use."""
+    corosync = started(plane, "node2")
+    for node, old, new in (("node1", "42.81,", "42.81,"), ("arbiter", "42.83,", "42.50,")):
+        plane.change(old, new)
+        assert plane.run("lab", "reinstall", node).code == 0
+        replaced = plane.run("node", "replace", node, "--yes")
+        assert replaced.code == 0, replaced.out + replaced.err
+
+    plane.wait_healthy()
+    assert started(plane, "node2") == corosync
+    plane.assert_no_plan()
