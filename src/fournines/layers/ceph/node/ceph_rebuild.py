@@ -23,6 +23,10 @@ DATA = Path("/var/lib/ceph")
 WORK = DATA / "tmp" / "fournines-rebuild"
 STORE = WORK / "store"
 TIMEOUT_S = 3000.0
+OSD_KEYS = STORE / "osd.keyring"
+# update-mon-db leaves out the managers, so an OSD could not report its placement groups.
+OSD_CAPS = ("--cap", "mgr", "allow profile osd", "--cap", "mon", "allow profile osd",
+            "--cap", "osd", "allow *")
 
 
 def receive_store() -> None:
@@ -73,8 +77,13 @@ def data_directory(block: Path, fsid: str) -> Path:
 def collect(fsid: str, *paths: str) -> None:
     """Pass the store on with this node's additions."""
     for block in (each for path in paths for each in blocks(Path(path))):
-        tool("ceph-objectstore-tool", "--data-path", str(data_directory(block, fsid)), "--no-mon-config",
+        directory = data_directory(block, fsid)
+        tool("ceph-objectstore-tool", "--data-path", str(directory), "--no-mon-config",
              "--op", "update-mon-db", "--mon-store-path", str(STORE), timeout_s=TIMEOUT_S)
+        tool("ceph-authtool", str(OSD_KEYS), *(() if OSD_KEYS.exists() else ("--create-keyring",)),
+             "--import-keyring", str(directory / "keyring"))
+        number = int((directory / "whoami").read_text())
+        tool("ceph-authtool", str(OSD_KEYS), "-n", f"osd.{number}", *OSD_CAPS)
     subprocess.run(("tar", "--create", "--file=-", f"--directory={STORE}", "."), check=True)
 
 
@@ -86,7 +95,7 @@ def monitor(fsid: str, name: str, addresses: str, *keyrings: str) -> None:
     if not (STORE / "store.db").exists():
         raise Refused("no device holds an OSD")
     keyring, monmap = WORK / "keyring", str(WORK / "monmap")
-    keyring.write_text("".join(Path(each).read_text() for each in keyrings if Path(each).exists()))
+    keyring.write_text("".join(each.read_text() for each in (*map(Path, keyrings), OSD_KEYS) if each.exists()))
     tool("monmaptool", "--create", "--fsid", fsid, "--addv", name, addresses, monmap)
     tool("ceph-monstore-tool", str(STORE), "rebuild", "--", "--keyring", str(keyring), "--monmap", monmap,
          timeout_s=TIMEOUT_S)
