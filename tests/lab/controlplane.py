@@ -19,6 +19,8 @@ from fournines.drills.analysis.evaluate import WHOLE_AGAIN
 from fournines.errors import CommandFailed
 from fournines.lab.drivers.driver import Power
 from fournines.lab.lab import Lab
+from fournines.lab.paths import Places
+from fournines.layers.ceph.artifacts import OSD_FILE
 from lab.conftest import on
 
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "three-controllers.yaml"
@@ -118,6 +120,20 @@ class ControlPlane:
         for machine in self.lab.machines:
             machine.wait_up()
         self.wait_healthy()
+
+    def reinstall_but_keep_osds(self, *nodes: str) -> None:
+        """A lab's OSD is a file on the system disk. It is put aside, as a server's data disk would stay."""
+        places = Places().lab(self.lab.name)
+        files = {places.node(name).srv / OSD_FILE.removeprefix("/srv/"): places.directory / f"{name}.osd"
+                 for name in nodes}
+        for name in nodes:
+            self.lab.machine(name).power_off()
+        for file, aside in files.items():
+            file.rename(aside)
+        self.lab.reinstall(nodes)
+        for file, aside in files.items():
+            file.parent.mkdir(parents=True)
+            aside.rename(file)
 
     def wait_healthy(self) -> Done:
         """Wait until every invariant holds; fails with those that do not."""

@@ -89,3 +89,29 @@ def test_io_continues_without_the_leading_monitor_and_data_survive_a_full_outage
     plane.lose_all_power()
     assert read_image(plane, "ctl1", "degraded") == digest
     plane.assert_no_plan()
+
+
+def test_a_restore_rebuilds_the_monitors_from_the_osds(plane: ControlPlane) -> None:
+    written = write_image(plane, "ctl1", "backed-up")
+    key = on(plane.lab, "ctl1", "ceph", "auth", "get-or-create-key", "client.mirror", "mon", "profile rbd")
+    assert plane.run("backup", "--output", "ceph.tar.age").code == 0
+    plane.reinstall_but_keep_osds("ctl1", "ctl2", "ctl3")
+    assert "there are OSDs on" in plane.run("restore", "ceph.tar.age", "--yes", "--empty-ceph").err
+
+    said = plane.run("restore", "ceph.tar.age", "--yes")
+
+    assert said.code == 0, said.out + said.err
+    assert read_image(plane, "ctl2", "backed-up") == written
+    assert on(plane.lab, "ctl3", "ceph", "auth", "get-key", "client.mirror") == key
+    plane.assert_no_plan()
+
+
+def test_a_restore_without_the_osds_must_be_told_so(plane: ControlPlane) -> None:
+    assert plane.run("backup", "--output", "last.tar.age").code == 0
+    plane.lab.reinstall(("ctl1", "ctl2", "ctl3"))
+    assert "no storage node has an OSD" in plane.run("restore", "last.tar.age", "--yes").err
+
+    said = plane.run("restore", "last.tar.age", "--yes", "--empty-ceph")
+
+    assert said.code == 0, said.out + said.err
+    assert on(plane.lab, "ctl1", "rbd", "ls", "volumes") == ""

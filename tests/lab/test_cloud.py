@@ -10,8 +10,6 @@ from collections.abc import Iterator
 
 import pytest
 
-from fournines.lab.paths import Places
-from fournines.layers.ceph.artifacts import OSD_FILE
 from lab.capture import FRAMES, captured
 from lab.conftest import on
 from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
@@ -155,21 +153,6 @@ def test_a_volume_survives_the_loss_of_all_power(plane: ControlPlane, address: s
     assert in_guest(plane, address, "sudo head -n 1 /dev/vdb") == MARK
 
 
-def reinstall_all_but_the_osds(plane: ControlPlane, nodes: tuple[str, ...]) -> None:
-    """A lab's OSD is a file on the system disk. It is put aside, as a server's data disk would survive."""
-    places = Places().lab(plane.lab.name)
-    files = {places.node(name).srv / OSD_FILE.removeprefix("/srv/"): places.directory / f"{name}.osd"
-             for name in nodes}
-    for name in nodes:
-        plane.lab.machine(name).power_off()
-    for file, aside in files.items():
-        file.rename(aside)
-    plane.lab.reinstall(nodes)
-    for file, aside in files.items():
-        file.parent.mkdir(parents=True)
-        aside.rename(file)
-
-
 def test_a_restore_on_blank_controllers_brings_everything_back(plane: ControlPlane, address: str) -> None:
     def listed() -> dict[str, list[str]]:
         return {kind: sorted(openstack(plane, *kind.split(), "list", "-fvalue").splitlines())
@@ -179,7 +162,7 @@ def test_a_restore_on_blank_controllers_brings_everything_back(plane: ControlPla
     before = listed()
     said = plane.run("backup", "--output", "cloud.tar.age")
     assert said.code == 0, said.out + said.err
-    reinstall_all_but_the_osds(plane, ("ctl1", "ctl2", "ctl3"))
+    plane.reinstall_but_keep_osds("ctl1", "ctl2", "ctl3")
 
     said = plane.run("restore", "cloud.tar.age", "--yes", timeout_s=3600)
 

@@ -170,8 +170,9 @@ def test_a_failed_load_holds_the_services_back_and_is_repeated(lost, capsys):
     assert run("restore", "a", "--yes") == 1
     assert "cannot load the extra: disk full" in capsys.readouterr().err
     lost.has_data = NODES
-    assert run("apply") == 1
-    assert "run fournines restore a again" in capsys.readouterr().err
+    for command in ("apply", "backup"):
+        assert run(command) == 1
+        assert "run fournines restore a again" in capsys.readouterr().err
     assert not lost.front_started
     lost["extra.fails"].unlink()
     for node in lost.world.nodes.values():

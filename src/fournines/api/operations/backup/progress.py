@@ -67,7 +67,7 @@ def _parse(reply: JsonValue) -> Progress:
 
 
 async def refuse_half_loaded(nodes: Mapping[str, Node], controllers: Sequence[str]) -> None:
-    """For ``apply``, which would start the services on a part of the data. Raises ``Refused``."""
+    """For commands that would take a part of the data for all of them. Raises ``Refused``."""
     found = (await observe(nodes, (probe(controllers),))).known(PROBE)
     loading = {node: each.name for node, each in found.items()
                if isinstance(each, Progress) and each.archive and each.phase is Phase.LOADING}

@@ -12,6 +12,7 @@ from pathlib import Path
 from fournines.api.connection import Via
 from fournines.api.operations.backup import operator_files
 from fournines.api.operations.backup.archive import Archive, new_archive
+from fournines.api.operations.backup.progress import refuse_half_loaded
 from fournines.api.operations.backup.streams import ready_node, size_text, streams
 from fournines.api.operations.operation import Context, Local, Operation, Stage
 from fournines.blueprint.requests import FileFacts
@@ -32,6 +33,7 @@ def backup(output: Path = Path(), *, images: bool = True, via: Via = Via.AUTO,
                           hint="name the cluster file that was applied")
         if not images and "images" not in opened.cluster.layers:
             raise Refused("--no-images has no effect: the cluster has no layer images", hint="leave it out")
+        await refuse_half_loaded(context.nodes, context.site.controllers)
         datasets = contents.chosen(context.site, images=images)
         sources = {each.name: await ready_node(context, each, each.nodes) for each in datasets}
         await _refuse_others(context, tuple(dict.fromkeys(sources.values())))

@@ -95,7 +95,8 @@ def monitor(fsid: str, name: str, addresses: str, *keyrings: str) -> None:
     if not (STORE / "store.db").exists():
         raise Refused("no device holds an OSD")
     keyring, monmap = WORK / "keyring", str(WORK / "monmap")
-    keyring.write_text("".join(each.read_text() for each in (*map(Path, keyrings), OSD_KEYS) if each.exists()))
+    parts = (*map(Path, keyrings), OSD_KEYS)
+    keyring.write_text("".join(each.read_text() for each in parts if each.exists()))
     tool("monmaptool", "--create", "--fsid", fsid, "--addv", name, addresses, monmap)
     tool("ceph-monstore-tool", str(STORE), "rebuild", "--", "--keyring", str(keyring), "--monmap", monmap,
          timeout_s=TIMEOUT_S)
