@@ -236,3 +236,15 @@ def test_corosync_takes_a_new_key_without_a_new_membership(plane: ControlPlane) 
     plane.assert_no_plan()
     on(plane.lab, "node2", "systemctl", "restart", "corosync")   # it rejoins only if node1 uses the new key
     plane.wait_healthy()
+
+
+def test_a_restore_fills_new_volumes(plane: ControlPlane) -> None:
+    assert plane.run("backup", "--output", "pair.tar.age").code == 0
+    plane.change(" existing_data: node1,", "")
+    plane.lab.reinstall(NODES)
+
+    said = plane.run("restore", "pair.tar.age", "--yes")
+
+    assert said.code == 0, said.out + said.err
+    count = "mariadb --skip-column-names -e 'SELECT COUNT(*) FROM cloud.images' 2>/dev/null || true"
+    assert sorted(on(plane.lab, node, "sh", "-c", count) for node in NODES) == ["", "2"]

@@ -87,4 +87,15 @@ def rebuild_commands(site: Site, ceph: Topology, holders: Sequence[str]) -> list
     run = (*ONE_LOAD, *NODE_PYTHON, REBUILD)
     return [*((node, (*run, "collect", ceph.fsid, *_paths(ceph, node))) for node in holders),
             (first, (*run, "monitor", ceph.fsid, first, artifacts.monitor_addresses(site.cluster.node(first)),
-                     artifacts.BOOTSTRAP_KEYRING, RESTORED_USERS))]
+                     artifacts.BOOTSTRAP_KEYRING))]
+
+
+def after_restore(site: Site) -> Work:
+    """Import the users that the dataset's load has left on the first monitor."""
+    ceph = built_in(site)
+    if ceph is None:
+        return Work()
+    run = Run(pipeline('[ ! -s "$1" ] || ceph auth import -i "$1"; rm -f "$1"', RESTORED_USERS),
+              timeout_s=procedures.COMMAND_S)
+    return Work((Step("ceph: import the users of the backup", On.FIRST, {ceph.monitors[0]: (run,)},
+                      why="the secret store has only the keys of the users that Fournines creates"),))

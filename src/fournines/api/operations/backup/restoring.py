@@ -24,11 +24,13 @@ from fournines.engine import graph
 from fournines.engine.compile import Blueprint
 from fournines.errors import Refused, RequestFailed
 from fournines.layers.api import procedures as api_steps
+from fournines.layers.ceph import backup as ceph
 from fournines.layers.compute import restore as compute
 from fournines.layers.layer import Site
 from fournines.layers.ovn import backup as ovn
 
 _BEFORE_RESTORE = {"compute": compute.before_restore, "ovn": ovn.before_restore}
+_AFTER_RESTORE = {"ceph": ceph.after_restore}
 
 
 def restore(archive: Archive, *, empty_ceph: bool = False, via: Via = Via.AUTO,
@@ -88,8 +90,10 @@ class _Restore:
         loading = await self._loading(context, datasets) if self.progress.phase is Phase.LOADING else []
         upgrade = "" if header.release == context.site.distro.release else (
             f"migrate the schemas from {header.release} to {context.site.distro.release}, and ")
+        last = context.of_layers(_AFTER_RESTORE)
         return [*loading, Local("record that all data are loaded", partial(self._enter, Phase.LOADED)),
                 Apply(f"{upgrade}start the services", adapt=_with_bootstrap),
+                *([Steps("load what needs the running services", last)] if last.steps else []),
                 Local("record the restore as finished", partial(self._enter, Phase.FINISHED))]
 
     async def _loading(self, context: Context, datasets: Sequence[Dataset]) -> list[Stage]:

@@ -2,7 +2,7 @@
 """Rebuilds a monitor's store from stopped OSDs. The store travels from node to node as a tar stream.
 
     ceph_rebuild.py collect FSID PATH...                       add the maps and keys of this node's OSDs
-    ceph_rebuild.py monitor FSID NAME ADDRESSES KEYRING...     make this node the only monitor
+    ceph_rebuild.py monitor FSID NAME ADDRESSES KEYRING        make this node the only monitor
 
 Source: Ceph's "Troubleshooting Monitors", Recovery using OSDs. Uses only the standard library.
 """
@@ -87,7 +87,7 @@ def collect(fsid: str, *paths: str) -> None:
     subprocess.run(("tar", "--create", "--file=-", f"--directory={STORE}", "."), check=True)
 
 
-def monitor(fsid: str, name: str, addresses: str, *keyrings: str) -> None:
+def monitor(fsid: str, name: str, addresses: str, bootstrap_keyring: str) -> None:
     """The store appears complete or not at all, so one that exists is from an earlier run."""
     final = DATA / "mon" / f"ceph-{name}"
     if (final / "store.db").exists():
@@ -95,22 +95,20 @@ def monitor(fsid: str, name: str, addresses: str, *keyrings: str) -> None:
     if not (STORE / "store.db").exists():
         raise Refused("no device holds an OSD")
     keyring, monmap = WORK / "keyring", str(WORK / "monmap")
-    parts = (*map(Path, keyrings), OSD_KEYS)
-    keyring.write_text("".join(each.read_text() for each in parts if each.exists()))
+    keyring.write_text(Path(bootstrap_keyring).read_text() + OSD_KEYS.read_text())
     tool("monmaptool", "--create", "--fsid", fsid, "--addv", name, addresses, monmap)
     tool("ceph-monstore-tool", str(STORE), "rebuild", "--", "--keyring", str(keyring), "--monmap", monmap,
          timeout_s=TIMEOUT_S)
     # The other files of a monitor's directory come from a new one, whose empty store is replaced.
     made = WORK / "monitor"
     tool("ceph-mon", "--mkfs", "--id", name, "--mon-data", str(made), "--monmap", monmap,
-         "--keyring", keyrings[0], "--log-file", "")
+         "--keyring", bootstrap_keyring, "--log-file", "")
     shutil.rmtree(made / "store.db")
     (STORE / "store.db").rename(made / "store.db")
     (made / "ceph_fsid").write_text(f"{fsid}\n")
     tool("chown", "-R", "ceph:ceph", str(made))
     tool("sync", "--file-system", str(made))
     made.rename(final)
-    Path(keyrings[-1]).unlink(missing_ok=True)
 
 
 def main(command: str, *arguments: str) -> int:
