@@ -13,6 +13,7 @@ import pytest
 
 from fournines.api.context import Opened, _placeholder, load
 from fournines.api.operations.members import FORGET, PREPARE
+from fournines.api.operations.shutdown import stop_services
 from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Absent, Snapshot
@@ -105,6 +106,17 @@ def test_a_removed_storage_node_is_emptied_before_it_is_purged() -> None:
     assert "ceph: remove the monitor of ctl4" in before   # four controllers have three monitors
 
 
+def test_a_running_node_gives_up_the_vips_first_and_keeps_its_network() -> None:
+    before = cloud(5)
+    site, _ = departing(before, "ctl4", "ctl5", returns=False)
+    steps = stop_services(site, Departure(before.cluster, ("ctl4", "ctl5"), (), False, ("ctl4",))).steps
+    text = commands(steps)
+    order = [text.index(unit) for unit in ("keepalived", "keystone", "haproxy", "rabbitmq", "mariadb")]
+    assert order == sorted(order)
+    assert "openvswitch" not in text
+    assert {node for step in steps for node in step.do} == {"ctl4"}
+
+
 def test_a_compute_with_an_instance_is_refused() -> None:
     _, work = departing(cloud(), "cmp2", returns=False)
     (required,) = work.requires
@@ -187,8 +199,8 @@ def test_a_brick_is_removed_by_its_former_address() -> None:
     work = FORGET["images"](site, Departure(before.cluster, ("ctl1",), ("ctl2", "ctl3"), returns=True))
     command = work.steps[0].do["ctl2"][-1]
     assert isinstance(command, Run)
-    assert command.argv[-3:] == ("keep", "10.0.42.12", "10.0.42.13")
-    assert work.probes[0].parse(printed("state=3\nhostname1=10.0.42.11\nhostname1=10.0.42.13\n")) == (
+    assert command.argv[-5:] == ("keep", "10.0.42.12", "192.168.42.12", "10.0.42.13", "192.168.42.13")
+    assert work.probes[0].parse(printed("10.0.42.11  STREAM ctl1\n10.0.42.13  STREAM\n")) == (
         "10.0.42.11",)
 
 

@@ -5,8 +5,6 @@ Every acknowledged write is on a majority of the bricks. So if a majority stays,
 
 from __future__ import annotations
 
-import re
-
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Answers, Fact, OnEvery
@@ -19,15 +17,18 @@ from fournines.layers.layer import Site
 from fournines.layers.shipped_library import run_once
 
 FORMER, BRICK_RUNS = "images.former peers", "images.brick"
-_PEERS = Run(("find", "/var/lib/glusterd/peers", "-type", "f", "-exec", "cat", "{}", "+"))
+# glusterd knows a peer by name if its address has one.
+_PEERS = Run(("sh", "-c", "grep -rh ^hostname1= /var/lib/glusterd/peers | cut -d= -f2 | "
+                          'while read -r peer; do case $peer in *[!0-9.]*) getent ahostsv4 "$peer" || :;; '
+                          '*) echo "$peer";; esac; done'))
 
 
 def parse_peers(reply: JsonValue) -> frozenset[str]:
-    """The addresses in glusterd's files of its peers."""
+    """The addresses of glusterd's peers, each at the start of a line."""
     text = reply.get("stdout") if isinstance(reply, dict) else None
     if not isinstance(text, str):
         raise Unreadable("not the output of a command")
-    return frozenset(re.findall(r"^hostname1=(\S+)", text, re.MULTILINE))
+    return frozenset(line.split()[0] for line in text.splitlines() if line.strip())
 
 
 def forget(site: Site, departure: Departure) -> Work:
@@ -36,7 +37,8 @@ def forget(site: Site, departure: Departure) -> Work:
     members = departure.split(former)
     if not members.leaving:
         return Work()
-    kept = [str(node.replication) for node in departure.before.controllers if node.name not in members.names]
+    kept = [str(address) for node in departure.before.controllers if node.name not in members.names
+            for address in dict.fromkeys((node.replication, node.management))]
     step = members.step(
         f"images: remove the brick of {name_list(members.names)}",
         "glusterd accepts neither a new identity for a peer nor an empty directory for a brick",

@@ -10,9 +10,11 @@ The replica count in GlusterFS's commands depends on the bricks of the moment. S
 from __future__ import annotations
 
 import re
+import socket
 import subprocess
 import sys
 import time
+from contextlib import suppress
 
 RETRY_S = 60.0   # a peer that was just probed refuses commands until it is connected to all others
 
@@ -56,8 +58,9 @@ def keep(volume: str, addresses: list[str]) -> None:
         left = len(present) - len(others)
         gluster("volume", "remove-brick", volume, "replica", str(left), *others, "force")
     for peer in re.findall(r"^Hostname: (\S+)", gluster("peer", "status"), re.MULTILINE):
-        if peer not in addresses:
-            gluster("peer", "detach", peer, "force")
+        with suppress(socket.gaierror):   # glusterd knows a peer by name if its address has one
+            if socket.gethostbyname(peer) not in addresses:
+                gluster("peer", "detach", peer, "force")
 
 
 if __name__ == "__main__":
