@@ -1,11 +1,12 @@
-"""Moves the database writer of a real HAProxy in a network namespace, for test_handover.py, while clients
-keep the API busy with requests that need their database connection. Arguments: the configuration, and the
-settings of handover.py. Prints the status and database of every request, and the nftables rules left."""
+"""Runs handover.py against a real HAProxy in a network namespace, for test_handover.py, while clients keep
+the API busy with requests that need their database connection. Arguments: the configuration, and those of
+handover.py. Prints the status and database of every request, and the nftables rules left."""
 
 from __future__ import annotations
 
 import http.client
 import json
+import os
 import socket
 import socketserver
 import subprocess
@@ -62,6 +63,16 @@ def wait_for_more(results: list[tuple[int, str]], number: int) -> None:
     assert handover.wait(lambda: len(results) >= wanted, time.monotonic() + 30), results
 
 
+def systemctl() -> Path:
+    """There is no systemd here. The returned file gets the open connections at Keepalived's restart."""
+    program, noted = (Path(sys.argv[1]).with_name(name) for name in ("systemctl", "at-restart"))
+    noted.touch()
+    program.write_text(f'#!/bin/sh\n{{ echo "$2"; ss -Htn state established dst {OUTSIDE}; }} > {noted}\n')
+    program.chmod(0o755)
+    os.environ["PATH"] = f"{program.parent}:{os.environ['PATH']}"
+    return noted
+
+
 def main() -> None:
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     for member in MEMBERS:
@@ -73,6 +84,7 @@ def main() -> None:
     handover.MASTER = str(Path(sys.argv[1]).with_name("master.sock"))
     haproxy = subprocess.Popen(["haproxy", "-W", "-S", handover.MASTER, "-f", sys.argv[1]],
                                stderr=subprocess.DEVNULL)
+    at_restart = systemctl()
     results: list[tuple[int, str]] = []
     stop = threading.Event()
     clients = [threading.Thread(target=client, args=(results, stop), daemon=True) for _ in range(CLIENTS)]
@@ -83,7 +95,7 @@ def main() -> None:
             time.sleep(TRANSACTION_S / CLIENTS)
         wait_for_more(results, 2 * CLIENTS)
         with redirect_stdout(sys.stderr):
-            handover.main([sys.argv[2], "server", "ctl3"])
+            handover.main(sys.argv[2:])
         wait_for_more(results, 10 * CLIENTS)
         old = [row["status"] for row in handover.statistics(handover.workers()[0][0], 4)
                if (row["pxname"], row["svname"]) == ("database", "ctl3")]
@@ -95,7 +107,8 @@ def main() -> None:
         haproxy.terminate()
         haproxy.wait(10)
     rules = subprocess.run(["nft", "list", "ruleset"], capture_output=True, text=True, check=True).stdout
-    print(json.dumps({"results": results, "old": old, "alive": alive, "rules": rules}))
+    print(json.dumps({"results": results, "old": old, "alive": alive, "rules": rules,
+                      "at restart": at_restart.read_text()}))
 
 
 main()

@@ -1,4 +1,4 @@
-"""A real HAProxy changes its database writer between two API requests."""
+"""A real HAProxy changes its database writer, or gets ready to lose its VIP, between two API requests."""
 
 from __future__ import annotations
 
@@ -37,13 +37,25 @@ def settings_text(site: Site) -> str:
     return maintenance.hand_over(site, "ctl3").steps[0].do["ctl1"][1].content.decode()
 
 
+def play(site: Site, folder: Path, *arguments: str):
+    settings = folder / "settings.json"
+    settings.write_text(real_haproxy.moved(settings_text(site)))
+    return real_haproxy.play(SCENE, artifacts.haproxy_text(site, site.cluster.node("ctl1")), folder, settings,
+                             *map(Path, arguments))
+
+
 @real_haproxy.needed
 @pytest.mark.tool("nft", "nftables")
-def test_no_request_fails_although_the_api_is_never_idle(served: Site, tool: str, tmp_path: Path) -> None:
-    settings = tmp_path / "settings.json"
-    settings.write_text(real_haproxy.moved(settings_text(served)))
-    told = real_haproxy.play(SCENE, artifacts.haproxy_text(served, served.cluster.node("ctl1")), tmp_path,
-                             settings)
+def test_no_client_is_connected_when_the_vip_goes(served: Site, tool: str, tmp_path: Path) -> None:
+    told = play(served, tmp_path, "vip")
+    assert told["at restart"] == "keepalived.service\n"
+    assert ({status for status, _ in told["results"]}, told["alive"], told["rules"]) == ({200}, True, "")
+
+
+@real_haproxy.needed
+@pytest.mark.tool("nft", "nftables")
+def test_the_writer_moves_although_the_api_is_never_idle(served: Site, tool: str, tmp_path: Path) -> None:
+    told = play(served, tmp_path, "server", "ctl3")
     assert [result for result, _ in groupby(told["results"])] == [[200, "127.42.0.13"], [200, "127.42.0.12"]]
     assert (told["old"], told["alive"], told["rules"]) == (["UP"], True, "")
 

@@ -4,9 +4,9 @@
     handover.py SETTINGS.json server NODE   take NODE out of the listeners that use one server at a time
     handover.py SETTINGS.json vip           give up the VIPs
 
-Either cuts connections that requests depend on. So clients outside the cluster are held back for up to
-HOLD_S by dropping their packets, which TCP sends again, while the requests in flight finish. Without nft,
-nobody is held back, and it only waits for a quiet moment. If there is none in ATTEMPTS, it moves anyway.
+Either cuts connections that requests depend on. So clients outside the cluster are held back for about
+HOLD_S at most by dropping their packets, which TCP sends again, while the requests in flight finish. Without
+nft, it only waits for a quiet moment. If there is none in ATTEMPTS, it moves anyway.
 
 A drain writes this file to /run/fournines and runs it once. Standard library only.
 """
@@ -34,6 +34,7 @@ TABLE = "inet fournines_handover"
 HOLD_S = 2.5   # TCP repeats a SYN after 1 s and 3 s, and then not before 7 s on older kernels
 EXPIRES_S = 10   # the kernel ends the hold if this script is killed
 CLOSE_WITHIN_S = 1.0   # a client that has kept its connection this long without a request is idle
+RELOAD_S, FINISH_S = 5.0, 1.0   # a slow reload prolongs the hold, so that requests still get time to finish
 ARRIVE_S, POLL_S, REST_S, CHOOSE_S = 0.1, 0.02, 3.0, 5.0
 ATTEMPTS = 3
 
@@ -134,14 +135,13 @@ def wait(condition: Callable[[], bool], until_s: float) -> bool:
     return True
 
 
-def when_quiet(settings: Settings, flags: str, prepare: Callable[[float], None],
-               move: Callable[[], None]) -> None:
-    """Hold clients back, call ``prepare`` with the end of the hold, and ``move`` once it is quiet."""
+def when_quiet(settings: Settings, flags: str, prepare: Callable[[], None], move: Callable[[], None]) -> None:
+    """Hold clients back, call ``prepare``, and ``move`` once it is quiet."""
     for left in reversed(range(ATTEMPTS)):
         with holding(settings, flags):
             began_s = time.monotonic()
-            prepare(began_s + HOLD_S)
-            quiet = wait(lambda: is_quiet(settings), began_s + HOLD_S)
+            prepare()
+            quiet = wait(lambda: is_quiet(settings), max(began_s + HOLD_S, time.monotonic() + FINISH_S))
             if quiet or not left:
                 move()
                 print(f"moved after {time.monotonic() - began_s:.2f} s"
@@ -179,7 +179,7 @@ def leave_server(settings: Settings, node: str) -> None:
         return chosen(name) not in ("", node)
 
     try:
-        when_quiet(settings, "syn | psh", lambda _: time.sleep(ARRIVE_S), move)
+        when_quiet(settings, "syn | psh", lambda: time.sleep(ARRIVE_S), move)
         for name in listeners:
             if not wait(partial(has_moved, name), time.monotonic() + CHOOSE_S):
                 sys.exit(f"no other server of {name} took a connection")
@@ -191,17 +191,18 @@ def leave_server(settings: Settings, node: str) -> None:
 def leave_vips(settings: Settings) -> None:
     """The next holder would reset every connection that is still open, so they are closed first. A reload
     makes HAProxy close each after its next response, and ending the old worker closes the idle ones."""
-    def reload(until_s: float) -> None:
+    def reload() -> None:
         before = workers()[0]
-        subprocess.run(["systemctl", "reload", "haproxy.service"], check=False)
-        wait(lambda: workers()[0] not in ([], before), until_s)
+        ask("reload")
+        wait(lambda: workers()[0] not in ([], before), time.monotonic() + RELOAD_S)
         wait(lambda: not outside_connections(settings, Path("/proc/net/tcp").read_text(encoding="ascii")),
-             min(until_s, time.monotonic() + CLOSE_WITHIN_S))
+             time.monotonic() + CLOSE_WITHIN_S)
 
     def move() -> None:
         for pid in workers()[1]:
             with suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGTERM)
+        wait(lambda: not workers()[1], time.monotonic() + FINISH_S)
         # It announces that it leaves, so a backup takes over at once. It comes back as a backup itself.
         subprocess.run(["systemctl", "restart", "keepalived.service"], check=True)
 
