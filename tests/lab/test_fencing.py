@@ -5,11 +5,16 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
+from fournines.distros.debian12 import DEBIAN12
+from fournines.errors import CommandFailed
 from fournines.lab.bmc.behaviour import NORMAL
-from lab.conftest import eventually, on
+from fournines.lab.image.bare import REPOSITORY
+from fournines.lab.process import run
+from lab.conftest import TIMEOUT_S, eventually, on
 from lab.controlplane import ControlPlane
 from lab.test_guide_two_node import ADDRESSES, EXAMPLE, FAILOVER_S, NODES, SEATS, devices, holder, loads
 
@@ -23,18 +28,35 @@ FENCING = """
         nodes: {node1: {ipport: 623}, node2: {ipport: 624}}
         secrets: {password: bmc}
    """
+# A bare node would need many minutes to install everything under User-Mode Linux.
+WITHOUT_IPMITOOL = (f'mkdir -p {REPOSITORY}; cd {REPOSITORY}; base64 -d | tar x; dpkg --purge ipmitool; '
+                    'rm -f /etc/apt/sources.list.d/*; '
+                    f'echo "deb [trusted=yes] file:{REPOSITORY} ./" >/etc/apt/sources.list')
+
+
+def repository_of_ipmitool(folder: Path) -> str:
+    """An apt repository with the nodes' ipmitool, as a tar archive in base64."""
+    try:
+        run(["env", f"--chdir={folder}", "apt-get", "download", f"ipmitool/{DEBIAN12.codename}"])
+    except CommandFailed as failed:
+        pytest.skip(f"this host's apt has no ipmitool of {DEBIAN12.title}: {failed.tail}")
+    return run(["env", f"--chdir={folder}", "sh", "-ec",
+                "apt-ftparchive packages . >Packages; tar c Packages *.deb | base64"]).output
 
 
 @pytest.fixture(scope="module")
 def machines(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    """The example's bare nodes."""
+    """The example's nodes, with ipmitool in a repository instead of installed."""
+    repository = repository_of_ipmitool(tmp_path_factory.mktemp("repository"))
     made = ControlPlane(tmp_path_factory.mktemp("fencing") / "cluster.yaml")
     made.file.write_text(EXAMPLE.read_text())
     made.change("cluster: guide", "cluster: test-fencing")
     made.change(" {fencing: lab}", FENCING)
     try:
-        up = made.run("lab", "up", "--bare", "--machines-only", made.file)
+        up = made.run("lab", "up", "--machines-only", made.file)
         assert up.code == 0, up.out + up.err
+        for machine in made.lab.machines:
+            run(machine.enter_argv(("sh", "-ec", WITHOUT_IPMITOOL)), stdin=repository, timeout_s=TIMEOUT_S)
         with pytest.MonkeyPatch.context() as patch:
             patch.setenv("FOURNINES_SECRET_FENCING_BMC", made.lab.bmc.password)
             yield made
@@ -81,10 +103,10 @@ def test_fence_test_restarts_the_right_machine(plane: ControlPlane) -> None:
         ("IPMI", "node1", "ForceOff"), ("IPMI", "node1", "On")]
 
 
-@pytest.mark.parametrize("run", range(3))
-def test_with_a_slow_bmc_a_partition_powers_off_exactly_one_node(plane: ControlPlane, run: int) -> None:
+@pytest.mark.parametrize("attempt", range(3))
+def test_with_a_slow_bmc_a_partition_powers_off_exactly_one_node(plane: ControlPlane, attempt: int) -> None:
     """The first node wins, wherever the database runs."""
-    move_services(plane, "node1" if run == 1 else "node2")
+    move_services(plane, "node1" if attempt == 1 else "node2")
     lab = plane.lab
     before = len(lab.bmc.actions())
 
