@@ -155,6 +155,10 @@ class FenceTest:
     async def _power_on(self, level: Level, running: Mapping[str, str]) -> str:
         """Switch every device on, whichever machine it controls. Returns the first failure."""
         by = next((name for name in self.planned.members if name in running), self.planned.by)
+        if self.planned.by not in running:
+            # Its agent died before the device had finished. Until then the device reports the power as on,
+            # and a request to power on does nothing.
+            await asyncio.sleep(2 * self.acts_within_s)
         failures = []
         for switch in level.switches:
             self.tell(f"{by}: power on through {_named(switch)}")
