@@ -160,6 +160,8 @@ def test_the_wait_for_the_watchdog_fits_into_pacemakers_total_timeout() -> None:
                        if each.id.startswith("fence_node1"))
     assert first_s == site.timers.seconds("pacemaker.fence_timeout")
     assert first_s + last_s + 16 + 2 < int(1.2 * (first_s + last_s))
+    told = {each.name: each.value for each in configuration.whole(site).properties}
+    assert told["stonith-timeout"] == f"{first_s + last_s + 16}s"
 
 
 @pytest.mark.parametrize(("in_cib", "done"), [

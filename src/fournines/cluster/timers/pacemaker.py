@@ -112,7 +112,8 @@ DEFINITIONS: tuple[Definition, ...] = (
                        "BMCs would accept both requests."),
     Share("pacemaker.stonith_timeout", 2, of="pacemaker.fence_timeout", at_least=40, at_most=720, grain=1,
           source=f"{_EXPLAINED}, cluster options: stonith-timeout (default 60 s)",
-          because="The limit for a device without a timeout of its own: powering off and on."),
+          because="The limit for a device without a timeout of its own: powering off and on. With watchdog "
+                  "fencing it is raised to the sum of all levels, or Pacemaker would skip the watchdog."),
     Share("pacemaker.stonith_watchdog_timeout", 2, of="sbd.watchdog_timeout", at_least=10, at_most=600,
           grain=1,
           source=f"{_EXPLAINED}, cluster options: stonith-watchdog-timeout (0: none); sbd(8)",

@@ -56,7 +56,7 @@ def _properties(site: Site) -> dict[str, str]:
     return {
         "stonith-enabled": "true",
         "no-quorum-policy": "stop",
-        "stonith-timeout": duration("stonith_timeout"),
+        "stonith-timeout": f"{fencing.stonith_timeout_s(site.cluster, site.timers):g}s",
         # By default Pacemaker stops after ten failures until the next recheck, so a device that was
         # unreachable for a minute would cause a 15-minute outage.
         "stonith-max-attempts": "INFINITY",

@@ -186,11 +186,27 @@ def _precedes_watchdog(cluster: Cluster, device: Device) -> bool:
             and device.level == max(each.level for each in devices(cluster) if each.node == device.node))
 
 
-def _primitive(cluster: Cluster, timers: Timers, device: Device) -> Primitive:
+def _timeout_s(cluster: Cluster, timers: Timers, device: Device) -> float:
     last = _precedes_watchdog(cluster, device)
-    limit = f"{timers.seconds('pacemaker.before_watchdog_timeout' if last else 'pacemaker.fence_timeout'):g}s"
+    return timers.seconds("pacemaker.before_watchdog_timeout" if last else "pacemaker.fence_timeout")
+
+
+def stonith_timeout_s(cluster: Cluster, timers: Timers) -> float:
+    """The cluster option. Pacemaker 2.1.5 skips a watchdog level that it reaches later than 1.2 times this
+    (``query_timer`` in fenced_remote.c), so with one it covers all levels of a node."""
+    least_s = timers.seconds("pacemaker.stonith_timeout")
+    if not any(each.agent == WATCHDOG for each in entries(cluster)):
+        return least_s
+    found = devices(cluster)
+    devices_s = max(sum(_timeout_s(cluster, timers, each) for each in found if each.node == node.name)
+                    for node in cluster.controllers)
+    return max(least_s, devices_s + timers.seconds("pacemaker.stonith_watchdog_timeout"))
+
+
+def _primitive(cluster: Cluster, timers: Timers, device: Device) -> Primitive:
+    limit = f"{_timeout_s(cluster, timers, device):g}s"
     # Waiting behind a monitor that hangs on a silent device would use up the time left for the watchdog.
-    beside_monitor = {"pcmk_action_limit": "2"} if last else {}
+    beside_monitor = {"pcmk_action_limit": "2"} if _precedes_watchdog(cluster, device) else {}
     delay_s = timers.seconds("pacemaker.fence_delay")
     # When two nodes fence each other, one must win.
     first = delay_s and device.node == cluster.controllers[0].name
