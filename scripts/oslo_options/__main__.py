@@ -31,6 +31,9 @@ EXTRA_PACKAGES = ("python3-neutron-vpnaas", "python3-neutron-dynamic-routing", "
            "ca-certificates", "grep")
 """Plugins that add options to a service's files, and packages needed to load a service's options."""
 
+ONLY_IN = {"trixie": ("python3-ovn-octavia-provider",)}
+"""Further plugins, listed for the releases on which Fournines deploys them."""
+
 ENVIRONMENT = ("env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C.UTF-8",
                "LD_LIBRARY_PATH=/usr/lib/x86_64-linux-gnu/blas:/usr/lib/x86_64-linux-gnu/lapack")
 """A clean environment. Debian's alternatives are not set up in a tree that was only unpacked."""
@@ -42,6 +45,7 @@ TEST_ONLY = ("heat_integrationtests.common.config",)
 def listed(codename, work):
     """The output of listing.py in a tree of that release."""
     packages = [f"python3-{service}" for service in SERVICES if service not in MISSING.get(codename, ())]
+    packages += ONLY_IN.get(codename, ())
     sources, access = work / f"{codename}.list", work / "access.conf"
     found = [replace(archive, suite=codename) for archive in archives(HOST) if archive.suite == HOST]
     sources.write_text("".join(f"{archive}\n" for archive in found))
@@ -67,7 +71,7 @@ def listed(codename, work):
 def owner(distribution):
     """The service that owns these options, or an empty string for a library that any service may use."""
     name = distribution.lower().replace("_", "-").split(".")[0]
-    name = {"openstack-heat": "heat"}.get(name, name)
+    name = {"openstack-heat": "heat", "ovn-octavia-provider": "octavia"}.get(name, name)
     return "neutron" if name.startswith(("neutron-", "networking-")) and name != "neutron-lib" \
         else name if name in SERVICES else ""
 

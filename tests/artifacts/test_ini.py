@@ -122,3 +122,9 @@ def test_a_refusal_does_not_repeat_the_value() -> None:
     assert "s3cret" not in str(caught.value)
     assert "[database] connection" in str(caught.value)
     assert "U+000A" in str(caught.value)
+
+
+def test_swift_gets_values_literally_or_not_at_all() -> None:
+    assert ini.emit(ini.paste({"filter:a": {"password": "$a%b'"}})).endswith("password = $a%b'\n")
+    with pytest.raises(Unwritable, match="Swift would expand"):
+        ini.emit(ini.paste({"filter:a": {"password": "%(here)s"}}))

@@ -11,7 +11,8 @@ import pytest
 from .rendering import ROOT, rendered
 
 GOLDEN = Path(__file__).parent / "rendered"
-EXAMPLES = sorted((ROOT / "examples").glob("*.yaml"))
+# everything.yaml would mostly repeat cloud.yaml. The tests of its further services check their files.
+EXAMPLES = sorted(path for path in (ROOT / "examples").glob("*.yaml") if path.stem != "everything")
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda path: path.stem)

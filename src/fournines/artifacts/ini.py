@@ -1,4 +1,4 @@
-"""INI files in three dialects: my.cnf (MariaDB), oslo.config and uWSGI.
+"""INI files in four dialects: my.cnf (MariaDB), oslo.config, uWSGI and Swift's PasteDeploy.
 
 Keys may repeat (multi-valued options of oslo.config, ``plugin_load_add``), and in my.cnf they may have no
 value. Sources: MariaDB mysys/my_default.c, oslo_config/iniparser.py and cfg.py, uWSGI core/ini.c.
@@ -32,6 +32,7 @@ class Dialect(StrEnum):
     MY_CNF = "my.cnf"
     OSLO = "oslo.config"
     UWSGI = "uwsgi"
+    PASTE = "PasteDeploy"
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,6 +85,11 @@ def oslo(sections: Sections) -> Document:
 def uwsgi(sections: Sections) -> Document:
     """uWSGI's dialect: a list is an option given several times."""
     return _document(Dialect.UWSGI, sections, "true", "false")
+
+
+def paste(sections: Sections) -> Document:
+    """Swift's dialect: a value is literal unless it contains ``%(``."""
+    return _document(Dialect.PASTE, sections, "true", "false")
 
 
 def emit(document: Document) -> str:
@@ -214,7 +220,14 @@ def _write_uwsgi(value: str, where: str) -> str:
     return value.replace("%", "%%")
 
 
-_WRITE = {Dialect.MY_CNF: _write_my_cnf, Dialect.OSLO: _write_oslo, Dialect.UWSGI: _write_uwsgi}
+def _write_paste(value: str, where: str) -> str:
+    if "%(" in unpadded(writable(value, where), where):
+        raise Unwritable(where, "contains %(, which Swift would expand")
+    return value
+
+
+_WRITE = {Dialect.MY_CNF: _write_my_cnf, Dialect.OSLO: _write_oslo, Dialect.UWSGI: _write_uwsgi,
+          Dialect.PASTE: _write_paste}
 
 # ---------------------------------------------------------------------------------------------------- reading
 
@@ -275,4 +288,9 @@ def _read_uwsgi(value: str) -> str:
     return value.replace("%%", "%")
 
 
-_READ = {Dialect.MY_CNF: _read_my_cnf, Dialect.OSLO: _read_oslo, Dialect.UWSGI: _read_uwsgi}
+def _read_paste(value: str) -> str:
+    return value
+
+
+_READ = {Dialect.MY_CNF: _read_my_cnf, Dialect.OSLO: _read_oslo, Dialect.UWSGI: _read_uwsgi,
+         Dialect.PASTE: _read_paste}

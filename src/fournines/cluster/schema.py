@@ -153,7 +153,7 @@ class NodeSection(Section):
                      Field(min_length=1)] = Field(
         default=("controller",), examples=[["controller", "storage", "gateway"], ["compute"]],
         description="What runs on the node. controller: the control plane. compute: instances. storage: "
-                    "Ceph's OSDs. gateway: routers and floating IPs.")
+                    "Ceph's OSDs and Swift's storage servers. gateway: routers and floating IPs.")
     rack: DomainValue | None = Field(default=None, description="Its rack.", examples=["r1"])
     power: DomainValue | None = Field(default=None, description="Its power feed.", examples=["pdu-a"])
     switch: DomainValue | None = Field(default=None, description="Its switch.", examples=["sw-a"])

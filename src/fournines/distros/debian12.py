@@ -24,6 +24,6 @@ DEBIAN12 = Distro(
     optional_layers=debian.OPTIONAL_LAYERS,
     fence_agents=FENCE_AGENTS,
     patches=frozenset(Patch),
-    unsupported_layers=dict.fromkeys(("ceph", "compute", "etcd", "ovn"),
+    unsupported_layers=dict.fromkeys(("ceph", "compute", "etcd", "ovn", "swift"),
                                      "new services are added to 2025.1 only"),
 )

@@ -23,14 +23,15 @@ from fournines.layers import (
     ovn,
     san,
     storage,
+    swift,
 )
 from fournines.layers.layer import Layer
 
 # In start order, where `after` leaves a choice.
 LAYERS: Final[tuple[Layer, ...]] = (
     firewall.LAYER, host.LAYER, membership.LAYER, storage.LAYER, san.LAYER, database.LAYER, messaging.LAYER,
-    cache.LAYER, images.LAYER, ceph.LAYER, etcd.LAYER, ovn.LAYER, loadbalancer.LAYER, api.LAYER,
-    network.LAYER, compute.LAYER, backup.LAYER)
+    cache.LAYER, images.LAYER, ceph.LAYER, swift.LAYER, etcd.LAYER, ovn.LAYER, loadbalancer.LAYER,
+    api.LAYER, network.LAYER, compute.LAYER, backup.LAYER)
 
 # Each layer's settings in the cluster file.
 SPECS: Final[Mapping[str, type]] = {layer.name: layer.spec for layer in LAYERS}

@@ -38,7 +38,7 @@ CLUSTER, GUIDE, GROUPS, ARBITRATED = (
 WATCHED = replace(ARBITRATED, layers={**ARBITRATED.layers, "membership": MembershipSpec(
     fencing=(FencingDevice("fence_watchdog", level=2),))})
 CLOUD = load(EXAMPLES / "cloud.yaml", SPECS)
-EVERY = (CLUSTER, GUIDE, GROUPS, ARBITRATED, WATCHED, CLOUD)
+EVERY = (CLUSTER, GUIDE, GROUPS, ARBITRATED, WATCHED, CLOUD, load(EXAMPLES / "everything.yaml", SPECS))
 TIMERS = derive(CLUSTER)
 UNDO = {Act.POWER_OFF: Act.POWER_ON, Act.FREEZE: Act.THAW, Act.THROTTLE: Act.UNTHROTTLE,
         Act.CUT: Act.PLUG_IN, Act.KILL: Act.START, Act.HANG: Act.CONTINUE, Act.STOP: Act.START,

@@ -64,3 +64,11 @@ def test_at_most_five_tests_are_excluded_and_each_has_a_reason():
         assert reason
         assert all(line.startswith("# ") for line in reason)
         assert re.compile(pattern)
+
+
+def test_layer_4_tests_stand_in_for_the_smoke_tests_of_octavia():
+    name = "octavia_tempest_plugin.tests.scenario.v2.test_load_balancer.T.test_load_balancer_ipv4_CRUD"
+
+    assert re.search(selection("", smoke=True), f"{name}[id-1]")
+    assert not re.search(selection("", smoke=True), f"{name}_with_compute_flavor[id-2]")
+    assert not re.search(selection("volume", smoke=True), f"{name}[id-1]")

@@ -34,9 +34,10 @@ from fournines.layers.membership import departure as membership
 from fournines.layers.messaging import departure as messaging
 from fournines.layers.ovn import departure as ovn
 from fournines.layers.storage import departure as storage
+from fournines.layers.swift import departure as swift
 
 Table = Mapping[str, Callable[[Site, Departure], Work]]
-PREPARE: Table = {"api": api.prepare, "ceph": ceph.prepare}
+PREPARE: Table = {"swift": swift.prepare, "api": api.prepare, "ceph": ceph.prepare}
 """By layer, in order: what to do while a removed node still runs."""
 FORGET: Table = {"membership": membership.forget, "storage": storage.forget,
                  "database": database.forget, "messaging": messaging.forget, "images": images.forget,

@@ -101,8 +101,8 @@ def _written(service: Daemon) -> _Written:
 def _is_known(option: Option, section: str, written: _Written, options: Options) -> bool:
     return (option.name in options.known.get(section, ()) or option.name in options.moved.get(section, ())
             or option.name in written.used or (option.name in login() and option.section in written.logins)
-            # Cinder registers these at run time, and leaves them out of its option list.
-            or (section == "service_user" and option.name in _OF_A_LOGIN))
+            # Cinder and Octavia register these at run time, and leave them out of their option lists.
+            or (section in ("service_user", "neutron") and option.name in _OF_A_LOGIN))
 
 
 def _meant(option: Option, section: str, options: Options, hints: Hints) -> str:

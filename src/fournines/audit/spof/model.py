@@ -16,6 +16,7 @@ from fournines.cluster.topology import COMPUTE, GATEWAY, Cluster
 from fournines.layers import backends
 from fournines.layers.ceph import topology as ceph
 from fournines.layers.ceph.spec import CephSpec
+from fournines.layers.swift import topology as swift
 
 MOST_FAILURES = 2
 HYPERVISORS = "all hypervisors"
@@ -215,16 +216,21 @@ def _services(cluster: Cluster) -> list[ModelService]:
 
 
 _BACKENDS_OF = {"glance": ("images", "ceph"), "cinder": ("ceph", "etcd"), "neutron": ("the OVN databases",),
-                "nova": ("ceph", "the OVN databases")}
+                "nova": ("ceph", "the OVN databases"), "octavia": ("the OVN databases",),
+                "swift": ("the Swift storage nodes",)}
 
 
 def _backends(cluster: Cluster, replication: tuple[str, ...]) -> Iterator[ModelService]:
-    """etcd, OVN's databases and a built-in Ceph. An external Ceph is assumed not to fail."""
+    """etcd, OVN's databases, Swift and a built-in Ceph. An external Ceph is assumed not to fail."""
     raft = tuple(node.name for node in backends.raft_members(cluster))
     if "etcd" in cluster.layers:
         yield ModelService("etcd", Way.MAJORITY, raft, raft, replication, (VIP,))
     if "ovn" in cluster.layers:
         yield ModelService("the OVN databases", Way.MAJORITY, raft, raft, replication, (), raft)
+    if "swift" in cluster.layers:
+        zones = swift.topology(cluster).zones
+        yield ModelService("the Swift storage nodes", Way.REPLICAS, tuple(zones), (), ("management",),
+                           domains={name: zone or name for name, zone in zones.items()})
     spec = cluster.spec(CephSpec)
     if spec is not None and spec.external is None:
         store = ceph.topology(cluster, spec, "")

@@ -22,6 +22,10 @@ def read_policies(cluster: Cluster, files: Mapping[str, str],
     services = [name for name in services_of(cluster) if name not in _WITHOUT_API]
     policies, problems = {}, []
     for service, file in files.items():
+        if service == "swift":
+            problems.append(Problem(("policies", service), "policies names swift, which does not use "
+                                    "oslo.policy", "remove it, and use container ACLs", at_key=True))
+            continue
         if service not in services:
             problems.append(Problem(("policies", service), f"policies names {service}, which is not an API "
                                     "of layer api", proposal(service, services), at_key=True))

@@ -56,6 +56,9 @@ def _misplaced(cluster: Cluster, path: Path, node: Node | None, option: ServiceO
     if service not in services_of(cluster):
         return Problem(path[:-2], f"config names {service}, which is not a service of layer api",
                        proposal(service, list(services_of(cluster))), at_key=True)
+    if service == "swift":
+        return Problem(path[:-2], "config cannot set options of swift, which does not use oslo.config",
+                       "remove them; layer swift has the settings of the rings", at_key=True)
     if node and not (node.has(CONTROLLER) or (node.has(COMPUTE) and service in ON_COMPUTES)):
         return Problem(path[:-2], f"{service} does not run on node {node.name}",
                        "move the options to a controller, or to config at the top of the file", at_key=True)

@@ -33,3 +33,7 @@ def firewall_warnings(cluster: Cluster) -> Iterator[Problem]:
         cache = "; a client of memcached can take over Keystone" if "cache" in cluster.layers else ""
         yield Problem(("layers",), f"any host that reaches the internal APIs can also connect to "
                       f"{', '.join(exposed)}{cache}", "add firewall: {} under layers")
+    if "swift" in cluster.layers and "firewall" not in cluster.layers:
+        yield Problem(("layers", "swift"), "any host that reaches the management network can read and change "
+                      "every object, because Swift's storage servers have no authentication",
+                      "add firewall: {} under layers")

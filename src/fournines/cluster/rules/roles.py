@@ -8,7 +8,7 @@ from fournines.cluster.document import Problem
 from fournines.cluster.draft import Draft, DraftNode, called
 from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, STORAGE
 
-_LAYER_OF = {COMPUTE: "compute", STORAGE: "ceph", GATEWAY: "ovn"}
+_LAYERS_OF = {COMPUTE: ("compute",), STORAGE: ("ceph", "swift"), GATEWAY: ("ovn",)}
 
 
 def needs_address(draft: Draft, node: DraftNode, network: str) -> bool:
@@ -34,11 +34,11 @@ def roles(draft: Draft) -> Iterator[Problem]:
         if node.arbitrator and node.roles:
             yield Problem((*node.path, "roles"), f"{called(node)} is an arbitrator, which runs no service",
                           "remove roles, or remove arbitrator: true", at_key=True)
-    for role, layer in _LAYER_OF.items():
+    for role, layers in _LAYERS_OF.items():
         first = next((node for node in draft.nodes if node.has(role)), None)
-        if first is not None and layer not in draft.layers:
+        if first is not None and not any(layer in draft.layers for layer in layers):
             yield Problem((*first.path, "roles"), f"{called(first)} has the role {role}, which needs layer "
-                          f"{layer}", f"write {layer}: under layers, or remove the role")
+                          f"{' or '.join(layers)}", f"write {layers[0]}: under layers, or remove the role")
     if any(node.roles for node in draft.nodes) and not draft.controller_count:
         yield Problem(("nodes",), "no node has the role controller",
                       "add controller to the roles of three nodes")

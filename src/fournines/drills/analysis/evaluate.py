@@ -35,6 +35,7 @@ from fournines.drills.model.settings import (
     CONNECTION,
     DATA_PLANE,
     IMAGES,
+    OBJECTS,
     SQL_BANK,
     SQL_NEW,
     SQL_REGISTER,
@@ -252,6 +253,8 @@ def _checked(evidence: Evidence) -> list[Verdict]:
         found.append(_seen_later(register(CACHE, operations, may_forget=True), operations, evidence))
     if operations := history.of(IMAGES):
         found.append(images_kept(IMAGES, operations, history.images, evidence.timeline.healed_s))
+    if operations := history.of(OBJECTS):
+        found.append(images_kept(OBJECTS, operations, history.objects, evidence.timeline.healed_s, "object"))
     if operations := history.of(ARP):
         found.append(_seen_later(one_answers(evidence.address, operations), operations, evidence))
     return found

@@ -1,4 +1,4 @@
-"""Faults of the layers that a cloud adds: OVN, Ceph, etcd and the compute nodes.
+"""Faults of the layers that a cloud adds: OVN, Ceph, Swift, etcd and the compute nodes.
 
 The drills of Nova's, Neutron's and Cinder's own units are in ``processes.py``.
 """
@@ -33,6 +33,8 @@ _PROCESSES = (
             service=BUILT_IN_CEPH),
     Process("ceph-osd", "one Ceph OSD", Target.ONE, "ceph-osd@*.service", "ceph", service=BUILT_IN_CEPH,
             role=STORAGE),
+    *(Process(f"swift-{kind}-server", f"one Swift {kind} server", Target.ONE, f"swift-{kind}.service",
+              "swift", role=STORAGE) for kind in ("account", "container", "object")),
     Process("nova-compute", "nova-compute on one compute node", Target.ONE, "nova-compute.service", "compute",
             role=COMPUTE),
     Process("libvirt", "libvirtd on one compute node", Target.ONE, "libvirtd.service", "compute",
@@ -57,6 +59,7 @@ DRILLS = (
                Target.SOUTHBOUND_LEADER, "ovn"),
     _power_off("etcd-leader", "the node that leads etcd", Target.ETCD_LEADER, "etcd"),
     _power_off("storage-node", "a node with Ceph OSDs", Target.ONE, "ceph", STORAGE, BUILT_IN_CEPH),
+    _power_off("swift-node", "a Swift storage node", Target.ONE, "swift", STORAGE),
     Drill("cut-all-links-of-active-gateway", "the gateway node with the most routers loses all links",
           replace(cut(Target.GATEWAY), role=GATEWAY), layer="ovn"),
 )

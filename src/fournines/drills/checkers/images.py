@@ -1,4 +1,4 @@
-"""Checks that every acknowledged image can be downloaded intact after the drill."""
+"""Checks that every acknowledged image or object can be downloaded intact after the drill."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ from fournines.drills.model.verdict import Verdict
 
 
 def images_kept(path: str, operations: Sequence[Operation], stored: Mapping[str, StoredImage],
-                healed_s: float) -> Verdict:
+                healed_s: float, what: str = "image") -> Verdict:
     """``stored`` has the final state of each upload, by value.
 
     At least one upload after the undo at ``healed_s`` must succeed.
     """
-    question = f"{path}: every acknowledged image is stored once and intact"
+    question = f"{path}: every acknowledged {what} is stored once and intact"
     acknowledged = [item for item in operations if item.outcome is Outcome.OK]
     wrong, unread, late = [], [], []
     for item in acknowledged:

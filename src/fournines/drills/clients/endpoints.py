@@ -96,7 +96,7 @@ def clients_of(cluster: Cluster, timers: Timers,
         return ClientSettings(host, tcp_port, sql, amqp, keystone, urls.get("glance", ""),
                               {path: urls[each.name] + each.listing for path, each in listed.items()},
                               cache_port, run, arp, periods_s=periods_s, ca=ca,
-                              cache_identity=cache_identity,
+                              cache_identity=cache_identity, swift_url=urls.get("swift", ""),
                               listing_headers={path: dict(each.headers) for path, each in listed.items()})
 
     return settings

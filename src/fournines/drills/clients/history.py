@@ -5,6 +5,7 @@
     {"event": "received", "path", "value", "t_done"}        a consumer got it, or it was read from the volume
     {"event": "drained", "path", "empty"}                   whether its queue or volume was read to the end
     {"event": "image", "path", "value", "copies", "state"}  an uploaded image at the end of the run
+    {"event": "object", "path", "value", "state"}           the same for an object in Swift
     {"event": "pooled", "path", "works", "broken", "silent"}    its idle connections at the end
 
 Each line is one write, so a killed writer leaves at most one incomplete line. An ``invoke`` without an end is
@@ -87,6 +88,7 @@ def from_events(events: Iterable[Event]) -> History:
     drained: dict[str, bool] = {}
     pooled: dict[str, Pooled] = {}
     images: dict[str, StoredImage] = {}
+    objects: dict[str, StoredImage] = {}
     for event in events:
         match event.get("event"):
             case "invoke" | "ok" | "fail" | "unknown":
@@ -99,6 +101,8 @@ def from_events(events: Iterable[Event]) -> History:
             case "image":
                 images[str(event["value"])] = StoredImage(int(_number(event["copies"])),
                                                           ImageState(str(event["state"])))
+            case "object":
+                objects[str(event["value"])] = StoredImage(1, ImageState(str(event["state"])))
             case "pooled":
                 counts = (int(_number(event[name])) for name in ("works", "broken", "silent"))
                 pooled[str(event["path"])] = Pooled(*counts)
@@ -106,7 +110,7 @@ def from_events(events: Iterable[Event]) -> History:
                 continue   # status events of the client process
     in_order = sorted(operations.values(), key=lambda item: (item.intended_s, item.path))
     return History(tuple(in_order), {path: tuple(values) for path, values in received.items()}, drained,
-                   pooled, images)
+                   pooled, images, objects)
 
 
 def _operation(event: Event) -> Operation:

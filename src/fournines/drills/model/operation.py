@@ -92,6 +92,8 @@ class History:
     """For each path, its connection pool."""
     images: Mapping[str, StoredImage] = field(default_factory=dict)
     """For the value of each upload, what it has left."""
+    objects: Mapping[str, StoredImage] = field(default_factory=dict)
+    """The same for uploads to Swift."""
 
     def of(self, path: str) -> tuple[Operation, ...]:
         """The operations of one path."""

@@ -13,7 +13,7 @@ KEYSTONE, GLANCE, TCP = "Keystone token", "Glance list", "TCP connect"
 CINDER, NEUTRON = "Cinder list", "Neutron list"
 LISTING_PERIOD_S = 1.0   # for a service's listing that has no entry in PERIOD_S
 SQL_REGISTER, SQL_BANK, CACHE = "SQL register", "SQL bank", "cache"
-IMAGES, ARP = "image upload", "ARP for the address"
+IMAGES, OBJECTS, ARP = "image upload", "object upload", "ARP for the address"
 RPC, VOLUME = "RPC call", "volume write"
 PING, CONNECTION = "floating IP ping", "floating IP connection"
 SERVER, TRANSFER = "server create and delete", "large image transfer"
@@ -30,18 +30,18 @@ cache.
 PERIOD_S: Mapping[str, float] = {SQL_STANDING: 0.1, SQL_NEW: 0.25, AMQP: 0.1, KEYSTONE: 0.25, GLANCE: 0.25,
                                  CINDER: 1.0, NEUTRON: 1.0, TCP: 0.1, SQL_REGISTER: 0.5, SQL_BANK: 0.5,
                                  CACHE: 0.25, IMAGES: 1.25, ARP: 0.25, RPC: 1.0, PING: 0.2, CONNECTION: 0.5,
-                                 VOLUME: 1.0}
+                                 VOLUME: 1.0, OBJECTS: 1.0}
 """Each path's interval: short enough to resolve its gaps, and long enough for two cores.
 
 Five uploads must fit in a baseline of 10 s; see ``checkers.gaps.LEAST_BASELINE``.
 """
 CLOUD_LAB_PERIOD_S: Mapping[str, float] = {
     SQL_STANDING: 0.5, SQL_NEW: 1.0, AMQP: 0.5, KEYSTONE: 2.0, TCP: 0.25, SQL_REGISTER: 2.0, SQL_BANK: 2.0,
-    CACHE: 1.0, IMAGES: 10.0, ARP: 0.5}
+    CACHE: 1.0, IMAGES: 10.0, ARP: 0.5, OBJECTS: 3.0}
 CLOUD_LAB_LISTING_PERIOD_S = 3.0
 """Lower rates for a lab with a whole cloud, which needs most of a small host's CPU itself."""
 NETWORK_SLOW_S = 1.0   # ping and an open connection cost no CPU, so they get no more time in such a lab
-REQUESTS: Mapping[str, int] = {IMAGES: 3}
+REQUESTS: Mapping[str, int] = {IMAGES: 3, OBJECTS: 2}
 """The number of consecutive requests in one probe, where it is more than one."""
 SELDOM_S: Mapping[str, float] = {IMAGES: PERIOD_S[IMAGES]}
 """How much a gap may exceed the target on a path with a long interval."""
@@ -148,6 +148,7 @@ class ClientSettings:
     """The roots to trust besides the system's, as PEM. Empty without TLS."""
     cache_identity: str = field(default="", repr=False)
     """The certificate and key that memcached demands, as PEM. Empty without TLS."""
+    swift_url: str = ""
 
     def to_line(self) -> bytes:
         """One line of JSON. It contains passwords, so write it only to a pipe."""

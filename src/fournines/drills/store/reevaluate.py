@@ -29,7 +29,7 @@ from fournines.drills.model.groups import DATABASE
 from fournines.drills.model.json_fields import Data, objects
 from fournines.drills.model.redundancy import Redundancy
 from fournines.drills.model.schedule import Window
-from fournines.drills.model.settings import IMAGES, SQL_BANK, allowed_s, in_time_s
+from fournines.drills.model.settings import IMAGES, OBJECTS, SQL_BANK, allowed_s, in_time_s
 from fournines.drills.model.verdict import Verdict, merge
 from fournines.drills.observe.host_cpu import overloaded
 from fournines.drills.observe.pacemaker_log import FENCING
@@ -68,7 +68,7 @@ def _judged(path: Path, observed: Observed, *, complete: bool) -> Result:
         findings.append(busy)
     seen = Seen(rows, observed.redundancy or NEVER_SEEN, evidence.samples, evidence.timeline,
                 evidence.targets if evidence.silences else (),
-                [item for item in verdicts if item.question.startswith((SQL_BANK, IMAGES))],
+                [item for item in verdicts if item.question.startswith((SQL_BANK, IMAGES, OBJECTS))],
                 {name: record.sampling.samples(address) for name, address in _vips(record).items()})
     if observed.during_status is not None:
         when = " during the fault" if drill.injects else ""

@@ -11,6 +11,7 @@ from pathlib import Path
 from fournines.cluster.topology import Cluster
 from fournines.distros import Distro
 from fournines.lab.image.apt_sources import Archive
+from fournines.layers import swift
 from fournines.layers.api.services import chosen, packages_of
 
 FORMAT = 1   # increase when ``builder.py`` builds a different image from the same recipe
@@ -87,7 +88,8 @@ class Recipe:
 
 def on_demand_packages(cluster: Cluster) -> tuple[str, ...]:
     """The packages that an image has only for clusters that use them."""
-    return tuple(name for service in chosen(cluster) if service.on_demand for name in service.packages)
+    return (*(name for service in chosen(cluster) if service.on_demand for name in service.packages),
+            *(swift.PACKAGES if "swift" in cluster.layers else ()))
 
 
 def recipe_for(distro: Distro, archives: tuple[Archive, ...], layers: Collection[str] = (),

@@ -5,7 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-SMOKE = r"\[.*\bsmoke\b.*\]"
+# The one smoke test of Octavia's plugin needs layer 7. These take its place.
+_OCTAVIA = (r"octavia_tempest_plugin\.tests\.scenario\..*\.test_"
+            r"(?:load_balancer_ipv4_CRUD|TCP_SIP_pool_with_listener_CRUD|TCP_SIP_member_crud)\b")
+SMOKE = rf"(?:\[.*\bsmoke\b.*\]|{_OCTAVIA})"
 """Matches the IDs of smoke tests, which end in their tags."""
 # Generous, because guests are emulated on a few shared cores. A timeout is no pass criterion here.
 BUILD = {"build_timeout": 600, "build_interval": 3}
@@ -63,8 +66,11 @@ def tempest_conf(cloud: Cloud, credentials: Mapping[str, str], guest_user: str, 
                                     "floating_ips": bool(cloud.public_network),
                                     "port_security": "port-security" in cloud.network_extensions,
                                     "ipv6_subnet_attributes": True},
+        "object-storage": {"reseller_admin_role": "admin"},
+        "object-storage-feature-enabled": {"container_sync": False},
         "volume": {"catalog_type": volume or "block-storage", "storage_protocol": "ceph", **BUILD},
         "volume-feature-enabled": {"backup": False},
+        "load_balancer": {"provider": "ovn", "enabled_provider_drivers": "ovn:OVN", "test_with_ipv6": False},
         "validation": {"run_validation": True, "image_ssh_user": guest_user, "image_alt_ssh_user": guest_user,
                        "ssh_timeout": 600, "ping_timeout": 600, "connect_timeout": 120},
     }

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import replace
 from pathlib import Path
 
@@ -14,9 +15,12 @@ from fournines.lab.paths import Places
 
 PACKAGES = ("ca-certificates", "iputils-ping", "netbase", "openssh-client", "python3-openstacksdk",
             "python3-stestr", "tempest")
+PLUGINS = {"octavia": "octavia-tempest-plugin"}
 
 
-def ensure_tempest_image(distro: Distro, progress: Progress, places: Places) -> Path:
-    """Return the root directory of the image, building it unless it is cached."""
-    recipe = replace(recipe_for(distro, archives(distro.codename)), packages=PACKAGES, unwanted=(), files=())
+def ensure_tempest_image(distro: Distro, progress: Progress, places: Places,
+                         services: Collection[str] = ()) -> Path:
+    """Return the root directory of the image with the plugins of ``services``, built unless it is cached."""
+    packages = (*PACKAGES, *(plugin for service, plugin in PLUGINS.items() if service in services))
+    recipe = replace(recipe_for(distro, archives(distro.codename)), packages=packages, unwanted=(), files=())
     return builder.root_of(builder.ensure(places.tools, recipe, progress))

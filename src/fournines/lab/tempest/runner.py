@@ -77,7 +77,8 @@ def run_tempest(cluster: Cluster, credentials: Mapping[str, str], directory: Pat
         raise LabError(f"{options.regex!r} is not a usable regular expression: {problem.msg}",
                        hint="for example: tempest.api.image or 'identity|volume'") from None
     client = client_argv(cluster, ())
-    root = ensure_tempest_image(DISTROS[cluster.distro], progress, Places())
+    root = ensure_tempest_image(DISTROS[cluster.distro], progress, Places(),
+                                getattr(cluster.layers.get("api"), "services", ()))
     image = options.guest_image or guest.ensure_guest_image(progress)
     make_private_directory(directory)
     for name in ("prepare.py", "exclude.txt"):

@@ -92,5 +92,5 @@ def _contribute(site: Site) -> Contribution:
 
 
 LAYER = Layer("api", ApiSpec, after=("database", "messaging", "cache", "images", "ceph", "etcd", "ovn",
-                                     "loadbalancer"),
+                                     "swift", "loadbalancer"),
               exchange=_exchange, contribute=_contribute, ports=ports.ports)

@@ -93,7 +93,7 @@ def problems(cluster: Cluster, spec: CephSpec) -> Iterator[Finding]:
                 yield error(f"client {client.user} is for node {name}, which does not exist",
                             proposal(name, names), "clients")
     if spec.external:
-        if storage:
+        if storage and "swift" not in cluster.layers:
             yield error(f"node {storage[0]} has the role storage, but Ceph is external",
                         "remove the role storage from all nodes", "external")
         return

@@ -20,11 +20,13 @@ DATABASE, MESSAGING, KEYSTONE, FLOATING_IPS = "the database", "messaging", "keys
 PATHS: Mapping[str, tuple[str, ...]] = {
     DATABASE: (paths.SQL_STANDING, paths.SQL_NEW), MESSAGING: (paths.AMQP,), VIP: (paths.TCP,),
     **{service.name: (paths.listing_path(service.title),) for service in SERVICES if service.listing},
-    KEYSTONE: (paths.KEYSTONE,), "ceph": (paths.VOLUME,), FLOATING_IPS: (paths.PING, paths.CONNECTION)}
+    KEYSTONE: (paths.KEYSTONE,), "ceph": (paths.VOLUME,), FLOATING_IPS: (paths.PING, paths.CONNECTION),
+    "the Swift storage nodes": (paths.OBJECTS,)}
 """The client paths that measure each service of the dependency model."""
 SERVICE_OF_LAYER: Mapping[str, str] = {
     "database": DATABASE, "messaging": MESSAGING, "cache": "the cache", "loadbalancer": VIP,
-    "images": "images", "etcd": "etcd", "ovn": "the OVN databases", "ceph": "ceph"}
+    "images": "images", "etcd": "etcd", "ovn": "the OVN databases", "ceph": "ceph",
+    "swift": "the Swift storage nodes"}
 _AUXILIARY = frozenset(drill.fault.unit for drill in auxiliary.DRILLS)   # their gaps are not their service's
 
 

@@ -22,6 +22,7 @@ from fournines.drills.model.settings import (
     IMAGES,
     KEYSTONE,
     LISTING_PERIOD_S,
+    OBJECTS,
     PERIOD_S,
     PING,
     SERVER,
@@ -111,6 +112,7 @@ def _of_services(settings: ClientSettings, keystone: KeystoneSettings, emit: Emi
     from fournines.drills.clients.workloads.images import ImageWorkload
     from fournines.drills.clients.workloads.keystone import KeystoneWorkload
     from fournines.drills.clients.workloads.listing import ListingWorkload
+    from fournines.drills.clients.workloads.objects import ObjectWorkload
 
     images = {GLANCE: f"{settings.glance_url}/v2/images?limit=1"} if settings.glance_url else {}
     found: list[Workload] = [KeystoneWorkload(keystone, KEYSTONE, periods_s[KEYSTONE],
@@ -121,4 +123,7 @@ def _of_services(settings: ClientSettings, keystone: KeystoneSettings, emit: Emi
     if settings.glance_url:
         found.append(ImageWorkload(settings.glance_url, keystone, settings.run, emit, IMAGES,
                                    periods_s[IMAGES], web=client(keystone.ca)))
+    if settings.swift_url:
+        found.append(ObjectWorkload(settings.swift_url, keystone, settings.run, emit, OBJECTS,
+                                    periods_s[OBJECTS], web=client(keystone.ca)))
     return found

@@ -14,13 +14,16 @@ from fournines.layers.api.services import (
     neutron,
     neutron_ovn,
     nova,
+    octavia,
     placement,
+    swift,
 )
 from fournines.layers.api.services.service import ApiService
 
 # In start order.
 SERVICES: tuple[ApiService, ...] = (keystone.SERVICE, glance.SERVICE, placement.SERVICE, cinder.SERVICE,
-                                    neutron.SERVICE, nova.SERVICE, ceilometer.SERVICE)
+                                    neutron.SERVICE, nova.SERVICE, swift.SERVICE, octavia.SERVICE,
+                                    ceilometer.SERVICE)
 
 # Each replaces the service of its name in clusters that have the first of its ``needs_layers``.
 VARIANTS: tuple[ApiService, ...] = (glance_rbd.SERVICE, cinder_rbd.SERVICE, neutron_ovn.SERVICE)

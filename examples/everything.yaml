@@ -1,0 +1,45 @@
+# Every service that Fournines deploys on 2025.1, for real hosts: three controllers, three storage nodes and two
+# computes in three racks. It is too large for a lab; cloud.yaml is the one to try there.
+cluster: everything
+release: 2025.1
+recovery:
+  recover_within: 30s           # the longest gap that clients may see after any single failure
+networks:
+  management: {cidr: 192.168.62.0/24}
+  public:     {cidr: 198.51.100.0/24}                        # users reach the APIs here
+  tunnel:     {cidr: 10.0.63.0/24}                           # tenant traffic between nodes
+  external:   {cidr: 203.0.113.0/24, gateway: 203.0.113.1}   # floating IPs
+vips:
+  internal: 192.168.62.101
+  public: {address: 198.51.100.10, fqdn: cloud.example.org}
+tls: {}                         # with a CA that Fournines generates
+nodes:
+  - {name: ctl1, roles: [controller, gateway], rack: r1,
+     management: 192.168.62.11, public: 198.51.100.11, tunnel: 10.0.63.11, external: 203.0.113.11}
+  - {name: ctl2, roles: [controller, gateway], rack: r2,
+     management: 192.168.62.12, public: 198.51.100.12, tunnel: 10.0.63.12, external: 203.0.113.12}
+  - {name: ctl3, roles: [controller, gateway], rack: r3,
+     management: 192.168.62.13, public: 198.51.100.13, tunnel: 10.0.63.13, external: 203.0.113.13}
+  - {name: sto1, roles: [storage], rack: r1, management: 192.168.62.31}
+  - {name: sto2, roles: [storage], rack: r2, management: 192.168.62.32}
+  - {name: sto3, roles: [storage], rack: r3, management: 192.168.62.33}
+  - {name: cmp1, roles: [compute], rack: r1, management: 192.168.62.21, tunnel: 10.0.63.21}
+  - {name: cmp2, roles: [compute], rack: r2, management: 192.168.62.22, tunnel: 10.0.63.22}
+layers:
+  host: {}
+  firewall: {}
+  database: {}
+  messaging: {}
+  cache: {}
+  loadbalancer: {}
+  etcd: {}
+  ceph:
+    devices: [/dev/sdb, /dev/sdc]   # images, volumes and instance disks
+  swift:
+    devices: [/dev/sdd, /dev/sde]   # objects
+  ovn:
+    floating_range: 203.0.113.100-203.0.113.200
+    tunnel_network: tunnel
+  api:
+    services: [keystone, glance, placement, nova, neutron, cinder, swift, octavia]
+  compute: {}

@@ -1,0 +1,88 @@
+"""Octavia with the OVN provider: layer 4 load balancers that OVN implements, without amphorae.
+
+The API's workers write to OVN's northbound database, and report each result to the driver agent on their own
+node. There is no worker, health manager or broker.
+"""
+
+from __future__ import annotations
+
+from fournines.artifacts import ini, systemd
+from fournines.blueprint.files import NodeFile
+from fournines.blueprint.requests import Run
+from fournines.cluster.topology import Node
+from fournines.layers import backends, oslo
+from fournines.layers.api import drain, settings, units, uwsgi
+from fournines.layers.api.services import neutron
+from fournines.layers.api.services.service import ApiService, Endpoint
+from fournines.layers.layer import Site
+
+UNIT, AGENT_UNIT = "octavia-api.service", "octavia-driver-agent.service"
+CONFIG, UWSGI = "/etc/octavia/octavia.conf", "/etc/octavia/fournines-uwsgi.ini"
+PORT = 9876
+IDENTITY_SECRET = oslo.identity_secret("octavia")
+OCTAVIA_WSGI = uwsgi.Application("octavia", "octavia-api", "/usr/bin/octavia-wsgi", PORT)
+_LOAD_BALANCERS = "/v2/lbaas/loadbalancers?limit=1"
+_AWAIT_SOCKET = "until [ -S /run/octavia/get.sock ]; do sleep 1; done"
+_RECONNECT_S = 5   # the provider's back-off would reach 180 s
+
+
+def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
+    """Its configuration, uWSGI settings and units."""
+    return (
+        NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "octavia", secret=True),
+        NodeFile(UWSGI, uwsgi.emit(site, node, OCTAVIA_WSGI)),
+        units.unit_file(site, UNIT, "octavia", "OpenStack Load Balancing API",
+                        uwsgi.command(UWSGI, site.distro.layout), port=PORT),
+        units.companion_file(site, AGENT_UNIT, "octavia", "OpenStack Load Balancing driver agent",
+                             ("/usr/bin/octavia-driver-agent", f"--config-file={CONFIG}")),
+        # The provider expects the agent's sockets in /run/octavia, so stopping the API must not remove that.
+        _drop_in(UNIT, {"Unit": {"After": AGENT_UNIT},
+                        "Service": {"RuntimeDirectory": ["", drain.directory("octavia")]}}),
+        _drop_in(AGENT_UNIT, {"Service": {
+            "RuntimeDirectory": "octavia",
+            # A rolling restart must not go on to the next controller while this agent is still loading.
+            "ExecStartPost": systemd.command(("/bin/sh", "-c", _AWAIT_SOCKET)), "TimeoutStartSec": 300,
+            "KillMode": "mixed"}}),   # it never exits if its children get SIGTERM too
+    )
+
+
+def _drop_in(unit: str, sections: dict[str, dict[str, systemd.Value]]) -> NodeFile:
+    return NodeFile(f"{units.path(unit)}.d/fournines.conf", systemd.emit(systemd.document(sections)).encode())
+
+
+def _config(site: Site, node: Node) -> ini.Document:
+    cluster = site.cluster
+    login = oslo.login(site, "octavia")
+    return ini.oslo({
+        # Each worker would log all of its options as it starts.
+        "DEFAULT": {"use_stderr": True, "default_log_levels": settings.quiet("octavia.api.app"),
+                    "host": node.name},
+        "api_settings": {"enabled_provider_drivers": "ovn:OVN", "default_provider_driver": "ovn",
+                         "allow_tls_terminated_listeners": False, "allow_prometheus_listeners": False},
+        **SERVICE.database_sections(site),
+        "driver_agent": {"enabled_provider_agents": "ovn"},
+        "keystone_authtoken": settings.authtoken(site, "octavia", IDENTITY_SECRET),
+        # The provider ignores valid_interfaces and region_name.
+        "neutron": {**login, "endpoint_override": neutron.SERVICE.url(site)},
+        "oslo_messaging_notifications": {"driver": "noop"},
+        "oslo_middleware": {"enable_proxy_headers_parsing": True},
+        "ovn": {
+            "ovn_nb_connection": backends.ovn_remotes(cluster, backends.NORTHBOUND_PORT),
+            "ovn_sb_connection": backends.ovn_remotes(cluster, backends.SOUTHBOUND_PORT),
+            "ovsdb_probe_interval": backends.ovn_probe_ms(cluster),
+            "ovsdb_retry_max_interval": _RECONNECT_S,
+            **oslo.ovn_tls(cluster, settings.client_identity("octavia"), "nb", "sb"),
+        },
+        "service_auth": {**login, "region_name": oslo.region(cluster), "valid_interfaces": "internal"},
+    })
+
+
+SERVICE = ApiService(
+    name="octavia", releases=("2025.1",), unit=UNIT, agent="", port=PORT, config=CONFIG, files=files,
+    packages=("octavia-api", "octavia-driver-agent", "python3-ovn-octavia-provider"), on_demand=True,
+    wsgi=OCTAVIA_WSGI, companions=(AGENT_UNIT,), needs_layers=("ovn",), needs_services=("neutron",),
+    migrate=Run(("octavia-db-manage", "upgrade", "head"), user="octavia", timeout_s=900.0),
+    migrations="db/migration/alembic_migrations/versions", uses_broker=False,
+    endpoint=Endpoint("load-balancer", "OpenStack Load Balancing"), identity_secret=IDENTITY_SECRET,
+    administrator=True, client_certificate=True, check_path="/", errand=_LOAD_BALANCERS,
+    listing=_LOAD_BALANCERS)

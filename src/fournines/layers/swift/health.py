@@ -1,0 +1,215 @@
+"""Probes, predicates and invariants of Swift's storage nodes and rings."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from dataclasses import dataclass
+from functools import partial
+from typing import TypeVar
+
+from fournines.blueprint.contribution import Invariant, Members
+from fournines.blueprint.left_alone import LeftAlone
+from fournines.blueprint.predicate import Agree, All, Fact, Judgement, OnEvery, Predicate, Test
+from fournines.blueprint.requests import NODE_PYTHON, HttpGet, JsonValue, Run, TcpConnect, UnitFacts
+from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.cluster.topology import Node
+from fournines.findings import Severity
+from fournines.layers.layer import Site
+from fournines.layers.swift import artifacts
+from fournines.layers.swift.topology import RSYNC_PORT, SERVER_PORTS, Topology, names
+
+Report = TypeVar("Report")
+
+RINGS, DEVICES, HANDOFFS = "swift.rings", "swift.devices", "swift.handoffs"
+DAEMONS, RSYNC, OWNER = "swift.daemons", "swift.rsync", "swift.owner"
+RSYNC_ANSWERS = Fact(RSYNC)
+PREPARED = Fact(DEVICES, "prepared", reason="problem")
+NO_HANDOFFS = Fact(HANDOFFS, "partitions", wanted=0)
+NO_RINGS, FOREIGN = "no rings", "rings that Fournines did not build"
+_DAEMON_UNITS = tuple(unit for kind in SERVER_PORTS for unit in artifacts.daemon_units(kind))
+
+# A shell script, because the layer's own are not installed yet. $1 is the root directory.
+_OWNER = f"""
+ls "$1"/etc/swift/*.ring.gz >/dev/null 2>&1 || {{ echo "{NO_RINGS}"; exit; }}
+[ -e "$1{artifacts.RINGS_ARCHIVE}" ] || {{ echo "{FOREIGN}"; exit; }}
+echo "rings for hash $(grep ^swift_hash_path "$1{artifacts.SWIFT_CONF}" | sha256sum | cut -c-8)"
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class Rings:
+    """The rings on one node."""
+
+    generation: int = 0
+    """How often they have been built. 0 if the node has none."""
+    digest: str = ""
+    layout: str = ""
+    """The digest of the layout that they were built from."""
+    installed: bool = False
+    """The files that Swift reads are those of this generation."""
+    balanced: bool = True
+    """Another rebalance would not improve them."""
+    may_rebalance: bool = False
+    """They are not balanced, and ``min_part_hours`` have passed."""
+    losing_devices: bool = False
+    """They have a device that the layout no longer has. Known on controllers only."""
+
+
+@dataclass(frozen=True, slots=True)
+class Devices:
+    """The devices of one storage node."""
+
+    prepared: bool
+    """All have their file system, which is mounted now and at boot."""
+    usable: bool
+    """Each is blank or has its file system."""
+    empty: bool
+    """None holds Swift's data."""
+    problem: str
+
+
+@dataclass(frozen=True, slots=True)
+class Handoffs:
+    """Data that the replicators still have to move elsewhere."""
+
+    partitions: int
+
+
+def _stdout(reply: JsonValue) -> str:
+    return str(reply.get("stdout", "")).strip() if isinstance(reply, dict) else ""
+
+
+def parse_report(kind: type[Report], reply: JsonValue) -> Report:
+    """The JSON object that a node script printed."""
+    try:
+        return kind(**json.loads(_stdout(reply)))
+    except (ValueError, TypeError) as problem:
+        raise Unreadable(f"not a report on Swift's {kind.__name__.lower()}: {problem}") from None
+
+
+def parse_daemons(reply: JsonValue) -> tuple[str, ...]:
+    """The active units in a ``UnitFacts`` reply."""
+    if not isinstance(reply, dict):
+        raise Unreadable("not a table of units")
+    return tuple(unit for unit, facts in reply.items()
+                 if isinstance(facts, dict) and facts.get("active") == "active")
+
+
+def _field(name: str, reply: JsonValue) -> JsonValue:
+    if not isinstance(reply, dict) or name not in reply:
+        raise Unreadable(f"the reply has no {name}")
+    return reply[name]
+
+
+def device_arguments(site: Site, swift: Topology, node: Node) -> tuple[str, ...]:
+    """A node's devices, as ``node/swift_devices.py`` takes them."""
+    return tuple(f"{device.name},{device.path},{artifacts.file_system_id(site, node, device)}" if device.path
+                 else device.name for device in swift.devices(node))
+
+
+def owner_probe(nodes: tuple[str, ...], root: str = "") -> Probe:
+    """Whose rings a node has, in words."""
+    return Probe(OWNER, dict.fromkeys(nodes, Run(("sh", "-c", _OWNER, "sh", root))), _stdout)
+
+
+def no_other_cluster(site: Site) -> Predicate:
+    """The node has no rings, or ours with the hash prefix and suffix of the secret store."""
+    lines = (line for line in artifacts.swift_conf(site).content.splitlines(keepends=True)
+             if line.startswith(b"swift_hash_path"))
+    ours = f"rings for hash {hashlib.sha256(b''.join(lines)).hexdigest()[:8]}"
+    return Fact(OWNER, test=Test.IN, wanted=(NO_RINGS, ours))
+
+
+def unused_units(swift: Topology) -> LeftAlone:
+    """The packaged daemons that this configuration has no work for."""
+    return LeftAlone("swift.unused", artifacts.UNUSED_UNITS, names(swift.storage))
+
+
+def handoffs_probe(name: str, nodes: tuple[str, ...]) -> Probe:
+    """It lists every partition, so drills skip it while they measure."""
+    return Probe(name, {node: Run((*NODE_PYTHON, artifacts.RINGS_SCRIPT, "handoffs", node), timeout_s=60.0)
+                        for node in nodes}, partial(parse_report, Handoffs), costly=True)
+
+
+def probes(site: Site, swift: Topology) -> tuple[Probe, ...]:
+    """All probes of the layer."""
+    return (
+        owner_probe(names(swift.nodes)),
+        Probe(RINGS, dict.fromkeys(names(swift.nodes), Run((*NODE_PYTHON, artifacts.RINGS_SCRIPT, "status"))),
+              partial(parse_report, Rings)),
+        handoffs_probe(HANDOFFS, names(swift.storage)),
+        Probe(DEVICES, {node.name: Run((*NODE_PYTHON, artifacts.DEVICES_SCRIPT, "status",
+                                        *device_arguments(site, swift, node)), timeout_s=60.0)
+                        for node in swift.storage}, partial(parse_report, Devices)),
+        Probe(RSYNC, {node.name: TcpConnect(str(node.management), RSYNC_PORT, 5.0) for node in swift.nodes},
+              partial(_field, "open")),
+        Probe(DAEMONS, dict.fromkeys(names(swift.storage), UnitFacts(_DAEMON_UNITS)), parse_daemons),
+        *(Probe(f"swift.{kind}", {node.name: HttpGet(f"http://{node.management}:{port}/healthcheck", 5.0)
+                                  for node in swift.storage}, partial(_field, "status"))
+          for kind, port in SERVER_PORTS.items()),
+        unused_units(swift).asked())
+
+
+def answers(kind: str) -> Predicate:
+    """The account, container or object server passes its health check."""
+    return Fact(f"swift.{kind}", wanted=200)
+
+
+def runs(unit: str) -> Predicate:
+    """A background daemon is active."""
+    return Fact(DAEMONS, test=Test.HAS, wanted=unit)
+
+
+@dataclass(frozen=True, slots=True)
+class HasNewestRings:
+    """No controller has newer rings than the node, and the node's are installed. True if none has any."""
+
+    controllers: tuple[str, ...]
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        seen = {name: snapshot.value(name, RINGS) for name in (node, *self.controllers)}
+        consulted = tuple((name, RINGS, str(value)) for name, value in seen.items())
+        known = {name: value for name, value in seen.items() if isinstance(value, Rings)}
+        if silent := next((name for name in seen if name not in known), ""):
+            return Judgement(None, f"{silent}: {RINGS}: {seen[silent]}", consulted)
+        own, newest = known[node], max(each.generation for each in known.values())
+        if own.generation < newest:
+            return Judgement(False, f"{node}: has ring generation {own.generation} of {newest}", consulted)
+        if own.generation and not own.installed:
+            return Judgement(False, f"{node}: a ring or builder in /etc/swift was changed", consulted)
+        return Judgement(True, f"{node}: {self}", consulted)
+
+    def __str__(self) -> str:
+        return "the newest rings are installed"
+
+
+def members(swift: Topology) -> Members:
+    """A write needs two of a partition's three nodes, and any two nodes may share a partition."""
+    return Members("swift storage", All(tuple(map(answers, SERVER_PORTS))), names(swift.storage),
+                   needs=len(swift.storage) - 1)
+
+
+def invariants(swift: Topology) -> tuple[Invariant, ...]:
+    """What ``verify`` checks. Data that are still moving are only a warning."""
+    nodes, storage = names(swift.nodes), names(swift.storage)
+    current = All((Fact(RINGS, "layout", wanted=swift.layout_digest), Fact(RINGS, "installed")))
+    return (
+        Invariant("every Swift device is mounted", OnEvery(storage, PREPARED),
+                  "replace a failed device or remove it from the cluster file; then: fournines apply"),
+        *(Invariant(f"Swift's {kind} server answers on every storage node", OnEvery(storage, answers(kind)),
+                    f"see journalctl -u {artifacts.server_unit(kind)} on that node; then: fournines apply")
+          for kind in SERVER_PORTS),
+        Invariant("Swift's replicators, auditors, updaters and rsync run",
+                  All((OnEvery(storage, All(tuple(map(runs, _DAEMON_UNITS)))),
+                       OnEvery(nodes, RSYNC_ANSWERS))),
+                  "see the journal of that unit; then: fournines apply"),
+        Invariant("all nodes have the same Swift rings, with the devices of the cluster file",
+                  All((Agree(nodes, RINGS, "digest"), OnEvery(nodes, current))), "fournines apply"),
+        Invariant("Swift's rings are balanced", OnEvery(names(swift.controllers), Fact(RINGS, "balanced")),
+                  "a rebalance moves one replica of a partition. Run fournines apply again once "
+                  "min_part_hours have passed and the data have moved", Severity.WARNING),
+        Invariant("all of Swift's data are on the devices that the rings name", OnEvery(storage, NO_HANDOFFS),
+                  "the replicators move them after an outage or a rebalance. If the number does not fall, "
+                  "see journalctl -u 'swift-*-replicator' on that node", Severity.WARNING),
+    )

@@ -1,0 +1,1 @@
+"""Scripts that the swift layer installs on nodes."""
