@@ -41,5 +41,5 @@ layers:
     floating_range: 203.0.113.100-203.0.113.200
     tunnel_network: tunnel
   api:
-    services: [keystone, glance, placement, nova, neutron, cinder, swift, octavia]
-  compute: {}
+    services: [keystone, glance, placement, nova, neutron, cinder, swift, octavia, heat, horizon]
+  compute: {consoles: [novnc, spice]}

@@ -94,7 +94,7 @@ policies:
 
 # Not translated:
 #   kolla/multinode:15: host mon01 is not in control, network or compute
-#   service horizon: Fournines does not deploy it
+#   service horizon: add it to layers.api.services
 #   kolla/config/octavia.conf: overrides of a service that is not deployed
 #   kolla/config/nova/nova-scheduler.conf: this file: copy the options that you need to config
 #   kolla/multinode:31: ansible_become_password

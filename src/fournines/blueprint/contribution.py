@@ -57,6 +57,9 @@ class Listener:
     tunnel: tuple[str, ...] = ()
     """For clients without TLS: ``ADDRESS:PORT`` where each HAProxy accepts plain text, which it sends to this
     listener over TLS with the node's certificate."""
+    website: bool = False
+    """Whether it is for browsers. The VIPs then serve it on ports 80 and 443, and only the members on
+    ``port``."""
 
 
 @dataclass(frozen=True, slots=True)

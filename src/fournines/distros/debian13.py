@@ -16,6 +16,7 @@ DEBIAN13 = Distro(
     unsupported_layers={"membership": _PACEMAKER, "storage": _PACEMAKER, "san": _PACEMAKER,
                         "network": "its Neutron has no Linux bridge driver"},
     active_passive=False,
+    spice=("qemu-system-modules-spice",),
     cloud_layers={
         "ceph": ("ceph-base", "ceph-common", "ceph-mgr", "ceph-mon", "ceph-osd", "python3-rados",
                  "python3-rbd"),

@@ -66,6 +66,8 @@ class Distro:
     """Packages by layer, which a lab's image has only if the cluster file names that layer."""
     fence_agents: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The stock fence agents, each with the packages of its helper programs."""
+    spice: tuple[str, ...] = ()
+    """The packages that give QEMU a SPICE server."""
 
     @property
     def release_name(self) -> str:

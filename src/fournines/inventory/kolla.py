@@ -137,7 +137,7 @@ def _services(deployment: Deployment, cloud: Variables) -> None:
     deployment.services = ["keystone", *(name for name, enabled in wanted.items() if enabled)]
     for name in ("horizon", "heat"):
         if cloud.flag(f"enable_{name}", core):
-            deployment.skip(cloud.place(f"enable_{name}"), f"service {name}", "Fournines does not deploy it")
+            deployment.skip(cloud.place(f"enable_{name}"), f"service {name}", "add it to layers.api.services")
     for name in cloud.defined:
         value = cloud.expand(cloud.raw(name)) if name.startswith("enable_") else None
         if value is not None and is_true(value) == (name.removeprefix("enable_") in _ALWAYS_ON):

@@ -18,7 +18,9 @@ CACHE_TUNNEL = "127.0.0.2"
 """Where a controller's HAProxy takes plain memcached connections, which it sends to the VIP over TLS."""
 PHYSICAL_NETWORK = "external"
 """Neutron's and OVN's name for the network that has the floating IPs."""
-METADATA_PORT, CONSOLE_PORT = 8775, 6080
+HTTP_PORT, HTTPS_PORT = 80, 443
+METADATA_PORT, CONSOLE_PORT, SPICE_PORT = 8775, 6080, 6082
+SPICE_PAGE = "/spice_auto.html"
 METADATA_SECRET = "api.nova.metadata"  # noqa: S105 - its name in the secret store
 IMAGES_POOL, VOLUMES_POOL, DISKS_POOL = "images", "volumes", "vms"
 CEPH_CONFIG = "/etc/ceph/ceph.conf"
@@ -50,6 +52,11 @@ def cache_port(cluster: Cluster) -> int:
 def cache_address(cluster: Cluster) -> str:
     """Where a controller's services reach the active memcached, at ``CACHE_PORT`` and in plain text."""
     return CACHE_TUNNEL if uses_tls(cluster) else str(cluster.service_vip.address)
+
+
+def consoles(cluster: Cluster) -> tuple[str, ...]:
+    """The kinds of graphical console that instances get."""
+    return tuple(getattr(cluster.layers.get("compute"), "consoles", ()))
 
 
 def ovn_tls_port(port: int) -> int:

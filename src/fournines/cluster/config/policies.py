@@ -12,7 +12,7 @@ from fournines.cluster.notation import Wrong
 from fournines.cluster.topology import Cluster
 from fournines.cluster.wording import proposal
 
-_WITHOUT_API = ("ceilometer",)
+_WITHOUT_API = ("ceilometer", "horizon")
 _CHECK = re.compile(r"[@!]|[^:\s]+:\S*")
 
 

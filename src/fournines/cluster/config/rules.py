@@ -59,6 +59,10 @@ def _misplaced(cluster: Cluster, path: Path, node: Node | None, option: ServiceO
     if service == "swift":
         return Problem(path[:-2], "config cannot set options of swift, which does not use oslo.config",
                        "remove them; layer swift has the settings of the rings", at_key=True)
+    if service == "horizon":
+        return Problem(path[:-2], "config names horizon, whose settings are Python and have no sections",
+                       "put them in a file in /etc/openstack-dashboard/local_settings.d on each controller",
+                       at_key=True)
     if node and not (node.has(CONTROLLER) or (node.has(COMPUTE) and service in ON_COMPUTES)):
         return Problem(path[:-2], f"{service} does not run on node {node.name}",
                        "move the options to a controller, or to config at the top of the file", at_key=True)

@@ -32,6 +32,10 @@ def incomplete_services(cluster: Cluster) -> Iterator[Problem]:
     if "neutron" in services and not layers & {"network", "ovn"}:
         yield Problem(path, "neutron has only its API, without agents, so its networks carry no traffic",
                       f"add the layer {'network' if 'ovn' in unsupported else 'ovn'}")
+    if "spice" in getattr(cluster.layers.get("compute"), "consoles", ()) and "firewall" not in layers:
+        yield Problem(("layers", "compute", "consoles"), "SPICE has no authentication on the computes, so "
+                      "any host in the management network can open an instance's console",
+                      "add firewall: {} under layers")
 
 
 def _shares_images(cluster: Cluster) -> bool:

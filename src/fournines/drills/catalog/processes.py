@@ -67,7 +67,7 @@ def _of_service(service: ApiService) -> Iterator[Process]:
     """Its API, and its other units: neutron-rpc-server.service gives the drills ``*-neutron-rpc``."""
     yield _api(service.name, service.title, service.unit)
     for unit in service.companions:
-        program = unit.removesuffix(".service")
+        program = unit.removesuffix(".service").removeprefix("fournines-")
         yield _api(program.removesuffix("-server"), program, unit, service=service.name)
 
 

@@ -46,12 +46,21 @@ def address_of(cluster: Cluster, layer: str) -> str:
     return str((cluster.vips[own] if own else cluster.service_vip).address)
 
 
+def _host(cluster: Cluster) -> str:
+    vip = api_vip(cluster)
+    return vip.host if INTERNAL in cluster.tls.own else str(vip.address)   # such a certificate has no address
+
+
 def _urls(cluster: Cluster) -> dict[str, str]:
     """The URL of each service with an API, without the version."""
-    vip = api_vip(cluster)
-    host = vip.host if INTERNAL in cluster.tls.own else vip.address   # such a certificate has only the name
-    return {service.name: f"{cluster.tls.scheme}://{host}:{service.port}"
+    return {service.name: service.origin(cluster, _host(cluster))
             for service in chosen(cluster) if service.port}
+
+
+def _pages(cluster: Cluster) -> dict[str, str]:
+    """The URL of each client path on a service's further ports."""
+    return {each.client_path: f"{cluster.tls.scheme}://{_host(cluster)}:{each.port}{each.check_path}"
+            for service in chosen(cluster) for each in service.frontends if each.client_path}
 
 
 def clients_of(cluster: Cluster, timers: Timers,
@@ -89,14 +98,15 @@ def clients_of(cluster: Cluster, timers: Timers,
         # The clients derive Glance's listing from its URL, which they also need for uploads.
         listed = {path: service for service in chosen(cluster) if service.listing and service.name in urls
                   and (path := listing_path(service.title)) != GLANCE}
+        listings = {path: urls[each.name] + each.listing for path, each in listed.items()} | _pages(cluster)
         periods_s = dict(PERIOD_S)
         if low_rates:
             periods_s |= CLOUD_LAB_PERIOD_S
-            periods_s |= dict.fromkeys((GLANCE, *listed), CLOUD_LAB_LISTING_PERIOD_S)
-        return ClientSettings(host, tcp_port, sql, amqp, keystone, urls.get("glance", ""),
-                              {path: urls[each.name] + each.listing for path, each in listed.items()},
+            periods_s |= dict.fromkeys((GLANCE, *listings), CLOUD_LAB_LISTING_PERIOD_S)
+        return ClientSettings(host, tcp_port, sql, amqp, keystone, urls.get("glance", ""), listings,
                               cache_port, run, arp, periods_s=periods_s, ca=ca,
                               cache_identity=cache_identity, swift_url=urls.get("swift", ""),
-                              listing_headers={path: dict(each.headers) for path, each in listed.items()})
+                              listing_headers={path: dict(each.headers) for path, each in listed.items()},
+                              dashboard=next((path for path, each in listed.items() if each.website), ""))
 
     return settings

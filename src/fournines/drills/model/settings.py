@@ -149,6 +149,8 @@ class ClientSettings:
     cache_identity: str = field(default="", repr=False)
     """The certificate and key that memcached demands, as PEM. Empty without TLS."""
     swift_url: str = ""
+    dashboard: str = ""
+    """The one of ``listings`` that takes a browser's session instead of a token."""
 
     def to_line(self) -> bytes:
         """One line of JSON. It contains passwords, so write it only to a pipe."""

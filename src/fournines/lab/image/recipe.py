@@ -9,10 +9,11 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from fournines.cluster.topology import Cluster
-from fournines.distros import Distro
+from fournines.distros import DISTROS, Distro
 from fournines.lab.image.apt_sources import Archive
 from fournines.layers import swift
 from fournines.layers.api.services import chosen, packages_of
+from fournines.layers.compute.spec import ComputeSpec
 
 FORMAT = 1   # increase when ``builder.py`` builds a different image from the same recipe
 
@@ -88,7 +89,9 @@ class Recipe:
 
 def on_demand_packages(cluster: Cluster) -> tuple[str, ...]:
     """The packages that an image has only for clusters that use them."""
+    compute = cluster.spec(ComputeSpec)
     return (*(name for service in chosen(cluster) if service.on_demand for name in service.packages),
+            *(compute.console_packages(DISTROS[cluster.distro]) if compute else ()),
             *(swift.PACKAGES if "swift" in cluster.layers else ()))
 
 

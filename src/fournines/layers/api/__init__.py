@@ -55,7 +55,8 @@ def _listeners(cluster: Cluster, service: ApiService, members: tuple[str, ...]) 
     vip = cluster.service_vip.name
     yield Listener(service.name, vip, service.port, "api", members, check_path=service.check_path,
                    unit=service.unit, repeatable_post=service.repeatable_post, errand_port=agent_check.PORT,
-                   at_once=service.wsgi.at_once(cluster) if service.wsgi else 0, public=True)
+                   at_once=service.wsgi.at_once(cluster) if service.wsgi else 0, public=True,
+                   website=service.website)
     for each in service.frontends:
         yield Listener(each.name, vip, each.port, "api", members, check_path=each.check_path, unit=each.unit,
                        at_once=each.wsgi.at_once(cluster) if each.wsgi else 0, public=each.public)

@@ -45,7 +45,7 @@ class Records:
     endpoints: tuple[str, ...]
     """Each as ``type interface region url``."""
     users: tuple[str, ...]
-    """The enabled users of the default domain."""
+    """The enabled users of the default domain, and as ``user@domain`` the administrators of other domains."""
     metadefs: bool = False
     """Whether Glance has metadata definitions."""
 

@@ -13,19 +13,32 @@ from fournines.layers.api import agent_check, settings
 from fournines.layers.api.services import chosen
 
 _INTERNAL = (Source.MANAGEMENT, Source.NODES, Source.API_CLIENTS, Source.BACKEND_CLIENTS)
-_AUTHENTICATION = {backends.METADATA_PORT: "shared secret", backends.CONSOLE_PORT: "console token"}
+_AUTHENTICATION = {backends.METADATA_PORT: "shared secret", backends.CONSOLE_PORT: "console token",
+                   backends.SPICE_PORT: "console token"}
 
 
 def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
     """Without a separate public VIP, the service VIP has the public endpoints."""
     for service in chosen(cluster):
-        if service.port:
+        if service.website:
+            yield from _website(cluster, service.name, service.port)
+        elif service.port:
             yield from _endpoint(cluster, service.name, service.port, public=True)
         for each in service.frontends:
             yield from _endpoint(cluster, each.name, each.port, public=each.public)
     if not settings.is_active_passive(cluster):
         yield Port(agent_check.PORT, "agent-check of the APIs", cluster.controllers, "management",
                    (Source.CONTROLLERS,))
+
+
+def _website(cluster: Cluster, name: str, number: int) -> Iterator[Port]:
+    *on_vips, on_member = _endpoint(cluster, name, number, public=True)
+    for port in on_vips:
+        if cluster.tls.apis:
+            yield replace(port, number=backends.HTTPS_PORT)
+        yield replace(port, number=backends.HTTP_PORT, encryption="none",
+                      purpose=f"{name}; with TLS, only a redirect")
+    yield on_member
 
 
 def _endpoint(cluster: Cluster, name: str, number: int, *, public: bool) -> Iterator[Port]:

@@ -18,7 +18,7 @@ from fournines.cluster.topology import Node
 from fournines.layers.api import settings
 from fournines.layers.api.services import chosen
 from fournines.layers.api.services.keystone import SERVICE as KEYSTONE
-from fournines.layers.api.services.service import ApiService
+from fournines.layers.api.services.service import ApiService, Domain
 from fournines.layers.layer import Site
 
 SCRIPT = "/usr/lib/fournines/identity_records.py"
@@ -33,7 +33,8 @@ SECRETS = (SecretNeed(ADMIN_SECRET, SecretKind.PASSWORD), SecretNeed(DRILL_SECRE
 
 def facts_request(site: Site) -> Run:
     """Query the records and schemas. The script reads the services' configuration, so no secret is sent."""
-    databases = (f"{service.user}:{database.revisions}:{service.config}:{database.section}:{database.name}"
+    databases = (":".join((database.package or service.user, database.revisions, service.config,
+                           database.section, database.name))
                  for service in chosen(site.cluster) for database in service.databases)
     return Run((*NODE_PYTHON, SCRIPT, "facts", *databases), timeout_s=15.0)
 
@@ -93,11 +94,22 @@ def bootstrapped(site: Site) -> Predicate:
 def complete(site: Site) -> Predicate:
     """All other records were applied with the current settings, and still exist."""
     users = dict.fromkeys(user["name"] for user in _users(site))
-    others = [service for service in chosen(site.cluster) if service is not KEYSTONE]
     return All((Fact(FACTS, "mark", wanted=mark(site)),
                 *(Fact(FACTS, "users", Test.HAS, user) for user in users),
                 *(Not(Fact(FACTS, "users", Test.HAS, user)) for user in _retired(site)),
-                *(fact for service in others for fact in _endpoints(site, service))))
+                *(Fact(FACTS, "users", Test.HAS, f"{domain.administrator}@{domain.name}")
+                  for domain in _domains(site)),
+                *(fact for service in _catalog(site) for fact in _endpoints(site, service))))
+
+
+def _catalog(site: Site) -> list[ApiService]:
+    """Without Keystone's entry, which the bootstrap creates."""
+    return [entry for service in chosen(site.cluster) if service is not KEYSTONE
+            for entry in service.catalog()]
+
+
+def _domains(site: Site) -> list[Domain]:
+    return [service.domain for service in chosen(site.cluster) if service.domain]
 
 
 def _endpoints(site: Site, service: ApiService) -> tuple[Fact, ...]:
@@ -109,8 +121,10 @@ def _endpoints(site: Site, service: ApiService) -> tuple[Fact, ...]:
 
 
 def _wanted(site: Site) -> Mapping[str, JsonValue]:
-    others = [service for service in chosen(site.cluster) if service is not KEYSTONE]
     users = _users(site)
+    domains: list[JsonValue] = [
+        {"name": each.name, "user": each.administrator, "password": site.secret(each.secret),
+         "roles": [*each.roles]} for each in _domains(site)]
     return {
         "admin": {"user": ADMIN, "project": ADMIN_PROJECT, "password": site.secret(ADMIN_SECRET)},
         "region": settings.spec_of(site.cluster).region,
@@ -119,7 +133,8 @@ def _wanted(site: Site) -> Mapping[str, JsonValue]:
         "users": [dict(user) for user in users],
         "services": [{"type": service.endpoint.type, "name": service.name, "url": service.url(site),
                       "description": service.endpoint.description, **_public_url(site, service)}
-                     for service in others if service.endpoint],
+                     for service in _catalog(site) if service.endpoint],
+        **({"domains": domains} if domains else {}),
     }
 
 

@@ -59,16 +59,18 @@ def unit_file(site: Site, unit: str, user: str, description: str, command: Seque
     return NodeFile(path(unit), systemd.emit(document).encode())
 
 
-def companion_file(site: Site, unit: str, user: str, description: str, command: Sequence[Scalar]) -> NodeFile:
+def companion_file(site: Site, unit: str, user: str, description: str, command: Sequence[Scalar],
+                   further: Mapping[str, Scalar] | None = None) -> NodeFile:
     """A unit for another daemon of an active/active service. It has no runtime directory, because systemd
-    would remove that from under the service's other units when this one stops."""
+    would remove that from under the service's other units when this one stops. ``further`` goes into its
+    section Service."""
     document = systemd.document({
         "Unit": {"Description": f"{description} (written by Fournines)", "After": "network-online.target",
                  "Wants": "network-online.target", "StartLimitIntervalSec": 0},
         "Service": {"User": user, "Group": user, "WorkingDirectory": "~",
                     "ExecStart": systemd.command(command),
                     "Restart": "always", "RestartSec": site.timers.seconds("systemd.restart_delay"),
-                    "LimitNOFILE": 65535},
+                    "LimitNOFILE": 65535, **(further or {})},
         "Install": {"WantedBy": "multi-user.target"},
     })
     return NodeFile(path(unit), systemd.emit(document).encode())

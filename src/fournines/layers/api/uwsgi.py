@@ -5,7 +5,8 @@ Debian's start scripts bind all addresses, which would collide with HAProxy on t
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 
 from fournines.artifacts import ini
 from fournines.cluster.topology import Cluster, Node
@@ -35,16 +36,21 @@ class Application:
     amqp_heartbeats: bool = True
     """False if it sends them from green threads, which do not run while a worker waits for a request. The
     broker would close its connections, and with TLS the next request could fail (CPython issue 148594)."""
+    threads: int = 1
+    """Per worker. More than one only without eventlet, which replaces Python's locks, including logging's.
+    Two threads that contend for one can deadlock (eventlet issue 662)."""
+    options: Mapping[str, ini.Value] = field(default_factory=dict, hash=False)
+    """Further options of uWSGI."""
 
     def processes(self, cluster: Cluster) -> int:
-        """The number of workers per controller. Each serves one request at a time."""
+        """The number of workers per controller. Each of their threads serves one request at a time."""
         return (4 if self.forks else 2) * settings.spec_of(cluster).workers
 
     def at_once(self, cluster: Cluster) -> int:
-        """HAProxy's per-server ``maxconn``. A quarter of the workers is reserved for health checks, which
+        """HAProxy's per-server ``maxconn``. A quarter of the threads is reserved for health checks, which
         would otherwise queue behind requests and mark a busy server down."""
-        processes = self.processes(cluster)
-        return processes - max(1, processes // 4)
+        threads = self.processes(cluster) * self.threads
+        return threads - max(1, threads // 4)
 
 
 def command(path: str, layout: Layout | None = None) -> tuple[str, ...]:
@@ -71,10 +77,8 @@ def emit(site: Site, node: Node, application: Application) -> bytes:
         "name": application.name,
         "chdir": f"/var/lib/{application.user}",
         "master": True,
-        # One thread per worker. eventlet replaces Python's locks, including logging's, and two threads that
-        # contend for one can deadlock (eventlet issue 662).
         "processes": application.processes(site.cluster),
-        "threads": 1,
+        "threads": application.threads,
         "enable-threads": True,
         "thunder-lock": True,
         "lazy-apps": not application.forks,
@@ -89,4 +93,5 @@ def emit(site: Site, node: Node, application: Application) -> bytes:
         "ignore-sigpipe": True,
         "ignore-write-errors": True,
         "disable-write-exception": True,
+        **application.options,
     }})).encode()

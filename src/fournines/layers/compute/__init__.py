@@ -64,7 +64,8 @@ def _contribute(site: Site) -> Contribution:
     joining = tuple(name for name in nodes if name in site.joining)
     steps = (*checks, *encryption.steps(site, nodes, artifacts.LIBVIRT_UNIT), *identity.steps(joining))
     return Contribution(
-        packages=dict.fromkeys(nodes, site.distro.cloud_layers["compute"]),
+        packages=dict.fromkeys(nodes, (*site.distro.cloud_layers["compute"],
+                                       *spec.console_packages(site.distro))),
         files={node.name: artifacts.files(site, spec, node) for node in site.cluster.with_role(COMPUTE)},
         services=_services(site, steps),
         steps=steps,

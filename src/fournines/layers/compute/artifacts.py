@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
 from fournines.artifacts import environment, ini, systemd
 from fournines.artifacts.document import notice
@@ -57,7 +57,6 @@ def _nova(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
 def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
     cluster = site.cluster
     messaging = oslo.messaging(site, BrokerAccount("nova", "api.nova.broker"))
-    console = f"{(cluster.public_vip or cluster.service_vip).host}:{backends.CONSOLE_PORT}"
     emulated: oslo.Section = {"cpu_mode": "none", "tb_cache_size": 64} if spec.hypervisor == "qemu" else {}
     return ini.oslo({
         "DEFAULT": {
@@ -88,13 +87,23 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
         "oslo_messaging_notifications": oslo.notifications(cluster),
         "oslo_messaging_rabbit": messaging["oslo_messaging_rabbit"],
         "upgrade_levels": {"compute": "auto"},
-        "vnc": {
-            "server_listen": node.management,
-            "server_proxyclient_address": node.management,
-            "novncproxy_base_url": f"{cluster.tls.scheme}://{console}/vnc_lite.html",
-        },
+        **dict(_consoles(site, spec, node)),
         **oslo.nova_clients(site),
     })
+
+
+def _consoles(site: Site, spec: ComputeSpec, node: Node) -> Iterator[tuple[str, oslo.Section]]:
+    """``[vnc]`` keeps its address when it is disabled, for the migration of instances that still have it."""
+    cluster = site.cluster
+    proxy = f"{cluster.tls.scheme}://{(cluster.public_vip or cluster.service_vip).host}"
+    listening: oslo.Section = {"server_listen": node.management,
+                               "server_proxyclient_address": node.management}
+    yield "vnc", {**listening, "novncproxy_base_url": f"{proxy}:{backends.CONSOLE_PORT}/vnc_lite.html",
+                  **({} if "novnc" in spec.consoles else {"enabled": False})}
+    if "spice" in spec.consoles:
+        # With the agent, Nova gives a guest no USB tablet, and one without spice-vdagent loses its pointer.
+        yield "spice", {"enabled": True, **listening, "agent_enabled": False,
+                        "html5proxy_base_url": f"{proxy}:{backends.SPICE_PORT}{backends.SPICE_PAGE}"}
 
 
 def _metadata(site: Site, node: Node) -> tuple[NodeFile, ...]:

@@ -5,6 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal
 
+from fournines.cluster.notation import Wrong
+from fournines.distros import Distro
+
 
 @dataclass(frozen=True, slots=True)
 class ComputeSpec:
@@ -12,6 +15,18 @@ class ComputeSpec:
 
     hypervisor: kvm, or qemu to emulate the CPU on nodes without /dev/kvm, such as a lab's containers.
     Emulation is many times slower.
+    consoles: the graphical consoles of instances: novnc, spice or both. A running instance gets a change at
+    its next hard reboot.
     """
 
     hypervisor: Literal["kvm", "qemu"] = "kvm"
+    consoles: tuple[Literal["novnc", "spice"], ...] = ("novnc",)
+
+    def __post_init__(self) -> None:
+        if not self.consoles or len(set(self.consoles)) != len(self.consoles):
+            raise Wrong(f"has consoles [{', '.join(self.consoles)}]",
+                        "write [novnc], [spice] or [novnc, spice]")
+
+    def console_packages(self, distro: Distro) -> tuple[str, ...]:
+        """What a compute needs for the consoles, beyond the layer's packages."""
+        return distro.spice if "spice" in self.consoles else ()

@@ -222,6 +222,10 @@ def _check(timers: Timers, listener: Listener) -> Iterator[Line]:
 
 
 def _spread(listener: Listener, spec: LoadbalancerSpec) -> Iterator[Line]:
+    if listener.website:
+        # A page names its scripts by their hash, which differs between members while they are upgraded.
+        yield from (("balance", "source"), ("hash-type", "consistent"))
+        return
     if listener.spread is not Spread.ONE_ACTIVE:
         yield ("balance", spec.balance if listener.mode == "http" else listener.spread.value)
         return

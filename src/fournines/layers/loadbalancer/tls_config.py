@@ -14,7 +14,7 @@ from fournines.blueprint.contribution import Listener
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import NODE_PYTHON, Run
 from fournines.cluster.topology import Node, Stage, Vip
-from fournines.layers import tls
+from fournines.layers import backends, tls
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
 
@@ -67,7 +67,8 @@ def _back_stage(site: Site, listener: Listener) -> Stage:
 
 
 def _accepts_both(site: Site, listener: Listener) -> bool:
-    return Stage.OFF < _front_stage(site, listener) < Stage.REQUIRE
+    """Whether one port takes TLS and plain HTTP. A website has a port for each."""
+    return Stage.OFF < _front_stage(site, listener) < Stage.REQUIRE and not listener.website
 
 
 def extra_frontends(site: Site) -> int:
@@ -96,13 +97,20 @@ def binds(site: Site, listener: Listener, options: Line) -> Iterator[Line]:
     if _accepts_both(site, listener):
         yield ("bind", _inner(listener, "plain"), "accept-proxy")
         yield from (("bind", _inner(listener, name), "accept-proxy", *_terminate(name)) for name in vips)
+    elif listener.website:
+        for name, vip in vips.items():
+            yield ("bind", f"{vip.address}:{backends.HTTP_PORT}", *options)
+            if stage:
+                yield ("bind", f"{vip.address}:{backends.HTTPS_PORT}", *options, *_terminate(name))
     else:
         yield from (("bind", f"{vip.address}:{listener.port}", *options, *(_terminate(name) if stage else ()))
                     for name, vip in vips.items())
 
 
 def http_lines(site: Site, listener: Listener) -> Iterator[Line]:
-    """Tell the API the client's scheme, which it uses for links."""
+    """Tell the API the client's scheme, which it uses for links, and send browsers to HTTPS."""
+    if listener.website and site.cluster.tls.scheme == "https":
+        yield ("http-request", "redirect", "scheme", "https", "unless", "{", "ssl_fc", "}")
     if _front_stage(site, listener):
         yield ("http-request", "set-header", "X-Forwarded-Proto", "%[ssl_fc,iif(https,http)]")
         # At a reload, a client might otherwise send its next request into a connection that is being closed.

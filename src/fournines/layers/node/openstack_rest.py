@@ -36,7 +36,8 @@ def ask(method: str, url: str, body: Json | None, headers: Mapping[str, str],
     try:
         with opener.open(request, timeout=timeout_s) as answer:
             text = answer.read()
-            return (json.loads(text) if text else {}), answer.headers
+            is_page = answer.headers.get_content_type() == "text/html"
+            return (json.loads(text) if text and not is_page else {}), answer.headers
     except urllib.error.HTTPError as error:
         with error:
             said = error.read(400).decode("utf-8", "replace").strip()

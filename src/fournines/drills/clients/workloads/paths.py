@@ -108,6 +108,7 @@ def _of_broker(amqp: AmqpSettings, emit: Emit, periods_s: Mapping[str, float]) -
 
 def _of_services(settings: ClientSettings, keystone: KeystoneSettings, emit: Emit,
                  periods_s: Mapping[str, float]) -> list[Workload]:
+    from fournines.drills.clients.workloads.dashboard import DashboardWorkload
     from fournines.drills.clients.workloads.http import client
     from fournines.drills.clients.workloads.images import ImageWorkload
     from fournines.drills.clients.workloads.keystone import KeystoneWorkload
@@ -119,7 +120,10 @@ def _of_services(settings: ClientSettings, keystone: KeystoneSettings, emit: Emi
                                               web=client(keystone.ca))]
     found += [ListingWorkload(url, keystone, path, periods_s.get(path, LISTING_PERIOD_S),
                               web=client(keystone.ca), headers=settings.listing_headers.get(path, {}))
-              for path, url in {**images, **settings.listings}.items()]
+              for path, url in {**images, **settings.listings}.items() if path != settings.dashboard]
+    if path := settings.dashboard:
+        found.append(DashboardWorkload(settings.listings[path], keystone, path,
+                                       periods_s.get(path, LISTING_PERIOD_S), client(keystone.ca)))
     if settings.glance_url:
         found.append(ImageWorkload(settings.glance_url, keystone, settings.run, emit, IMAGES,
                                    periods_s[IMAGES], web=client(keystone.ca)))

@@ -18,6 +18,7 @@ import importlib.util
 import json
 import os
 import re
+import runpy
 import sys
 import time
 import urllib.parse
@@ -55,6 +56,9 @@ def known(services: Iterable[str]) -> Json:
     for service in services:
         package, migrations, config, *named = service.split(":")
         section, name = named or ("database", package)
+        if package == "django":
+            schemas[name] = django_schema(config, package_folder(package) / migrations)
+            continue
         connection = connect(config, section, name)
         try:
             at = column(connection, "SELECT version_num FROM alembic_version")
@@ -81,6 +85,20 @@ def connect(config: str, section: str = "database", name: str = "") -> Any:
         password=urllib.parse.unquote(url.password or ""), database=name or url.path.lstrip("/"),
         connect_timeout=SQL_TIMEOUT_S, read_timeout=SQL_TIMEOUT_S, write_timeout=SQL_TIMEOUT_S,
         ssl={"ca": authority} if authority else None)
+
+
+def django_schema(config: str, migrations: Path) -> Json:
+    """The applied and the installed migrations of a Django application. ``config`` has only literals."""
+    import pymysql
+
+    database = runpy.run_path(config)["DATABASES"]["default"]
+    with pymysql.connect(host=database["HOST"], port=database["PORT"], user=database["USER"],
+                         password=database["PASSWORD"], database=database["NAME"],
+                         connect_timeout=SQL_TIMEOUT_S, read_timeout=SQL_TIMEOUT_S,
+                         write_timeout=SQL_TIMEOUT_S, ssl=database["OPTIONS"].get("ssl")) as connection:
+        applied = rows(connection, "SELECT app, name FROM django_migrations")
+    return {"at": [name for app, name in applied if app == migrations.parent.name],
+            "heads": sorted(path.stem for path in migrations.glob("[0-9]*.py"))}
 
 
 def rows(connection: Any, query: str) -> list[list[str]]:
@@ -114,7 +132,13 @@ def identity_records(connection: Any) -> Json:
                           " JOIN service ON service.id = endpoint.service_id WHERE endpoint.enabled"),
         "users": column(connection,
                         "SELECT local_user.name FROM local_user JOIN user ON user.id = local_user.user_id"
-                        " WHERE user.enabled AND local_user.domain_id = 'default'"),
+                        " WHERE user.enabled AND local_user.domain_id = 'default'")
+        + column(connection,
+                 "SELECT DISTINCT CONCAT(local_user.name, '@', project.name) FROM assignment"
+                 " JOIN role ON role.id = role_id JOIN user ON user.id = actor_id"
+                 " JOIN local_user ON local_user.user_id = user.id JOIN project ON project.id = target_id"
+                 " WHERE assignment.type = 'UserDomain' AND role.name = 'admin' AND user.enabled"
+                 " AND project.enabled AND user.domain_id = project.id"),
     }
 
 
@@ -181,6 +205,8 @@ def apply(wanted: Json) -> None:
         copy_access(identity, old, new)
     for name in wanted.get("retired", ()):
         retire_user(identity, name)
+    for domain in wanted.get("domains", ()):
+        ensure_domain(identity, domain)
     for service in wanted["services"]:
         ensure_service(identity, service, wanted["region"])
     identity.ask("PATCH", f"/projects/{projects['service']}", {"project": {"description": wanted["mark"]}})
@@ -249,6 +275,21 @@ def retire_user(identity: Identity, name: str) -> None:
     if found := user_id(identity, name):
         identity.ask("PATCH", f"/users/{found}",
                      {"user": {"enabled": False, "password": os.urandom(24).hex()}})
+
+
+def ensure_domain(identity: Identity, domain: Json) -> None:
+    """A service's own domain, the roles for its users, and its administrator."""
+    found = identity.ensure("domains", {"name": domain["name"]}, {"enabled": True})["id"]
+    roles = {name: identity.ensure("roles", {"name": name}, {})["id"] for name in ("admin", *domain["roles"])}
+    user = identity.ensure("users", {"name": domain["user"], "domain_id": found}, {"enabled": True})["id"]
+    identity.ask("PUT", f"/domains/{found}/users/{user}/roles/{roles['admin']}")
+    login = {"methods": ["password"], "password": {"user": {"id": user, "password": domain["password"]}}}
+    try:
+        ask("POST", f"{identity.url}/auth/tokens", {"auth": {"identity": login}}, {})
+    except Refusal as refusal:
+        if refusal.status != 401:
+            raise
+        identity.ask("PATCH", f"/users/{user}", {"user": {"password": domain["password"]}})
 
 
 def ensure_service(identity: Identity, service: Json, region: str) -> None:

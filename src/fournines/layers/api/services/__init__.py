@@ -10,6 +10,8 @@ from fournines.layers.api.services import (
     cinder_rbd,
     glance,
     glance_rbd,
+    heat,
+    horizon,
     keystone,
     neutron,
     neutron_ovn,
@@ -23,7 +25,7 @@ from fournines.layers.api.services.service import ApiService
 # In start order.
 SERVICES: tuple[ApiService, ...] = (keystone.SERVICE, glance.SERVICE, placement.SERVICE, cinder.SERVICE,
                                     neutron.SERVICE, nova.SERVICE, swift.SERVICE, octavia.SERVICE,
-                                    ceilometer.SERVICE)
+                                    heat.SERVICE, horizon.SERVICE, ceilometer.SERVICE)
 
 # Each replaces the service of its name in clusters that have the first of its ``needs_layers``.
 VARIANTS: tuple[ApiService, ...] = (glance_rbd.SERVICE, cinder_rbd.SERVICE, neutron_ovn.SERVICE)
@@ -37,7 +39,8 @@ def descriptions(name: str) -> tuple[ApiService, ...]:
 def chosen(cluster: Cluster) -> tuple[ApiService, ...]:
     """The services that the cluster file names, each in the variant that fits its layers and release."""
     named = settings.spec_of(cluster).services
-    return tuple(_variant(service, cluster) for service in SERVICES if service.name in named)
+    variants = (_variant(service, cluster) for service in SERVICES if service.name in named)
+    return tuple(service.adapt(service, cluster) for service in variants)
 
 
 def _variant(service: ApiService, cluster: Cluster) -> ApiService:

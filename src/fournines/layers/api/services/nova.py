@@ -1,4 +1,4 @@
-"""Nova's control plane: API, metadata API, conductor, scheduler and the noVNC proxy, with one cell.
+"""Nova's control plane: API, metadata API, conductor, scheduler and the console proxies, with one cell.
 
 nova-compute belongs to the compute layer.
 """
@@ -6,12 +6,13 @@ nova-compute belongs to the compute layer.
 from __future__ import annotations
 
 import shlex
+from dataclasses import replace
 
 from fournines.artifacts import ini
 from fournines.blueprint.contribution import SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
-from fournines.cluster.topology import Node
+from fournines.cluster.topology import Cluster, Node
 from fournines.layers import backends, oslo, service_registry
 from fournines.layers.api import settings, units, uwsgi
 from fournines.layers.api.services.service import ApiService, Database, Endpoint, Frontend, Registry
@@ -19,7 +20,7 @@ from fournines.layers.layer import Site
 
 UNIT, METADATA_UNIT = "nova-api.service", "nova-api-metadata.service"
 CONDUCTOR_UNIT, SCHEDULER_UNIT = "nova-conductor.service", "nova-scheduler.service"
-CONSOLE_UNIT = "nova-novncproxy.service"
+CONSOLE_UNIT, SPICE_UNIT = "nova-novncproxy.service", "nova-spicehtml5proxy.service"
 CONFIG = "/etc/nova/nova.conf"
 UWSGI, METADATA_UWSGI = "/etc/nova/fournines-uwsgi.ini", "/etc/nova/fournines-metadata-uwsgi.ini"
 PORT = 8774
@@ -28,6 +29,7 @@ API_WSGI = uwsgi.Application("nova", "nova-api", "/usr/bin/nova-api-wsgi", PORT,
 METADATA_WSGI = uwsgi.Application("nova", "nova-metadata", "/usr/bin/nova-metadata-wsgi",
                                   backends.METADATA_PORT, amqp_heartbeats=False)
 _DISCOVER_HOSTS_S = 15
+_PROXIES = {"novnc": (CONSOLE_UNIT, "noVNC"), "spice": (SPICE_UNIT, "SPICE")}
 
 # Nova fills these templates from nova.conf, so cell mappings hold no password and follow a changed one.
 _SERVER = "{scheme}://{username}:{password}@{hostname}:{port}"
@@ -56,9 +58,16 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
                              ("/usr/bin/nova-conductor", config)),
         units.companion_file(site, SCHEDULER_UNIT, "nova", "OpenStack Compute scheduler",
                              ("/usr/bin/nova-scheduler", config)),
-        units.companion_file(site, CONSOLE_UNIT, "nova", "OpenStack Compute noVNC proxy",
-                             ("/usr/bin/nova-novncproxy", config)),
+        *(units.companion_file(site, unit, "nova", f"OpenStack Compute {title} proxy",
+                               (f"/usr/bin/{unit.removesuffix('.service')}", config))
+          for console, (unit, title) in _PROXIES.items() if console in backends.consoles(site.cluster)),
     )
+
+
+def _with_chosen_consoles(service: ApiService, cluster: Cluster) -> ApiService:
+    unused = {unit for console, (unit, _) in _PROXIES.items() if console not in backends.consoles(cluster)}
+    return replace(service, companions=tuple(unit for unit in service.companions if unit not in unused),
+                   frontends=tuple(each for each in service.frontends if each.unit not in unused))
 
 
 def _config(site: Site, node: Node) -> ini.Document:
@@ -84,6 +93,8 @@ def _config(site: Site, node: Node) -> ini.Document:
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         # The schedulers elect one of themselves to map new computes to the cell.
         "scheduler": {"workers": workers, "discover_hosts_in_cells_interval": _DISCOVER_HOSTS_S},
+        **({"spice": {"html5proxy_host": node.management, "html5proxy_port": backends.SPICE_PORT}}
+           if "spice" in backends.consoles(site.cluster) else {}),
         "upgrade_levels": {"compute": "auto"},
         "vnc": {"novncproxy_host": node.management, "novncproxy_port": backends.CONSOLE_PORT,
                 **_vencrypt(site)},
@@ -106,9 +117,12 @@ SERVICE = ApiService(
     name="nova", releases=("2025.1",), unit=UNIT, agent="", port=PORT, config=CONFIG, files=files,
     wsgi=API_WSGI, packages=("nova-api", "nova-conductor", "nova-consoleproxy", "nova-scheduler"),
     needs_layers=("compute", "messaging"), needs_services=("glance", "neutron", "placement"),
-    companions=(CONDUCTOR_UNIT, SCHEDULER_UNIT, METADATA_UNIT, CONSOLE_UNIT),
+    companions=(CONDUCTOR_UNIT, SCHEDULER_UNIT, METADATA_UNIT, CONSOLE_UNIT, SPICE_UNIT),
+    adapt=_with_chosen_consoles,
     frontends=(Frontend("nova-metadata", METADATA_UNIT, backends.METADATA_PORT, "/", wsgi=METADATA_WSGI),
-               Frontend("nova-console", CONSOLE_UNIT, backends.CONSOLE_PORT, public=True)),
+               Frontend("nova-console", CONSOLE_UNIT, backends.CONSOLE_PORT, public=True),
+               Frontend("nova-spice", SPICE_UNIT, backends.SPICE_PORT, backends.SPICE_PAGE, public=True,
+                        client_path="SPICE console page")),
     databases=(
         Database("nova_api", (_as_nova("nova-manage", "api_db", "sync"),), "db/api/migrations/versions",
                  section="api_database"),

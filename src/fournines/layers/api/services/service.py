@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
 
 from fournines.artifacts import ini
 from fournines.blueprint.contribution import BrokerAccount, RbdClient, SecretKind, SecretNeed, SqlAccount
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.requests import Run
-from fournines.cluster.topology import Node, Stage
+from fournines.cluster.topology import Cluster, Node, Stage
 from fournines.layers import tls
 from fournines.layers.api import settings
 from fournines.layers.api.uwsgi import Application
@@ -27,6 +27,19 @@ class Endpoint:
 
 
 @dataclass(frozen=True, slots=True)
+class Domain:
+    """A Keystone domain in which a service creates users and projects of its own."""
+
+    name: str
+    administrator: str
+    """The user with which it does that."""
+    secret: str
+    """The name of the secret with that user's password."""
+    roles: tuple[str, ...] = ()
+    """The roles that it gives to its users."""
+
+
+@dataclass(frozen=True, slots=True)
 class Database:
     """One database of a service."""
 
@@ -40,6 +53,8 @@ class Database:
     """The section of the service's configuration that has its ``connection``."""
     owner: str = ""
     """Another database of the service, whose account and section this one shares."""
+    package: str = ""
+    """The Python package with ``revisions``, if not the service's. ``django`` has Django's migrations."""
 
     @property
     def account(self) -> SqlAccount:
@@ -60,6 +75,10 @@ class Frontend:
     """A path that answers 200 without a token. Empty for a TCP check."""
     public: bool = False
     wsgi: Application | None = None
+    endpoint: Endpoint | None = None
+    """Its entry in the catalog, under its ``name``."""
+    client_path: str = ""
+    """The name under which drills GET ``check_path`` through the VIP. Empty if they do not."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -149,6 +168,11 @@ class ApiService:
     """Whether it connects to a back end that demands a certificate; see ``settings.client_identity``."""
     on_demand: bool = False
     """Whether a lab's image has its packages only if the cluster file names it."""
+    website: bool = False
+    """Whether it is for browsers, which reach it on ports 80 and 443 of the VIPs and log in with a form."""
+    domain: Domain | None = None
+    adapt: Callable[[ApiService, Cluster], ApiService] = lambda service, cluster: service
+    """The description for one cluster, if its units, ports or packages depend on the cluster file."""
 
     def __post_init__(self) -> None:
         if self.migrate and not self.databases:
@@ -184,7 +208,8 @@ class ApiService:
         """All secrets that it uses."""
         names = (*(database.account.secret for database in self.databases),
                  *((self.broker_account.secret,) if self.uses_broker else ()),
-                 *((self.identity_secret,) if self.identity_secret else ()))
+                 *((self.identity_secret,) if self.identity_secret else ()),
+                 *((self.domain.secret,) if self.domain else ()))
         return (*(SecretNeed(name, SecretKind.PASSWORD) for name in dict.fromkeys(names)), *self.secrets)
 
     def database_sections(self, site: Site, *, limited: bool = True) -> dict[str, Section]:
@@ -204,7 +229,18 @@ class ApiService:
     def url(self, site: Site, interface: str = "internal") -> str:
         """Its URL for one of the catalog's interfaces."""
         host = settings.public_host(site) if interface == "public" else settings.internal_host(site)
-        return f"{site.cluster.tls.scheme}://{host}:{self.port}{self.endpoint.path if self.endpoint else ''}"
+        return self.origin(site.cluster, host) + (self.endpoint.path if self.endpoint else "")
+
+    def origin(self, cluster: Cluster, host: str) -> str:
+        """Its URL at one of the VIPs, without a path."""
+        return f"{cluster.tls.scheme}://{host}{'' if self.website else f':{self.port}'}"
+
+    def catalog(self) -> Iterator[ApiService]:
+        """A description with the ``name``, ``endpoint`` and ``url`` of each of its entries in the catalog."""
+        if self.endpoint:
+            yield self
+        yield from (replace(self, name=each.name, port=each.port, endpoint=each.endpoint)
+                    for each in self.frontends if each.endpoint)
 
     def peer_url(self, site: Site, node: Node) -> str:
         """Its URL on one node, for the other controllers."""

@@ -1,0 +1,115 @@
+"""Heat, the orchestration service: its API, its CloudFormation API and its engines.
+
+Sources: Heat's installation and administrator guides (2025.1); Debian's heat 24.0 packaging.
+"""
+
+from __future__ import annotations
+
+import json
+
+from fournines.artifacts import ini
+from fournines.blueprint.contribution import SecretKind, SecretNeed
+from fournines.blueprint.files import NodeFile
+from fournines.blueprint.requests import Run
+from fournines.cluster.topology import Node
+from fournines.layers import backends, oslo, tls
+from fournines.layers.api import settings, units, uwsgi
+from fournines.layers.api.services.service import ApiService, Database, Domain, Endpoint, Frontend, Registry
+from fournines.layers.layer import Site
+from fournines.layers.shipped_library import script
+
+UNIT, CFN_UNIT, ENGINE_UNIT = "heat-api.service", "heat-api-cfn.service", "heat-engine.service"
+GUARD_UNIT = "fournines-stack-guard.service"
+CONFIG = "/etc/heat/heat.conf"
+UWSGI, CFN_UWSGI = "/etc/heat/fournines-uwsgi.ini", "/etc/heat/fournines-cfn-uwsgi.ini"
+GUARD, GUARD_SETTINGS = "/usr/lib/fournines/stack_guard.py", "/etc/heat/fournines-stack-guard.json"
+PORT, CFN_PORT = 8004, 8000
+IDENTITY_SECRET = oslo.identity_secret("heat")
+KEY_SECRET = "api.heat.encryption-key"  # noqa: S105 - its name in the secret store
+STACK_DOMAIN = Domain("heat", "heat_domain_admin", "api.heat.domain-admin", roles=("heat_stack_user",))
+API_WSGI = uwsgi.Application("heat", "heat-api", "/usr/bin/heat-wsgi-api", PORT)
+CFN_WSGI = uwsgi.Application("heat", "heat-api-cfn", "/usr/bin/heat-wsgi-api-cfn", CFN_PORT)
+_HEARTBEAT_S = 15
+_STACKS = "/v1/{project}/stacks?limit=1"
+# Only the parent gets SIGTERM. Its workers then finish the resources that they are working on.
+_ENGINE_STOP: oslo.Section = {"KillMode": "mixed", "TimeoutStopSec": 120}
+
+
+def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
+    """Its configuration, uWSGI settings and units, and the daemon that fails the stacks of dead engines."""
+    layout = site.distro.layout
+    return (
+        NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "heat", secret=True),
+        NodeFile(UWSGI, uwsgi.emit(site, node, API_WSGI)),
+        NodeFile(CFN_UWSGI, uwsgi.emit(site, node, CFN_WSGI)),
+        NodeFile(GUARD_SETTINGS, _guard_settings(site), 0o640, "root", "heat", secret=True),
+        script("api", GUARD),
+        units.unit_file(site, UNIT, "heat", "OpenStack Orchestration API", uwsgi.command(UWSGI, layout),
+                        port=PORT),
+        units.companion_file(site, CFN_UNIT, "heat", "OpenStack Orchestration CloudFormation API",
+                             uwsgi.command(CFN_UWSGI, layout)),
+        units.companion_file(site, ENGINE_UNIT, "heat", "OpenStack Orchestration engine",
+                             ("/usr/bin/heat-engine", f"--config-file={CONFIG}"), _ENGINE_STOP),
+        units.companion_file(site, GUARD_UNIT, "heat", "Fails the stacks of dead Heat engines",
+                             (GUARD, GUARD_SETTINGS)),
+    )
+
+
+def _config(site: Site, node: Node) -> ini.Document:
+    messaging, spec = settings.messaging(site, SERVICE.broker_account), settings.spec_of(site.cluster)
+    # A trust is the scope of the trustee's tokens, so it must not log in to a project.
+    trustee = {name: value for name, value in oslo.login(site, "heat").items() if "project" not in name}
+    return ini.oslo({
+        "DEFAULT": {
+            "use_stderr": True,
+            "default_log_levels": settings.quiet("heat.common.wsgi"),
+            "host": node.name,
+            "num_engine_workers": spec.workers,
+            "periodic_interval": _HEARTBEAT_S,
+            "auth_encryption_key": site.secret(KEY_SECRET),
+            "region_name_for_services": spec.region,
+            "stack_user_domain_name": STACK_DOMAIN.name,
+            "stack_domain_admin": STACK_DOMAIN.administrator,
+            "stack_domain_admin_password": site.secret(STACK_DOMAIN.secret),
+            "server_keystone_endpoint_type": "public",
+            # The defaults use EC2 signatures, which this Keystone verifies only for a caller that logs in.
+            "default_deployment_signal_transport": "HEAT_SIGNAL",
+            "default_software_config_transport": "POLL_SERVER_HEAT",
+            **messaging["DEFAULT"],
+        },
+        "clients": {"endpoint_type": "internalURL"},
+        "clients_heat": {"endpoint_type": "publicURL"},   # the URLs that instances get
+        "clients_keystone": {"auth_uri": settings.identity_url(site)},
+        **SERVICE.database_sections(site),
+        "ec2authtoken": {"auth_uri": settings.identity_url(site)},
+        "keystone_authtoken": settings.authtoken(site, "heat", IDENTITY_SECRET),
+        "oslo_middleware": {"enable_proxy_headers_parsing": True},
+        "trustee": trustee,
+        **{name: section for name, section in messaging.items() if name != "DEFAULT"},
+    })
+
+
+def _guard_settings(site: Site) -> bytes:
+    """The arguments of ``pymysql.connect``."""
+    account = SERVICE.sql_account
+    login = site.login(account.user, account.secret)
+    connection = {"host": str(settings.database_address(site)), "port": settings.SQL_PORT,
+                  "database": account.database, "user": login.user, "password": login.password,
+                  "ssl": {"ca": tls.CA} if backends.uses_tls(site.cluster) else None}
+    return (json.dumps(connection, indent=1) + "\n").encode()
+
+
+SERVICE = ApiService(
+    name="heat", releases=("2025.1",), packages=("heat-api", "heat-api-cfn", "heat-engine"), on_demand=True,
+    unit=UNIT, agent="", port=PORT, config=CONFIG, files=files, wsgi=API_WSGI, needs_layers=("messaging",),
+    companions=(ENGINE_UNIT, CFN_UNIT, GUARD_UNIT),
+    endpoint=Endpoint("orchestration", "OpenStack Orchestration", "/v1/%(project_id)s"),
+    frontends=(Frontend("heat-cfn", CFN_UNIT, CFN_PORT, "/healthcheck", public=True, wsgi=CFN_WSGI,
+                        endpoint=Endpoint("cloudformation", "OpenStack Orchestration, CloudFormation API",
+                                          "/v1")),),
+    databases=(Database("heat", (Run(("heat-manage", "db_sync"), user="heat", timeout_s=600.0),),
+                        "db/migrations/versions"),),
+    identity_secret=IDENTITY_SECRET, keeps_user=True, domain=STACK_DOMAIN,
+    secrets=(SecretNeed(KEY_SECRET, SecretKind.PASSWORD),), errand=_STACKS, listing=_STACKS,
+    registries=(Registry("api.heat_services", "/v1/{project}/services", "services",
+                         ("binary", "host", "status"), programs=("heat-engine",)),))

@@ -1,0 +1,123 @@
+"""Horizon, the dashboard. It runs under uWSGI, which also serves its static files.
+
+Sessions are in the database. In memcached, upstream's default, a failover of the cache would end all of them.
+
+Sources: Horizon's settings reference and deployment guide (2025.1); Debian's horizon 25.3 packaging.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from fournines.artifacts import settings_file
+from fournines.blueprint.contribution import SecretKind, SecretNeed
+from fournines.blueprint.files import NodeFile
+from fournines.blueprint.requests import Run
+from fournines.cluster.topology import Cluster, Node
+from fournines.layers import backends, oslo, tls
+from fournines.layers.api import settings, units, uwsgi
+from fournines.layers.api.services.service import ApiService, Database
+from fournines.layers.layer import Site
+
+UNIT = "horizon.service"
+CONFIG, UWSGI = "/etc/openstack-dashboard/local_settings.py", "/etc/openstack-dashboard/fournines-uwsgi.ini"
+PORT = 8780
+KEY_SECRET = "api.horizon.secret-key"  # noqa: S105 - its name in the secret store
+LOGIN_PAGE = "/auth/login/"
+_MANAGE = "/usr/share/openstack-dashboard/manage.py"
+_PLUGINS = {"heat": "python3-heat-dashboard"}
+_OWN_MEMBER = "own_member"
+
+# A page starts several requests at once, and an image upload keeps its thread for minutes.
+HORIZON_WSGI = uwsgi.Application(
+    "horizon", "horizon", "/usr/share/openstack-dashboard/wsgi.py", PORT, threads=8, options={
+        "static-map": "/static=/var/lib/openstack-dashboard/static",
+        "offload-threads": 1,
+        "unique-cron": f"17 -1 -1 -1 -1 {_MANAGE} clearsessions"})   # Django keeps expired sessions
+
+
+def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
+    """Its settings, uWSGI settings and unit. Debian's local_settings.d, read later, stays the operator's."""
+    # Debian's maintainer script rewrites a plain assignment to ALLOWED_HOSTS at each upgrade.
+    text = settings_file.emit(_settings(site, node), annotated=("ALLOWED_HOSTS",))
+    return (
+        NodeFile(CONFIG, text.encode(), 0o640, "root", "horizon", secret=True),
+        NodeFile(UWSGI, uwsgi.emit(site, node, HORIZON_WSGI)),
+        units.unit_file(site, UNIT, "horizon", "OpenStack Dashboard",
+                        uwsgi.command(UWSGI, site.distro.layout), port=PORT),
+    )
+
+
+def _settings(site: Site, node: Node) -> dict[str, object]:
+    cluster, spec = site.cluster, settings.spec_of(site.cluster)
+    is_https = cluster.tls.scheme == "https"
+    return {
+        "ALLOWED_HOSTS": _hosts(cluster, node),
+        "SECRET_KEY": site.secret(KEY_SECRET),
+        "DATABASES": _databases(site, node),
+        "SESSION_ENGINE": "django.contrib.sessions.backends.db",
+        "SESSION_COOKIE_SECURE": is_https,
+        "CSRF_COOKIE_SECURE": is_https,
+        # Only with TLS does HAProxy replace what a client sends in this header.
+        "SECURE_PROXY_SSL_HEADER": ("HTTP_X_FORWARDED_PROTO", "https") if cluster.tls.apis else None,
+        "SECURE_PROXY_ADDR_HEADER": "HTTP_X_FORWARDED_FOR",   # for the log of logins
+        # The default page after a login is Nova's overview, which is forbidden without Nova.
+        **({} if "nova" in spec.services else {"LOGIN_REDIRECT_URL": "/project/api_access/"}),
+        "OPENSTACK_KEYSTONE_URL": settings.identity_url(site),
+        "OPENSTACK_ENDPOINT_TYPE": "internalURL",
+        "DEFAULT_SERVICE_REGIONS": {"*": spec.region},
+        "FILE_UPLOAD_TEMP_DIR": "/var/tmp",  # noqa: S108 - /tmp is in memory, and uploads are whole images
+        "TIME_ZONE": "UTC",
+        "LOGGING": {
+            "version": 1, "disable_existing_loggers": False,
+            "formatters": {"journal": {"format": "%(levelname)s %(name)s %(message)s"}},
+            "handlers": {"journal": {"class": "logging.StreamHandler", "formatter": "journal"}},
+            "root": {"handlers": ["journal"], "level": "WARNING"},
+            "loggers": {"openstack_auth": {"level": "INFO"}}},   # logins and logouts
+    }
+
+
+def _hosts(cluster: Cluster, node: Node) -> list[str]:
+    """Browsers use a VIP, or a tunnel from their own host. Probes use the node's address, and HAProxy's
+    health check the listener's name."""
+    vips = (vip for vip in (cluster.public_vip, cluster.service_vip) if vip)
+    return [*dict.fromkeys(name for vip in vips for name in (vip.host, str(vip.address))),
+            "localhost", "127.0.0.1", str(node.management), SERVICE.name]
+
+
+def _databases(site: Site, node: Node) -> dict[str, object]:
+    """The same connections as ``settings.database`` and ``settings.own_database``, in Django's terms."""
+    account, timers = SERVICE.sql_account, site.timers
+    single = oslo.one_address(site.cluster, "database")
+    encryption = ({"ssl": {"ca": tls.CA}} if backends.uses_tls(site.cluster) else {})
+    options = {"charset": "utf8mb4", "connect_timeout": round(timers.seconds("oslo.db.connect_timeout")),
+               **encryption}
+    read_s = round(timers.seconds("oslo.db.read_timeout"))
+    current = site.login(account.user, account.secret)
+    login = {"ENGINE": "django.db.backends.mysql", "NAME": account.database, "USER": current.user,
+             "PASSWORD": current.password, "PORT": settings.SQL_PORT}
+    return {
+        "default": {**login, "HOST": str(settings.database_address(site)), "OPTIONS": {
+            **options, "read_timeout": read_s, "write_timeout": read_s,
+            **({} if single else {"init_command": "SET SESSION wsrep_sync_wait=0"})}},
+        _OWN_MEMBER: {**login, "HOST": str(single or node.management), "OPTIONS": options},
+    }
+
+
+def _with_plugins(service: ApiService, cluster: Cluster) -> ApiService:
+    named = settings.spec_of(cluster).services
+    return replace(service, packages=(*service.packages,
+                                      *(package for name, package in _PLUGINS.items() if name in named)))
+
+
+_MIGRATE = Run((_MANAGE, "migrate", "sessions", "--no-input", f"--database={_OWN_MEMBER}"), user="horizon",
+               timeout_s=600.0)
+
+# The cookie of the synthetic check names no session, but Django has to query the database to find that out.
+SERVICE = ApiService(
+    name="horizon", releases=("2025.1",), packages=("openstack-dashboard", "python3-mysqldb"), on_demand=True,
+    adapt=_with_plugins, unit=UNIT, agent="", port=PORT, website=True, config=CONFIG, files=files,
+    wsgi=HORIZON_WSGI, uses_broker=False, secrets=(SecretNeed(KEY_SECRET, SecretKind.PASSWORD),),
+    databases=(Database("horizon", (_MIGRATE,), "contrib/sessions/migrations", package="django"),),
+    check_path=LOGIN_PAGE, errand=LOGIN_PAGE, headers={"Cookie": "sessionid=syntheticcheck"},
+    listing="/api/keystone/svc-catalog/")
