@@ -174,3 +174,9 @@ def test_a_daemon_counts_only_if_its_service_lists_it_as_up():
     snapshot = Snapshot({"ctl1": {"list": Absent("refused")}, "ctl2": {"list": listed}}, {})
     assert [registered.judge(snapshot, node).truth for node in CONTROLLERS] == [True, False, False]
     assert registered.judge(Snapshot({}, {}), "ctl1").truth is None
+
+
+def test_a_controller_that_is_a_compute_has_the_key_for_volumes_without_cinder(tmp_path):
+    combined = compiled(tmp_path, ("neutron, cinder]", "neutron]"),
+                        ("ctl1, roles: [controller,", "ctl1, roles: [compute, controller,"))
+    assert "[client.cinder]" in content(combined, "ctl1", "/etc/ceph/ceph.client.cinder.keyring")

@@ -26,12 +26,14 @@ def _nodes(cluster: Cluster) -> tuple[str, ...]:
 def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
     backends.require_layers(cluster, "the layer compute", "layers.compute", ("ceph", "ovn"))
     backends.require_nodes(cluster, "compute", COMPUTE, 1)
-    if "nova" not in getattr(cluster.layers.get("api"), "services", ()):
+    services = getattr(cluster.layers.get("api"), "services", ())
+    if "nova" not in services:
         raise ClusterFileError([Finding(Severity.ERROR, "the layer compute needs the service nova",
                                         "add nova to services of the layer api", where="layers.compute")])
     nodes = _nodes(cluster)
-    # A compute that is also a controller has Cinder's key already. libvirt_secret reads it as root.
-    others = tuple(node.name for node in cluster.with_role(COMPUTE) if not node.has(CONTROLLER))
+    # A compute that also runs Cinder has its key already. libvirt_secret reads it as root.
+    others = tuple(node.name for node in cluster.with_role(COMPUTE)
+                   if not (node.has(CONTROLLER) and "cinder" in services))
     return Exchange(
         secrets=(SecretNeed(migration.SECRET, SecretKind.PASSWORD),),
         # Nova writes snapshots of instances straight into the pool of images.
