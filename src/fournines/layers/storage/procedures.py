@@ -88,6 +88,13 @@ def _volume(volume: MirroredVolume, nodes: tuple[str, ...]) -> tuple[Step, ...]:
              only_if=All((safe, fact(volume, "peer_disk", Test.EQ, "UpToDate"))),
              refusal="a new disk is attached only while the other replica is connected and UpToDate",
              until=Gate(Not(diskless), CONNECT_S), needs=(write,)),
+        # The cleanup fails where Pacemaker is not running yet, which then has no failures to forget.
+        Step(f"storage: let Pacemaker start {name} on its new disk", On.EACH,
+             {node: (Run(("crm_resource", "--cleanup", f"--resource={volume.promoted_id}", f"--node={node}"),
+                         timeout_s=120.0, check=False),) for node in nodes},
+             why=f"Pacemaker stops trying on a node that booted with a blank {disk}",
+             unless=Either((fact(volume, "connection", Test.NE, ""), fact(volume, "used"), Not(is_used))),
+             needs=(write,)),
         Step(connect, On.EACH, _script(volume, nodes, "up"),
              why="the replicas must be connected for the first synchronisation",
              unless=Either((fact(volume, "connection", Test.NE, ""), is_used)),
