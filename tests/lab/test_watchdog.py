@@ -17,6 +17,7 @@ from fournines.drills.checkers.majorities import QUESTIONS
 from fournines.drills.observe.node_sampler import COROSYNC
 from fournines.errors import CommandFailed
 from fournines.lab.bmc.behaviour import NORMAL, Behaviour
+from fournines.lab.lab import Lab
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, up_and_applied
 
@@ -34,9 +35,16 @@ FENCING = (f"fencing:\n      - {{agent: fence_redfish, acts_within: 1s, secrets:
 def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
     """The example with these levels, up and applied; taken down at the end."""
     changes = {"fencing: lab  ": f"{FENCING}    # lab: ", "cluster: arbitrated": "cluster: dog"}
+
+    def prepare(lab: Lab) -> None:
+        patch.setenv("FOURNINES_SECRET_FENCING_BMC", lab.bmc.password)
+        # Pacemaker's default. With the lab's limit of one action, the VIP would wait for three attempts to
+        # start the device of a silent BMC.
+        for name in MEMBERS:
+            on(lab, name, "rm", "/etc/systemd/system/pacemaker.service.d/lab.conf")
+
     with pytest.MonkeyPatch.context() as patch, up_and_applied(
-            tmp_path_factory.mktemp("plane"), EXAMPLE, changes,
-            lambda lab: patch.setenv("FOURNINES_SECRET_FENCING_BMC", lab.bmc.password)) as made:
+            tmp_path_factory.mktemp("plane"), EXAMPLE, changes, prepare) as made:
         yield made
 
 
