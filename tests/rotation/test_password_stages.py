@@ -24,7 +24,7 @@ from fournines.layers.layer import Site
 from fournines.layers.messaging.accounts import site_definitions
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
-NAMES = ("cloud", "three-node-active-passive")
+NAMES = ("everything", "three-node-active-passive")
 
 
 @cache

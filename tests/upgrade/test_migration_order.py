@@ -17,7 +17,7 @@ from fournines.layers.layer import Site
 
 @pytest.fixture(scope="module")
 def site():
-    opened = api.load(Path(__file__).parents[2] / "examples" / "cloud.yaml")
+    opened = api.load(Path(__file__).parents[2] / "examples" / "everything.yaml")
     asked = exchange(opened.cluster, opened.timers, LAYERS)
     secrets = {need.name: _placeholder(need) for need in asked.secrets}
     return Site(opened.cluster, opened.timers, secrets, asked)
