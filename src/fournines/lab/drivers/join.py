@@ -4,7 +4,7 @@
     python3 -I -S join.py enter MACHINE_STATE -- COMMAND ARGUMENT...
 
 ``enter`` reads the node's init from the driver's state file, so the same command works after a power cycle.
-The process inside joins the node's control groups and freezes with the node. The nsenter outside does not, so
+The process inside joins the node's control groups and freezes with the node. Its parent outside does not, so
 that it can always be killed: a process frozen by cgroup v1 cannot. A machine with its own kernel is entered
 with the SSH command in its state file.
 """
@@ -20,9 +20,18 @@ import sys
 ENVIRONMENT = ("PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
                "HOME=/root", "LANG=C.UTF-8", "LC_ALL=C.UTF-8")
 # Runs inside the node: joins the groups opened outside, then execs the command. If that fails, it exits as a
-# shell would.
+# shell would. It forks instead of nsenter, which stops itself whenever its child is stopped. A shutdown stops
+# all processes before it kills them, and the node cannot exit until that child has been reaped.
 INSIDE = """import os, sys
 count = int(sys.argv[1])
+if child := os.fork():
+    import signal
+    for number in (signal.SIGINT, signal.SIGPIPE):
+        signal.signal(number, signal.SIG_DFL)
+    code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+    if code < 0:
+        os.kill(os.getpid(), -code)
+    os._exit(code)
 for group in map(int, sys.argv[2:2 + count]):
     os.write(group, b"0")
     os.close(group)
@@ -67,8 +76,8 @@ def enter(state: str, command: list[str]) -> None:
         os.set_inheritable(descriptor, True)
     terminal = [f"TERM={os.environ['TERM']}"] if "TERM" in os.environ else []
     os.execvp("nsenter", [  # noqa: S606 - no shell is wanted
-        "nsenter", f"--target={pid}", "--mount", "--uts", "--ipc", "--net", "--pid", "--cgroup", "--",
-        "env", "-i", *ENVIRONMENT, *terminal,
+        "nsenter", f"--target={pid}", "--mount", "--uts", "--ipc", "--net", "--pid", "--cgroup",
+        "--no-fork", "--", "env", "-i", *ENVIRONMENT, *terminal,
         "python3", "-I", "-S", "-c", INSIDE, str(len(groups)), *map(str, groups),
         *(command or ["bash", "--login"])])
 
