@@ -41,5 +41,7 @@ layers:
     floating_range: 203.0.113.100-203.0.113.200
     tunnel_network: tunnel
   api:
-    services: [keystone, glance, placement, nova, neutron, cinder, swift, octavia, heat, horizon]
+    services: [keystone, glance, placement, nova, neutron, cinder, swift, octavia, heat, horizon,
+               gnocchi, aodh, ceilometer]
+    notifications: true         # Ceilometer reads them
   compute: {consoles: [novnc, spice]}

@@ -20,7 +20,8 @@ Options: TypeAlias = dict[tuple[str, str], tuple[str, ...]]
 
 # Each daemon reads one of these first. Its later files only have options replaced that they already set.
 _API_FILES = {"glance": "/etc/glance/glance-api.conf"}
-_COMPUTE_FILES = ("/etc/nova/nova-compute.conf", "/etc/neutron/neutron_ovn_metadata_agent.ini")
+_COMPUTE_FILES = ("/etc/nova/nova-compute.conf", "/etc/neutron/neutron_ovn_metadata_agent.ini",
+                  "/etc/ceilometer/ceilometer-compute.conf")
 _NOT_ON_COMPUTES = ("database", "api_database", "keystone_authtoken")
 _POLICY_DIRS = ("oslo_policy", "policy_dirs")
 

@@ -115,6 +115,11 @@ def login(site: Site, user: str) -> Section:
     }
 
 
+def service_credentials(site: Site, user: str) -> Section:
+    """``[service_credentials]``: how a Telemetry service calls other APIs."""
+    return {**login(site, user), "region_name": region(site.cluster), "interface": "internal"}
+
+
 def nova_clients(site: Site) -> dict[str, Section]:
     """How Nova calls other APIs, on controllers and computes alike. Connections are retried for longer than
     the VIP takes to move."""

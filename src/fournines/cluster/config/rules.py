@@ -13,7 +13,7 @@ from fournines.cluster.wording import proposal
 from fournines.distros import DISTROS
 from fournines.distros.options import GONE, Options, login, named, options_of, release_bit
 
-ON_COMPUTES = ("nova", "neutron")
+ON_COMPUTES = ("nova", "neutron", "ceilometer")
 _SECRET_NAME = re.compile(
     r"(.*_)?(password|secret|secret_id|secret_key|access_key|api_key|token|token_id|encryption_key)|"
     r"fixed_key|hmac_keys|(swift_store|backup_swift|backup_s3_sse_customer)_key|synology_one_time_pass")

@@ -81,7 +81,7 @@ _PROCESSES = (
              watched=True),
     Process("broker", "the broker that leads the publisher's queue", Target.QUEUE_LEADER, BROKER_UNIT,
              "messaging", "broker crash", "broker hang"),
-    *dict.fromkeys(process for service in (*SERVICES, *VARIANTS) if service.port
+    *dict.fromkeys(process for service in (*SERVICES, *VARIANTS) if service.port or service.companions
                    for process in _of_service(service)),
     Process("memcached-in-use", "the active memcached", Target.CACHE_IN_USE, MEMCACHED, "cache",
              "memcached crash", "memcached hang"),

@@ -13,6 +13,7 @@ from fournines.distros import DISTROS, Distro
 from fournines.lab.image.apt_sources import Archive
 from fournines.layers import swift
 from fournines.layers.api.services import chosen, packages_of
+from fournines.layers.compute import telemetry
 from fournines.layers.compute.spec import ComputeSpec
 
 FORMAT = 1   # increase when ``builder.py`` builds a different image from the same recipe
@@ -92,6 +93,7 @@ def on_demand_packages(cluster: Cluster) -> tuple[str, ...]:
     compute = cluster.spec(ComputeSpec)
     return (*(name for service in chosen(cluster) if service.on_demand for name in service.packages),
             *(compute.console_packages(DISTROS[cluster.distro]) if compute else ()),
+            *(telemetry.packages(cluster) if compute else ()),
             *(swift.PACKAGES if "swift" in cluster.layers else ()))
 
 

@@ -47,7 +47,7 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
     if settings.is_active_passive(cluster):
         return replace(asked, service_resources=active_passive.resources(cluster, timers),
                        before_service_resources=(active_passive.DISABLE, *procedures.before_start(cluster)))
-    return replace(asked, listeners=tuple(listener for service in services
+    return replace(asked, listeners=tuple(listener for service in services if service.port
                                           for listener in _listeners(cluster, service, members)))
 
 

@@ -115,7 +115,7 @@ def probes(site: Site) -> tuple[Probe, ...]:
     others = (active_passive.probes(site) if settings.is_active_passive(site.cluster) else
               (agent_check.probe(site), *(active(companion_probe(unit), unit, site.controllers)
                                           for service in chosen(site.cluster)
-                                          for unit in service.companions)))
+                                          for unit in service.daemons)))
     frontends = (Probe(frontend_probe(each), {node.name: TcpConnect(str(node.management), each.port, 5.0)
                                               for node in nodes}, _is_open)
                  for service in chosen(site.cluster) for each in service.frontends)
@@ -137,7 +137,7 @@ def runs(unit: str) -> Predicate:
 
 def ready(service: ApiService, unit: str) -> Predicate:
     """The readiness condition of one of a service's units, if systemd runs it."""
-    if unit == service.unit:
+    if unit not in service.daemons:
         return well(service)
     ports = tuple(Fact(frontend_probe(each)) for each in service.frontends if each.unit == unit)
     return All((runs(unit), *ports)) if ports else runs(unit)
@@ -153,7 +153,7 @@ def members(site: Site) -> tuple[Members, ...]:
     """One server of each service is enough. Active-passive has no redundant servers."""
     if settings.is_active_passive(site.cluster):
         return ()
-    return tuple(Members(service.name, well(service), site.controllers, needs=1)
+    return tuple(Members(service.name, ready(service, service.unit), site.controllers, needs=1)
                  for service in chosen(site.cluster))
 
 
@@ -179,7 +179,7 @@ def _of_service(site: Site, service: ApiService) -> Iterator[Invariant]:
         where = "to every controller" if settings.is_active_passive(site.cluster) else "on every controller"
         yield Invariant(f"{service.name} answers {where}", OnEvery(site.controllers, well(service)),
                         f"see journalctl -u {service.unit} on that node; then: fournines apply")
-    for unit in () if settings.is_active_passive(site.cluster) else service.companions:
+    for unit in () if settings.is_active_passive(site.cluster) else service.daemons:
         yield Invariant(f"{unit} runs on every controller", OnEvery(site.controllers, ready(service, unit)),
                         f"see journalctl -u {unit} on that node; then: fournines apply")
     for database in service.databases:

@@ -85,6 +85,15 @@ def client_identity(service: str) -> tls.Identity:
     return tls.Identity(f"/etc/{service}/tls", group=service, combined=True)
 
 
+def coordination_url(site: Site, service: str) -> str:
+    """tooz's URL for etcd, through the VIP. The service needs a ``client_certificate``."""
+    address, identity = f"{vip(site)}:{backends.ETCD_PORT}", client_identity(service)
+    if not backends.uses_tls(site.cluster):
+        return f"etcd3+http://{address}?api_version=v3"
+    return (f"etcd3+https://{address}?api_version=v3&ca_cert={identity.ca}"
+            f"&cert_cert={identity.certificate}&cert_key={identity.key}")
+
+
 def database_address(site: Site) -> IPv4Address:
     """The VIP that leads to the database writer."""
     return oslo.one_address(site.cluster, "database") or site.cluster.service_vip.address

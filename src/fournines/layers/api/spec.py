@@ -55,6 +55,9 @@ class ApiSpec:
         if once and self.pattern == "active-active":
             raise Wrong(f"has {once[0]} with pattern active-active, and it may run on one node only",
                         f"write pattern: active-passive, or leave {once[0]} out")
+        if "ceilometer" in self.services and not self.notifications:
+            raise Wrong("has ceilometer without notifications",
+                        "write notifications: true; Ceilometer learns of new and deleted resources from them")
         if not 1 <= self.workers <= 256:
             raise Wrong(f"has workers {self.workers}", "write a number from 1 to 256")
         if not 0 <= self.max_image_gib <= MOST_IMAGE_GIB:

@@ -11,7 +11,7 @@ from fournines.cluster.topology import COMPUTE, CONTROLLER, Cluster
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 from fournines.layers import backends
-from fournines.layers.compute import artifacts, encryption, health, identity, migration, ports
+from fournines.layers.compute import artifacts, encryption, health, identity, migration, ports, telemetry
 from fournines.layers.compute.spec import ComputeSpec
 from fournines.layers.layer import Layer, Site
 
@@ -54,6 +54,7 @@ def _services(site: Site, steps: tuple[Step, ...]) -> tuple[Service, ...]:
                 Gate(All((Fact(health.METADATA), health.metadata_agent_alive(site))), _REGISTERED_S)),
         Service(artifacts.NOVA_UNIT, nodes, artifacts.NOVA_FILES,
                 Gate(All((Fact(health.NOVA), health.hypervisor_up(site))), _REGISTERED_S), needs=before_nova),
+        *telemetry.services(site.cluster, nodes),
     )
 
 
@@ -67,12 +68,15 @@ def _contribute(site: Site) -> Contribution:
     steps = (*checks, *encryption.steps(site, nodes, artifacts.LIBVIRT_UNIT), *identity.steps(joining))
     return Contribution(
         packages=dict.fromkeys(nodes, (*site.distro.cloud_layers["compute"],
-                                       *spec.console_packages(site.distro))),
-        files={node.name: artifacts.files(site, spec, node) for node in site.cluster.with_role(COMPUTE)},
+                                       *spec.console_packages(site.distro),
+                                       *telemetry.packages(site.cluster))),
+        files={node.name: (*artifacts.files(site, spec, node), *telemetry.files(site, node))
+               for node in site.cluster.with_role(COMPUTE)},
         services=_services(site, steps),
         steps=steps,
-        probes=(*health.probes(nodes), *encryption.probes(site, nodes), *identity.probes(joining)),
-        invariants=health.invariants(site, nodes),
+        probes=(*health.probes(nodes), *encryption.probes(site, nodes), *identity.probes(joining),
+                *telemetry.probes(site.cluster, nodes)),
+        invariants=(*health.invariants(site, nodes), *telemetry.invariants(site.cluster, nodes)),
         members=(health.members(site, nodes),))
 
 

@@ -50,7 +50,7 @@ def _nova(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
                "ExecStart": systemd.command(("/usr/bin/nova-compute", f"--config-file={config}"))}
     return (NodeFile(config, ini.emit(_nova_config(site, spec, node)).encode(), 0o640, "root", "nova",
                      secret=True),
-            _unit(site, unit, "OpenStack Compute hypervisor agent", LIBVIRT_UNIT, service),
+            unit_file(site, unit, "OpenStack Compute hypervisor agent", LIBVIRT_UNIT, service),
             script("compute", secret_script))
 
 
@@ -130,11 +130,12 @@ def _metadata(site: Site, node: Node) -> tuple[NodeFile, ...]:
     command = ("/usr/bin/neutron-ovn-metadata-agent", f"--config-file={config}")
     service = {"ExecStart": systemd.command(command)}
     return (NodeFile(config, ini.emit(document).encode(), 0o600, secret=True),
-            _unit(site, unit, "OpenStack Networking OVN metadata agent", "ovn-controller.service", service))
+            unit_file(site, unit, "OpenStack Networking OVN metadata agent", "ovn-controller.service",
+                      service))
 
 
-def _unit(site: Site, path: str, description: str, after: str,
-          service: Mapping[str, systemd.Value]) -> NodeFile:
+def unit_file(site: Site, path: str, description: str, after: str,
+              service: Mapping[str, systemd.Value]) -> NodeFile:
     """Replaces Debian's unit, which starts after a local database and broker, and gives up on failure."""
     document = systemd.document({
         "Unit": {"Description": f"{description} (written by Fournines)",

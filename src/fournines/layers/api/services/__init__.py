@@ -5,11 +5,14 @@ from __future__ import annotations
 from fournines.cluster.topology import Cluster
 from fournines.layers.api import settings
 from fournines.layers.api.services import (
+    aodh,
     ceilometer,
+    ceilometer_agents,
     cinder,
     cinder_rbd,
     glance,
     glance_rbd,
+    gnocchi,
     heat,
     horizon,
     keystone,
@@ -25,7 +28,8 @@ from fournines.layers.api.services.service import ApiService
 # In start order.
 SERVICES: tuple[ApiService, ...] = (keystone.SERVICE, glance.SERVICE, placement.SERVICE, cinder.SERVICE,
                                     neutron.SERVICE, nova.SERVICE, swift.SERVICE, octavia.SERVICE,
-                                    heat.SERVICE, horizon.SERVICE, ceilometer.SERVICE)
+                                    heat.SERVICE, horizon.SERVICE, gnocchi.SERVICE, aodh.SERVICE,
+                                    ceilometer_agents.SERVICE, ceilometer.SERVICE)
 
 # Each replaces the service of its name in clusters that have the first of its ``needs_layers``.
 VARIANTS: tuple[ApiService, ...] = (glance_rbd.SERVICE, cinder_rbd.SERVICE, neutron_ovn.SERVICE)

@@ -57,19 +57,11 @@ def _config(site: Site, node: Node) -> ini.Document:
             "rbd_secret_uuid": backends.libvirt_secret(cluster, "cinder"),
             "report_discard_supported": True,
         },
-        "coordination": {"backend_url": _etcd_url(site)},
+        "coordination": {"backend_url": settings.coordination_url(site, "cinder")},
         "nova": {**login, "region_name": oslo.region(cluster), "interface": "internal"},
         "oslo_concurrency": {"lock_path": "/var/lib/cinder/lock"},
         "service_user": {**login, "send_service_user_token": True},
     })
-
-
-def _etcd_url(site: Site) -> str:
-    address, identity = f"{settings.vip(site)}:{backends.ETCD_PORT}", settings.client_identity("cinder")
-    if not backends.uses_tls(site.cluster):
-        return f"etcd3+http://{address}?api_version=v3"
-    return (f"etcd3+https://{address}?api_version=v3&ca_cert={identity.ca}"
-            f"&cert_cert={identity.certificate}&cert_key={identity.key}")
 
 
 SERVICE = replace(

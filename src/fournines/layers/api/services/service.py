@@ -194,6 +194,11 @@ class ApiService:
         return (self.unit, *self.companions)
 
     @property
+    def daemons(self) -> tuple[str, ...]:
+        """Its units that serve no API, and so have no health page."""
+        return self.companions if self.port else self.units
+
+    @property
     def sql_account(self) -> SqlAccount:
         """The account of the database that is named after the service."""
         return SqlAccount(self.user, self.user, f"api.{self.user}.database")

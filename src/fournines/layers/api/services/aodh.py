@@ -1,0 +1,63 @@
+"""Aodh, the alarming service of Telemetry. Its evaluators share the alarms through etcd.
+
+Sources: Aodh's installation guide (2025.1); Debian's aodh 20.0 packaging.
+"""
+
+from __future__ import annotations
+
+from fournines.artifacts import ini
+from fournines.blueprint.files import NodeFile
+from fournines.blueprint.requests import Run
+from fournines.cluster.topology import Node
+from fournines.layers import oslo
+from fournines.layers.api import settings, units, uwsgi
+from fournines.layers.api.services.service import ApiService, Database, Endpoint
+from fournines.layers.layer import Site
+
+UNIT = "aodh-api.service"
+CONFIG, UWSGI = "/etc/aodh/aodh.conf", "/etc/aodh/fournines-uwsgi.ini"
+PORT = 8042
+IDENTITY_SECRET = oslo.identity_secret("aodh")
+AODH_WSGI = uwsgi.Application("aodh", "aodh-api", "/usr/share/aodh-common/app.wsgi", PORT, threads=4)
+_DAEMONS = ("evaluator", "listener", "notifier")
+_ALARMS = "/v2/alarms?limit=1"
+
+
+def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
+    """Its configuration, uWSGI settings and units."""
+    return (
+        NodeFile(CONFIG, ini.emit(_config(site)).encode(), 0o640, "root", "aodh", secret=True),
+        NodeFile(UWSGI, uwsgi.emit(site, node, AODH_WSGI)),
+        units.unit_file(site, UNIT, "aodh", "OpenStack Alarming API",
+                        uwsgi.command(UWSGI, site.distro.layout), port=PORT),
+        *(units.companion_file(site, f"aodh-{daemon}.service", "aodh", f"OpenStack Alarming {daemon}",
+                               (f"/usr/bin/aodh-{daemon}", f"--config-file={CONFIG}"))
+          for daemon in _DAEMONS),
+    )
+
+
+def _config(site: Site) -> ini.Document:
+    messaging = settings.messaging(site, SERVICE.broker_account)
+    return ini.oslo({
+        "DEFAULT": {"use_stderr": True, **messaging["DEFAULT"],
+                    # oslo.db warns about the sort keys of every list of alarms.
+                    "default_log_levels": settings.quiet("futurist") + ",oslo_db.sqlalchemy.utils=ERROR"},
+        "coordination": {"backend_url": settings.coordination_url(site, "aodh")},
+        **SERVICE.database_sections(site),
+        "keystone_authtoken": settings.authtoken(site, "aodh", IDENTITY_SECRET),
+        "oslo_middleware": {"enable_proxy_headers_parsing": True},
+        "service_credentials": oslo.service_credentials(site, "aodh"),
+        **{name: section for name, section in messaging.items() if name != "DEFAULT"},
+    })
+
+
+# Its user reads every project's metrics, and is the trustee of the trust+https:// actions.
+SERVICE = ApiService(
+    name="aodh", releases=("2025.1",), on_demand=True, unit=UNIT, agent="", port=PORT, config=CONFIG,
+    packages=("aodh-api", *(f"aodh-{daemon}" for daemon in _DAEMONS), "python3-etcd3gw"), files=files,
+    wsgi=AODH_WSGI, companions=tuple(f"aodh-{daemon}.service" for daemon in _DAEMONS),
+    needs_layers=("etcd", "messaging"), needs_services=("gnocchi",),
+    databases=(Database("aodh", (Run(("aodh-dbsync",), user="aodh", timeout_s=600.0),),
+                        "storage/sqlalchemy/alembic/versions"),),
+    endpoint=Endpoint("alarming", "OpenStack Alarming"), identity_secret=IDENTITY_SECRET, administrator=True,
+    keeps_user=True, client_certificate=True, errand=_ALARMS, listing=_ALARMS)

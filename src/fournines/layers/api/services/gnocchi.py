@@ -1,0 +1,67 @@
+"""Gnocchi, the time series database of Telemetry. Its index is in the database, its measures are in Ceph, and
+its workers share their work through etcd.
+
+Sources: Gnocchi's installation and operating guides (4.6); Debian's gnocchi 4.6 packaging.
+"""
+
+from __future__ import annotations
+
+from fournines.artifacts import ini
+from fournines.blueprint.contribution import RbdClient
+from fournines.blueprint.files import NodeFile
+from fournines.blueprint.requests import Run
+from fournines.cluster.topology import Node
+from fournines.layers import backends, oslo
+from fournines.layers.api import settings, units, uwsgi
+from fournines.layers.api.services.service import ApiService, Database, Endpoint
+from fournines.layers.layer import Site
+
+UNIT, WORKER_UNIT = "gnocchi-api.service", "gnocchi-metricd.service"
+CONFIG, UWSGI = "/etc/gnocchi/gnocchi.conf", "/etc/gnocchi/fournines-uwsgi.ini"
+PORT = 8041
+IDENTITY_SECRET = oslo.identity_secret("gnocchi")
+GNOCCHI_WSGI = uwsgi.Application("gnocchi", "gnocchi-api", "/usr/bin/gnocchi-api", PORT, threads=4)
+CEPH_USER = RbdClient("gnocchi", ("metrics",), (), "gnocchi")
+_POLICIES = "/v1/archive_policy"
+# The workers visit every sack for each pass. The default of 32768 is for clouds with millions of metrics.
+_SACKS = 128
+# The schema comes last, because it is what marks the step as done.
+_UPGRADE = (f"gnocchi-upgrade --skip-index --skip-archive-policies-creation --sacks-number={_SACKS} && "
+            "OS_INDEXER__URL=$OS_DATABASE__CONNECTION gnocchi-upgrade --skip-storage --skip-incoming")
+
+
+def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
+    """Its configuration, uWSGI settings and units."""
+    return (
+        NodeFile(CONFIG, ini.emit(_config(site)).encode(), 0o640, "root", "gnocchi", secret=True),
+        NodeFile(UWSGI, uwsgi.emit(site, node, GNOCCHI_WSGI)),
+        units.unit_file(site, UNIT, "gnocchi", "Gnocchi API", uwsgi.command(UWSGI, site.distro.layout),
+                        port=PORT),
+        units.companion_file(site, WORKER_UNIT, "gnocchi", "Gnocchi metric processing",
+                             ("/usr/bin/gnocchi-metricd", f"--config-file={CONFIG}")),
+    )
+
+
+def _config(site: Site) -> ini.Document:
+    sections = SERVICE.database_sections(site)
+    return ini.oslo({
+        "DEFAULT": {"coordination_url": settings.coordination_url(site, "gnocchi")},
+        "api": {"auth_mode": "keystone"},
+        **sections,
+        "indexer": {"url": sections["database"]["connection"]},
+        "keystone_authtoken": settings.authtoken(site, "gnocchi", IDENTITY_SECRET),
+        "metricd": {"workers": settings.spec_of(site.cluster).workers},
+        "oslo_middleware": {"enable_proxy_headers_parsing": True},
+        "storage": {"driver": "ceph", "ceph_pool": CEPH_USER.pools[0], "ceph_username": CEPH_USER.user,
+                    "ceph_keyring": CEPH_USER.keyring, "ceph_conffile": backends.CEPH_CONFIG},
+    })
+
+
+SERVICE = ApiService(
+    name="gnocchi", releases=("2025.1",), on_demand=True, unit=UNIT, agent="", port=PORT, config=CONFIG,
+    packages=("gnocchi-api", "gnocchi-metricd", "python3-etcd3gw", "python3-rados"), files=files,
+    wsgi=GNOCCHI_WSGI, companions=(WORKER_UNIT,), needs_layers=("ceph", "etcd"), uses_broker=False,
+    databases=(Database("gnocchi", (Run(("sh", "-c", _UPGRADE), user="gnocchi", timeout_s=900.0),),
+                        "indexer/alembic/versions"),),
+    endpoint=Endpoint("metric", "Gnocchi"), identity_secret=IDENTITY_SECRET, rbd=CEPH_USER,
+    client_certificate=True, errand=_POLICIES, listing=_POLICIES)

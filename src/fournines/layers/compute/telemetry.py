@@ -1,0 +1,60 @@
+"""Ceilometer's compute agent, which polls libvirt. It runs in clusters that have the service ceilometer."""
+
+from __future__ import annotations
+
+from fournines.artifacts import ini, systemd
+from fournines.blueprint.contribution import BrokerAccount, Invariant
+from fournines.blueprint.files import NodeFile
+from fournines.blueprint.predicate import Fact, OnEvery
+from fournines.blueprint.snapshot import Probe
+from fournines.blueprint.steps import Gate, Service
+from fournines.blueprint.unit_active import active
+from fournines.cluster.topology import Cluster, Node
+from fournines.layers import oslo
+from fournines.layers.compute import artifacts
+from fournines.layers.layer import Site
+
+UNIT = "ceilometer-agent-compute.service"
+CONFIG, UNIT_FILE = "/etc/ceilometer/ceilometer-compute.conf", f"/etc/systemd/system/{UNIT}"
+_RUNS = "compute.ceilometer"
+_READY_S = 120.0
+
+
+def _is_wanted(cluster: Cluster) -> bool:
+    return "ceilometer" in getattr(cluster.layers.get("api"), "services", ())
+
+
+def packages(cluster: Cluster) -> tuple[str, ...]:
+    """What a compute needs for it."""
+    return ("ceilometer-agent-compute",) if _is_wanted(cluster) else ()
+
+
+def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
+    """Its configuration and unit. On a controller, ceilometer.conf belongs to the other agents."""
+    if not _is_wanted(site.cluster):
+        return ()
+    messaging = oslo.messaging(site, BrokerAccount("ceilometer", "api.ceilometer.broker"))
+    config = ini.oslo({"DEFAULT": {"use_stderr": True, "host": node.name, **messaging["DEFAULT"]},
+                       "oslo_messaging_rabbit": messaging["oslo_messaging_rabbit"],
+                       "service_credentials": oslo.service_credentials(site, "ceilometer")})
+    command = ("/usr/bin/ceilometer-polling", f"--config-file={CONFIG}", "--polling-namespaces", "compute")
+    service = {"User": "ceilometer", "Group": "ceilometer", "ExecStart": systemd.command(command)}
+    return (NodeFile(CONFIG, ini.emit(config).encode(), 0o640, "root", "ceilometer", secret=True),
+            artifacts.unit_file(site, UNIT_FILE, "OpenStack Telemetry compute agent", artifacts.LIBVIRT_UNIT,
+                                service))
+
+
+def services(cluster: Cluster, nodes: tuple[str, ...]) -> tuple[Service, ...]:
+    """The agent."""
+    return (Service(UNIT, nodes, (CONFIG, UNIT_FILE), Gate(Fact(_RUNS), _READY_S)),) * _is_wanted(cluster)
+
+
+def probes(cluster: Cluster, nodes: tuple[str, ...]) -> tuple[Probe, ...]:
+    """Whether it is active."""
+    return (active(_RUNS, UNIT, nodes),) * _is_wanted(cluster)
+
+
+def invariants(cluster: Cluster, nodes: tuple[str, ...]) -> tuple[Invariant, ...]:
+    """No other agent measures the instances of a compute."""
+    return (Invariant("Ceilometer's agent runs on every compute", OnEvery(nodes, Fact(_RUNS)),
+                      f"see journalctl -u {UNIT} on that node"),) * _is_wanted(cluster)

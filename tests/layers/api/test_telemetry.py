@@ -1,0 +1,73 @@
+"""Ceilometer, Gnocchi and Aodh: what they share, and where samples and events go."""
+
+from __future__ import annotations
+
+import pytest
+from ruamel.yaml import YAML
+
+from fournines.errors import ClusterFileError
+from fournines.lab.image.recipe import on_demand_packages
+from fournines.layers.api.services import aodh, ceilometer_agents, gnocchi
+from fournines.layers.compute import telemetry
+
+from .optional import cloud, content, options
+
+ALL = "gnocchi, aodh, ceilometer"
+NOTIFYING = ("    workers: 1", "    notifications: true\n    workers: 1")
+
+
+@pytest.fixture(scope="module")
+def opened(tmp_path_factory):
+    debug = ("tls: {}", "tls: {}\nconfig: {ceilometer: {DEFAULT: {debug: true}}}\n")
+    return cloud(tmp_path_factory.mktemp("telemetry"), ALL, NOTIFYING, debug)
+
+
+@pytest.fixture(scope="module")
+def blueprint(opened):
+    return opened.blueprint_with_placeholders()
+
+
+def publishers(blueprint):
+    pipeline = YAML(typ="safe").load(content(blueprint, "ctl1", ceilometer_agents.EVENT_PIPELINE))
+    return pipeline["sinks"][0]["publishers"]
+
+
+@pytest.mark.parametrize(("path", "option"), [
+    (gnocchi.CONFIG, ("DEFAULT", "coordination_url")), (aodh.CONFIG, ("coordination", "backend_url")),
+    (ceilometer_agents.CONFIG, ("coordination", "backend_url"))])
+def test_work_is_shared_through_etcd_with_a_certificate_that_is_installed(blueprint, path, option):
+    url = options(blueprint, "ctl2", path)[option]
+    assert url.startswith("etcd3+https://192.168.52.101:2379?")
+    assert url.rpartition("cert_key=")[2] in {item.path for item in blueprint.files["ctl2"]}
+
+
+def test_each_compute_polls_its_own_instances(opened, blueprint):
+    config = options(blueprint, "cmp1", telemetry.CONFIG)
+    assert (config["DEFAULT", "host"], config["DEFAULT", "debug"]) == ("cmp1", "true")
+    assert ("coordination", "backend_url") not in config
+    assert "ceilometer-agent-compute" in set(blueprint.packages["cmp1"]) & set(
+        on_demand_packages(opened.cluster))
+
+
+def test_events_go_only_where_something_reads_them(blueprint, tmp_path):
+    assert publishers(blueprint) == ["gnocchi://", "notifier://?topic=alarm.all"]
+    without_aodh = cloud(tmp_path, "gnocchi, ceilometer", NOTIFYING).blueprint_with_placeholders()
+    assert publishers(without_aodh) == ["gnocchi://"]
+
+
+def test_the_agents_are_watched_but_have_no_listener(blueprint):
+    assert "ceilometer" not in content(blueprint, "ctl1", "/etc/haproxy/haproxy.cfg")
+    names = str(blueprint.invariants)
+    for unit in (ceilometer_agents.UNIT, ceilometer_agents.CENTRAL_UNIT):
+        assert f"{unit} runs on every controller" in names
+
+
+@pytest.mark.parametrize(("services", "changes", "message"), [
+    (ALL, (), "has ceilometer without notifications"),
+    ("ceilometer", (NOTIFYING,), "the service ceilometer needs the service gnocchi"),
+    ("aodh", (), "the service aodh needs the service gnocchi"),
+])
+def test_an_incomplete_selection_is_refused(tmp_path, services, changes, message):
+    with pytest.raises(ClusterFileError) as refused:
+        cloud(tmp_path, services, *changes).blueprint_with_placeholders()
+    assert message in refused.value.findings[0].summary
