@@ -27,8 +27,9 @@ PORT, CFN_PORT = 8004, 8000
 IDENTITY_SECRET = oslo.identity_secret("heat")
 KEY_SECRET = "api.heat.encryption-key"  # noqa: S105 - its name in the secret store
 STACK_DOMAIN = Domain("heat", "heat_domain_admin", "api.heat.domain-admin", roles=("heat_stack_user",))
-API_WSGI = uwsgi.Application("heat", "heat-api", "/usr/bin/heat-wsgi-api", PORT)
-CFN_WSGI = uwsgi.Application("heat", "heat-api-cfn", "/usr/bin/heat-wsgi-api-cfn", CFN_PORT)
+# Every request waits for an engine. If those are silent, health checks must still find a free thread.
+API_WSGI = uwsgi.Application("heat", "heat-api", "/usr/bin/heat-wsgi-api", PORT, threads=16)
+CFN_WSGI = uwsgi.Application("heat", "heat-api-cfn", "/usr/bin/heat-wsgi-api-cfn", CFN_PORT, threads=16)
 _HEARTBEAT_S = 15
 _STACKS = "/v1/{project}/stacks?limit=1"
 # Only the parent gets SIGTERM. Its workers then finish the resources that they are working on.
