@@ -32,6 +32,7 @@ from fournines.layers.images import health as images
 from fournines.layers.images import procedures
 from fournines.layers.layer import Site
 from fournines.layers.messaging import departure as messaging
+from fournines.layers.messaging.health import BROKER, Broker
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 
@@ -162,7 +163,14 @@ def test_keepalived_starts_on_a_joining_node_after_the_holder_knows_of_it() -> N
     (6, ("ctl2",), "ctl2 even,ctl1 even,ctl3 even,ctl4 even,ctl5 even,ctl6 even")])
 def test_queues_grow_to_five_replicas(controllers, entering, grown) -> None:
     step = blueprint_of(site_of(cloud(controllers), *entering)).step("messaging: complete the quorum queues")
-    assert commands([step]).replace("run rabbitmq-queues grow rabbit@", "").split("\n") == grown.split(",")
+    assert [line.partition("grow rabbit@")[2] for line in commands([step]).split("\n")] == grown.split(",")
+
+
+def test_queues_are_completed_for_a_broker_that_is_still_booting_when_the_plan_is_made() -> None:
+    step = blueprint_of(site_of(cloud(), "ctl1")).step("messaging: complete the quorum queues")
+    pair = {BROKER: Broker("ready", members=("ctl2", "ctl3"))}
+    snapshot = Snapshot({"ctl1": {BROKER: Broker("booting")}, "ctl2": pair, "ctl3": pair}, {})
+    assert step.unless.judge(snapshot, "ctl2").truth is False
 
 
 @pytest.mark.parametrize(("has_data", "other_runs", "joins"), [

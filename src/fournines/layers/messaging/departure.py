@@ -19,6 +19,7 @@ from fournines.blueprint.steps import Step
 from fournines.layers.departure import Departure, Split
 from fournines.layers.layer import Site
 from fournines.layers.messaging import artifacts, health
+from fournines.layers.messaging.procedures import RETRIED
 
 PLACEMENT = "messaging.placement"
 _TOOL_S = 600.0   # every queue changes its members by a Raft round
@@ -95,7 +96,8 @@ def _steps(members: Split, name: str) -> tuple[Step, ...]:
     broker = artifacts.member(name)
     shrink = members.step(f"messaging: delete the queue replicas of {name}",
                           "a queue would wait for that replica to catch up",
-                          lambda _: (Run(("rabbitmq-queues", "shrink", broker), timeout_s=_TOOL_S),),
+                          lambda _: (Run((*RETRIED, "rabbitmq-queues", "shrink", broker),
+                                         timeout_s=_TOOL_S),),
                           done=Not(Fact(PLACEMENT, "hosts", Test.HAS, name)), well=health.SERVES)
     command = RunInUnit("fournines-forget-broker.service", ("rabbitmqctl", "forget_cluster_node", broker),
                         timeout_s=_TOOL_S)

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fournines.blueprint.predicate import Answers, Fact, Not, OnEvery
+from fournines.blueprint.predicate import All, Answers, Fact, Not, OnEvery
 from fournines.blueprint.requests import Run
 from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.layers.layer import Site
@@ -19,6 +19,8 @@ _STARTED = f"messaging: start {artifacts.BROKER_UNIT}"
 _COMPLETE = "messaging: complete the quorum queues"
 _START_S = artifacts.LOAD_TABLES_ATTEMPTS * artifacts.LOAD_TABLES_S
 _TOOL_S = 60.0
+RETRIED = ("sh", "-c", '"$@" || "$@" || "$@"', "sh")
+"""Precedes a tool that may be repeated. On a busy host a tool can lose its connection to the broker."""
 
 
 def services(site: Site) -> tuple[Service, ...]:
@@ -43,8 +45,10 @@ def services(site: Site) -> tuple[Service, ...]:
 def _growth(site: Site) -> tuple[Run, ...]:
     """With more brokers than replicas, queues are spread. One that lost a replica has an even number."""
     def grow(node: str, strategy: str) -> Run:
-        return Run(("rabbitmq-queues", "grow", artifacts.member(node), strategy), timeout_s=_TOOL_S,
-                   check=False)
+        command = ("rabbitmq-queues", "grow", artifacts.member(node), strategy)
+        if node in site.joining:
+            return Run((*RETRIED, *command), timeout_s=_START_S, check=False)
+        return Run(command, timeout_s=_TOOL_S, check=False)
 
     names, replicas = site.controllers, artifacts.replicas(len(site.controllers))
     if len(names) == replicas or len(site.established) < replicas:
@@ -84,11 +88,14 @@ def steps(site: Site) -> tuple[Step, ...]:
          for name in names},
         why="a broker that started before its definitions were written creates guest with a known password",
         unless=guest_gone, until=Gate(guest_gone, timeout_s=60.0), needs=(_STARTED,))]
+    # Until a joining broker is a member, the queues are complete without it.
+    joined = (OnEvery(names, Fact(health.BROKER, "members", wanted=health.everybody(site))),) \
+        if _joining(site) else ()
     if len(names) > 1:
         found.append(Step(
             _COMPLETE, On.FIRST, dict.fromkeys(names, _growth(site)),
             why="a broker that joins, or was down when a queue was declared, has no replica of it",
-            unless=health.complete(site), only_if=health.serves_if_any(site),
+            unless=All((health.complete(site), *joined)), only_if=health.serves_if_any(site),
             until=Gate(health.complete_as_can_be(site), timeout_s=120.0), needs=(_STARTED,)))
     # After the restart, which may be what makes a broker ready.
     return (*found, *_announce(site),
