@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import subprocess
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
@@ -80,8 +81,14 @@ def test_reboot_inside_boots_again_and_poweroff_does_not(pair: Lab) -> None:
         return False
 
     for _ in range(2):
-        on(pair, "ctl1", "systemd-run", "--quiet", "--no-block", "reboot")
-        eventually(rebooted, "ctl1 has rebooted")
+        # The command stays in the node during the shutdown, as an agent does.
+        visitor = subprocess.Popen(pair.machine("ctl1").enter_argv(
+            ["sh", "-c", "systemd-run --quiet --no-block reboot; exec sleep infinity"]))
+        try:
+            eventually(rebooted, "ctl1 has rebooted")
+        finally:
+            visitor.kill()
+            visitor.wait()
         pair.machine("ctl1").wait_up()
         boots.append(on(pair, "ctl1", "cat", BOOT_ID))
     on(pair, "ctl1", "test", "-e", "/root/mark")
