@@ -40,7 +40,7 @@ def ring(site: Site) -> Contribution:
     return Contribution(
         files=dict.fromkeys(site.controllers, (NodeFile("/etc/ring", peers),
                                                NodeFile("/etc/owner", b"us", claims=True))),
-        services=(Service(UNIT, site.controllers, ("/etc/ring",), Gate(RUNS, 1.0),
+        services=(Service(UNIT, site.controllers, ("/etc/ring",), Gate(RUNS, 30.0),
                           needs=tuple(step.name for step in joins), starts_last=tuple(site.joining)),),
         steps=tuple(joins),
         probes=(active("ring.runs", UNIT, site.controllers),

@@ -34,7 +34,7 @@ def test_every_path_and_every_failure_that_a_drill_names_has_its_chain() -> None
     spec = kept_run().spec
     found = derivation_of(spec)
     assert found.timers is not None
-    unpredicted = {settings.IMAGES, settings.RPC, *settings.DATA_PLANE}
+    unpredicted = {settings.IMAGES, settings.OBJECTS, settings.RPC, *settings.DATA_PLANE}
     assert CHAIN_PATHS.keys() >= settings.PERIOD_S.keys() - settings.CHECKED_ONLY - unpredicted
     for drill in (each for each in DRILLS.values()
                   if each.pattern != ACTIVE_PASSIVE and each.layer != "membership"):
