@@ -125,6 +125,12 @@ def _join(judgements: Sequence[Judgement], truth: bool | None) -> Judgement:
     return Judgement(truth, "; ".join(reasons), consulted)
 
 
+def _tally(judgements: Sequence[Judgement]) -> tuple[int, int]:
+    """How many are true, and how many are true or unknown."""
+    certain = sum(item.truth is True for item in judgements)
+    return certain, certain + sum(item.truth is None for item in judgements)
+
+
 def _all(judgements: Sequence[Judgement]) -> Judgement:
     truths = [item.truth for item in judgements]
     return _join(judgements, False if False in truths else None if None in truths else True)
@@ -258,8 +264,7 @@ class OnExactly:
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
         judged = [self.part.judge(snapshot, each) for each in self.nodes]
-        certain = sum(item.truth is True for item in judged)
-        possible = certain + sum(item.truth is None for item in judged)
+        certain, possible = _tally(judged)
         truth = None if certain != possible and certain <= self.count <= possible else certain == self.count
         more = "" if certain == possible else " (or more)"
         expected = "" if truth else f", expected on {self.count}"
@@ -280,8 +285,7 @@ class OnAtLeast:
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
         judged = [self.part.judge(snapshot, each) for each in self.nodes]
-        certain = sum(item.truth is True for item in judged)
-        possible = certain + sum(item.truth is None for item in judged)
+        certain, possible = _tally(judged)
         truth = True if certain >= self.count else None if possible >= self.count else False
         because = [f"{certain} of {len(self.nodes)} qualify, and {self.count} must",
                    *(item.because for item in judged if not item.truth)]
