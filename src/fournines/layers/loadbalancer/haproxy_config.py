@@ -240,7 +240,7 @@ def _spread(listener: Listener, spec: LoadbalancerSpec) -> Iterator[Line]:
 def _check_options(timers: Timers, listener: Listener) -> Line:
     kind = f"haproxy.{listener.kind}"
     port: Line = ("port", listener.check_port) if listener.check_port else ()
-    return ("check", *port, *member_tls.check_options(timers, listener),
+    return ("check", *port, *member_tls.check_options(listener),
             "inter", _ms(timers, f"{kind}.inter"), "fastinter", _ms(timers, f"{kind}.fastinter"),
             "downinter", _ms(timers, f"{kind}.downinter"), "fall", timers.count(f"{kind}.fall"),
             "rise", timers.count(f"{kind}.rise"), *_agent_check(timers, listener))

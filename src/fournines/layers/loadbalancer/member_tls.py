@@ -11,7 +11,6 @@ from fournines.layers.layer import Site
 from fournines.layers.loadbalancer.tls_config import NODE, Line
 
 _MUTUAL: Line = ("verify", "required", "ca-file", NODE.ca, "crt", NODE.certificate)
-_FIRST_SYN_MS = 900   # Linux first notices the timeout when it would resend the SYN, after 1 s
 
 
 def check_timeouts(timers: Timers, listener: Listener) -> Iterator[Line]:
@@ -21,12 +20,10 @@ def check_timeouts(timers: Timers, listener: Listener) -> Iterator[Line]:
         yield ("timeout", "connect", f"{timers.ms(f'haproxy.{listener.kind}.check')}ms")
 
 
-def check_options(timers: Timers, listener: Listener) -> Line:
-    """The server options for a health check over TLS. ``tcp-ut`` ends the check of a dead node before the
-    longer ``timeout connect`` does. A busy member's kernel still acknowledges, so its check goes on."""
-    if not listener.member_tls:
-        return ()
-    return ("check-ssl", *_MUTUAL, "tcp-ut", f"{max(timers.ms('haproxy.connect'), _FIRST_SYN_MS)}ms")
+def check_options(listener: Listener) -> Line:
+    """The server options for a health check over TLS. They go on ``default-server``, where HAProxy 3.0
+    ignores ``tcp-ut``."""
+    return ("check-ssl", *_MUTUAL) if listener.member_tls else ()
 
 
 def check_connect(listener: Listener) -> Line:
