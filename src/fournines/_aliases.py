@@ -134,6 +134,7 @@ MODULES = {
     # layers
     "layers.api.errands": "layers.api.agent_check",
     "layers.api.leaving": "layers.api.drain",
+    "layers.api.services.ceilometer": "layers.api.services.telemetry.ceilometer",
     # nodes
     "nodes.agent.asking": "nodes.agent.sockets",
     "nodes.agent.lasting": "nodes.agent.transient_units",

@@ -7,7 +7,7 @@ from ruamel.yaml import YAML
 
 from fournines.errors import ClusterFileError
 from fournines.lab.image.recipe import on_demand_packages
-from fournines.layers.api.services import aodh, ceilometer_agents, gnocchi
+from fournines.layers.api.services.telemetry import aodh, ceilometer_agents, gnocchi
 from fournines.layers.compute import telemetry
 
 from .optional import cloud, content, options

@@ -15,7 +15,7 @@ _NEVER_EMPTY = ("haproxy", "keepalived", "corosync", "cib", "crm", "pcs", "proxy
 @rule("AUD001", Severity.WARNING, Effect.UNKNOWN, "A file could not be read",
       consequence="No rule has checked it, so its faults are unknown.",
       fix="run the audit as a user who can read it, or on a copy that includes it",
-      source="docs/how-to/audit-a-cluster.md")
+      source="docs/how-to/test/audit-a-cluster.md")
 def unreadable(cloud: Cloud) -> Hits:
     for unread in cloud.unread:
         yield Hit(Place(unread.shown), f"could not be read: {unread.why}", fix=unread.remedy)
@@ -40,7 +40,7 @@ def not_understood(cloud: Cloud) -> Hits:
 @rule("AUD003", Severity.WARNING, Effect.UNKNOWN, "An ignore comment or accept entry has no effect",
       consequence="A finding that seems to be accepted is not.",
       fix="write: # fournines: ignore HAP003 because REASON, on the line itself or above it",
-      source="docs/how-to/audit-a-cluster.md")
+      source="docs/how-to/test/audit-a-cluster.md")
 def accepts_nothing(cloud: Cloud) -> Hits:
     for file in cloud.files:
         for ignore in file.ignores:
@@ -81,7 +81,7 @@ def asleep(cloud: Cloud) -> Hits:
 @rule("AUD006", Severity.WARNING, Effect.UNKNOWN, "A configuration file is empty",
       consequence="Nothing in it could be audited. If the node has the same file, its program does nothing.",
       fix="check whether the copy failed or the file was truncated on the node",
-      source="docs/how-to/audit-a-cluster.md")
+      source="docs/how-to/test/audit-a-cluster.md")
 def empty_file(cloud: Cloud) -> Hits:
     filled = {(file.node, file.kind) for file in cloud.files if not file.empty}
     for file in cloud.files:

@@ -10,7 +10,7 @@ from fournines.drills.catalog.processes import Process
 from fournines.drills.faults.kinds import hang, kill
 from fournines.drills.model.drill import Drill, Target
 from fournines.layers.api.agent_check import UNIT as ERRANDS
-from fournines.layers.api.services.ceilometer import UNIT as CEILOMETER
+from fournines.layers.api.services.telemetry.ceilometer import UNIT as CEILOMETER
 from fournines.layers.cache.artifacts import GUARD_UNIT as CACHE_GUARD
 from fournines.layers.database.artifacts import GUARD_UNIT as DATABASE_GUARD
 from fournines.layers.database.artifacts import HEALTH_UNIT as DATABASE_HEALTH

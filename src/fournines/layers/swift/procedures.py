@@ -84,7 +84,7 @@ def ring_steps(swift: Topology) -> tuple[Step, ...]:
              "the rings must have the devices of the cluster file; at most one replica of a partition moves",
              unless=final, only_if=All((Agree(nodes, RINGS, "digest"), may_build)),
              refusal="if there are handoffs, wait until the replicators have moved them (fournines verify). "
-                     "If rings are missing or differ, see Lost rings in docs/layers/swift.md",
+                     "If rings are missing or differ, see Lost rings in docs/services/swift.md",
              until=Gate(has_layout, _READY_S), needs=(PREPARE, CATCH_UP)),
         Step(DISTRIBUTE, On.EACH, fetch, "proxies and storage nodes must agree on where the data are",
              unless=All((final, newest)), until=Gate(newest, _READY_S), needs=(BUILD,)))

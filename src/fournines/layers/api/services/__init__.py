@@ -5,25 +5,20 @@ from __future__ import annotations
 from fournines.cluster.topology import Cluster
 from fournines.layers.api import settings
 from fournines.layers.api.services import (
-    aodh,
-    ceilometer,
-    ceilometer_agents,
     cinder,
-    cinder_rbd,
     glance,
-    glance_rbd,
-    gnocchi,
     heat,
     horizon,
     keystone,
     neutron,
-    neutron_ovn,
     nova,
     octavia,
     placement,
     swift,
 )
 from fournines.layers.api.services.service import ApiService
+from fournines.layers.api.services.telemetry import aodh, ceilometer, ceilometer_agents, gnocchi
+from fournines.layers.api.services.variants import cinder_rbd, glance_rbd, neutron_ovn
 
 # In start order.
 SERVICES: tuple[ApiService, ...] = (keystone.SERVICE, glance.SERVICE, placement.SERVICE, cinder.SERVICE,

@@ -1,4 +1,4 @@
-"""Cinder's API alone, as in the HA Guide. ``cinder_rbd.py`` adds the scheduler and volumes in Ceph."""
+"""Cinder's API alone, as in the HA Guide. Its variant adds the scheduler and volumes in Ceph."""
 
 from __future__ import annotations
 

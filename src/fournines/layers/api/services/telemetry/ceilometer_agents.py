@@ -15,9 +15,9 @@ from fournines.blueprint.files import NodeFile
 from fournines.cluster.topology import Node
 from fournines.layers import oslo
 from fournines.layers.api import settings, units
-from fournines.layers.api.services.ceilometer import CONFIG, IDENTITY_SECRET
-from fournines.layers.api.services.ceilometer import UNIT as CENTRAL_UNIT
 from fournines.layers.api.services.service import ApiService
+from fournines.layers.api.services.telemetry.ceilometer import CONFIG, IDENTITY_SECRET
+from fournines.layers.api.services.telemetry.ceilometer import UNIT as CENTRAL_UNIT
 from fournines.layers.layer import Site
 
 UNIT = "ceilometer-agent-notification.service"

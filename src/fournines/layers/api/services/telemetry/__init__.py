@@ -1,0 +1,1 @@
+"""Telemetry: Ceilometer measures, Gnocchi stores, and Aodh raises alarms."""

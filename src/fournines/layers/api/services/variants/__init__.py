@@ -1,0 +1,1 @@
+"""Services as they are with another back end: Ceph or OVN."""
