@@ -34,6 +34,14 @@ HOOKS = (
                   ' && { chroot "$1" python3 -m compileall -q -j 0 -x /tests/ /usr/lib/python3/dist-packages'
                   ' || true; }'),
 )
+# Debian lets a host have Pacemaker or pacemaker-remote, but a lab's nodes share one image. The two have no
+# file in common. The conflict is removed from dpkg's records too, or apt would refuse to work.
+REMOTE = "pacemaker-remote"
+DOWNLOAD_REMOTE = f'APT_CONFIG="$MMDEBSTRAP_APT_CONFIG" apt-get download {REMOTE}'
+REMOTE_HOOK = ("customize", f'cd "$1/tmp" && {DOWNLOAD_REMOTE} && mv {REMOTE}_*.deb remote.deb'
+                            ' && chroot "$1" dpkg --force-conflicts --install /tmp/remote.deb'
+                            ' && rm remote.deb'
+                            f' && sed -Ei "/^Conflicts: (pacemaker|{REMOTE})$/d" "$1/var/lib/dpkg/status"')
 APT_OPTIONS = ('APT::Install-Recommends "false"', 'Acquire::Languages "none"')
 
 # Packages enable their services. A lab node starts only networking and sshd; the layers start the rest.
@@ -105,8 +113,9 @@ def recipe_for(distro: Distro, archives: tuple[Archive, ...], layers: Collection
     more = [name for names in distro.cloud_layers.values() for name in names] if cloud else []
     more += [name for layer in layers for name in distro.optional_layers.get(layer, ())]
     packages = tuple(sorted({*distro.packages, *more, *on_demand, *packages_of(distro.release, cloud=cloud)}))
-    return Recipe(FORMAT, distro.name, distro.codename, tuple(map(str, archives)), packages,
-                  distro.unwanted, APT_OPTIONS, DPKG_OPTIONS, HOOKS,
+    return Recipe(FORMAT, distro.name, distro.codename, tuple(map(str, archives)),
+                  tuple(name for name in packages if name != REMOTE), distro.unwanted, APT_OPTIONS,
+                  DPKG_OPTIONS, (*HOOKS, REMOTE_HOOK) if REMOTE in packages else HOOKS,
                   tuple((FILES | CLOUD_FILES if cloud else FILES).items()), PER_NODE,
                   LEFTOVERS + CLOUD_LEFTOVERS if cloud else LEFTOVERS)
 
