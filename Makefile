@@ -20,7 +20,8 @@ HAVE_LAB := { grep -qsx ID=debian /etc/os-release || ! echo "no lab here: this i
 help:
 	@echo "make demo        build examples/three-controllers.yaml in a lab, power off the VIP holder, report"
 	@echo "make demo-cloud  build examples/cloud.yaml in a lab, boot an instance, power off a controller, report"
-	@echo "make demo-active-passive   like demo, with examples/guide-two-node.yaml: Pacemaker, DRBD and fencing"
+	@echo "make demo-active-passive   like demo, with examples/guide-two-node.yaml: Pacemaker, DRBD and fencing;"
+	@echo "                 RELEASE=zed runs it on Debian 12"
 	@echo "make tempest     run Tempest's smoke tests against the running lab; REGEX=... runs a subset"
 	@echo "make client      install the openstack client into $(BIN)"
 	@echo "make test        what CI runs: checks, unit tests and the quick lab tests"
@@ -40,7 +41,7 @@ demo-cloud: packages $(RUN_STAMP) $(CLIENT_STAMP)
 	@scripts/demo-cloud
 
 demo-active-passive: packages $(RUN_STAMP)
-	@scripts/demo active-passive
+	@scripts/demo active-passive "$$RELEASE"
 
 tempest: packages $(RUN_STAMP)
 	@$(BIN)/fournines lab tempest --regex "$$REGEX"

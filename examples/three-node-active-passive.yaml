@@ -1,9 +1,9 @@
 # Three nodes where Pacemaker runs the singleton services, and fences a node through its BMC before moving
 # them. The database, broker and cache run on all nodes and need no shared disk. The APIs move together with
-# their VIP, and Neutron's agents form a second group. Try it on this host:
+# their VIP. Try it on this host:
 #   fournines lab up examples/three-node-active-passive.yaml
 cluster: active-passive
-release: zed
+release: 2025.1                  # on Debian 13
 
 recovery:
   recover_within: 20s            # detection, fencing and a start elsewhere; see: fournines render --explain
@@ -31,8 +31,7 @@ layers:
   loadbalancer: {}
   api:
     pattern: active-passive
-    services: [keystone, glance, cinder, neutron, ceilometer-central]
-  network: {}                    # add external_interface: eth2 for an external network
+    services: [keystone, glance, cinder]
   membership:
     fencing: lab                 # the lab's virtual BMCs; on real hosts, list the fence devices:
     # fencing:

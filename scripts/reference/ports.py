@@ -18,7 +18,7 @@ from fournines.engine.compile import chosen, exchange
 from fournines.layers import LAYERS, SPECS
 
 # A layer is described as the first of these has it. Together they have every layer.
-_EXAMPLES = ("everything", "three-controllers", "two-node-arbitrator", "three-node-active-passive")
+_EXAMPLES = ("everything", "three-controllers", "two-node-arbitrator", "three-node-active-passive-zed")
 _LISTS = (Source.BACKEND_CLIENTS, Source.API_CLIENTS, Source.METRICS_CLIENTS)
 
 

@@ -79,7 +79,9 @@ def test_only_a_file_without_tls_gets_the_warning(tmp_path: Path, check) -> None
     ("three-controllers", OWN, "unused without a separate VIP named public"),
     ("guide-two-node", "{}", "tls needs the layer loadbalancer"),
     ("three-node-active-passive", "{}", "tls needs active-active APIs"),
-    ("guide-two-node", "{backends: true}", "has TLS only for the API endpoints")])
+    ("guide-two-node", "{}", "the active-passive layer database has no TLS"),
+    ("guide-two-node", "{}", "the active-passive layer messaging has no TLS"),
+    ("guide-two-node-zed", "{backends: true}", "has TLS only for the API endpoints")])
 def test_what_cannot_work_is_refused(tmp_path: Path, check, example, written, expected) -> None:
     write_own(tmp_path)
     code, said = check(cluster_file(tmp_path, written, example))

@@ -61,9 +61,15 @@ def test_a_service_of_another_release_is_refused(tmp_path: Path) -> None:
     assert "placement" in line
 
 
-def test_pacemaker_and_linux_bridge_are_refused_on_debian_13(tmp_path: Path) -> None:
-    found = refusals(written(tmp_path, "2025.1", "three-node-active-passive"))
-    assert all("not supported on release 2025.1 (Debian 13)" in said and said.endswith("release: zed")
-               for said, _ in found)
-    assert {"membership:", "network:"} <= {line.split()[0] for _, line in found}
-    assert any(said.startswith("pattern active-passive") and "active-passive" in line for said, line in found)
+def test_the_network_controller_group_is_refused_on_debian_13(tmp_path: Path) -> None:
+    file = written(tmp_path, "2025.1", "three-node-active-passive-zed")
+    (central, _), (network, line) = refusals(file)
+    assert central.startswith("ceilometer-central is not supported on release 2025.1 (Debian 13)")
+    assert "OVN's highly available gateways replace the network controller group" in network
+    assert network.endswith("use the layer ovn instead, or write release: zed")
+    assert line.split()[0] == "network:"
+
+
+@pytest.mark.parametrize("example", ["three-node-shared-disk", "two-node-arbitrator"])
+def test_shared_disks_and_arbitrators_are_accepted_on_debian_13(tmp_path: Path, example: str) -> None:
+    assert load(written(tmp_path, "2025.1", example), SPECS).distro == "debian13"

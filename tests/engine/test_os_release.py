@@ -10,7 +10,7 @@ from fournines.api.context import open_cluster
 from fournines.api.planning import plan_with_diffs
 from fournines.nodes.fake import FakeFile, FakeNode
 
-EXAMPLE = Path(__file__).parents[2] / "examples" / "guide-two-node.yaml"
+EXAMPLE = Path(__file__).parents[2] / "examples" / "guide-two-node-zed.yaml"
 BOOKWORM = b'PRETTY_NAME="Debian GNU/Linux 12 (bookworm)"\nVERSION_ID="12"\nID=debian\n'
 TRIXIE = b'PRETTY_NAME="Debian GNU/Linux 13 (trixie)"\nVERSION_ID="13"\nID=debian\n'
 

@@ -13,7 +13,7 @@ from fournines.artifacts import cib
 
 from .scheduler import configuration, placed, simulate
 
-EXAMPLE = "three-node-active-passive"
+EXAMPLE = "three-node-active-passive-zed"
 RESOURCES = cib.parse(configuration(EXAMPLE).read_text()).resources
 COLOCATED: dict[str, list[str]] = {}
 for each in RESOURCES.colocations:

@@ -20,7 +20,7 @@ from fournines.drills.observe.sampling import sampling
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, one_at_a_time, up_and_applied
 
-EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "three-node-active-passive.yaml"
+EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "three-node-active-passive-zed.yaml"
 NODES = ("node1", "node2", "node3")
 ADDRESS = "192.168.42.101"
 RESTART = "membership: restart corosync.service"

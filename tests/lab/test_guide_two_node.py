@@ -15,7 +15,7 @@ from lab.both_loads import BothLoads, lose_all_power
 from lab.conftest import on
 from lab.controlplane import ControlPlane, one_at_a_time, up_and_applied
 
-EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "guide-two-node.yaml"
+EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "guide-two-node-zed.yaml"
 # aio-pika leaks this when a connection attempt fails.
 pytestmark = [pytest.mark.filterwarnings(
     "ignore:coroutine 'Connection.close' was never awaited:RuntimeWarning")]

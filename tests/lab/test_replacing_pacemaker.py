@@ -10,7 +10,7 @@ import pytest
 from lab.conftest import on
 from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
 
-CLUSTERS = {"guide-two-node": "guide", "three-node-shared-disk": "shared-disk",
+CLUSTERS = {"guide-two-node-zed": "guide", "three-node-shared-disk": "shared-disk",
             "two-node-arbitrator": "arbitrated"}
 
 
@@ -39,7 +39,7 @@ def started(plane: ControlPlane, node: str) -> str:
     return on(plane.lab, node, "systemctl", "show", "--property=InvocationID", "corosync")
 
 
-@pytest.mark.parametrize("plane", ["guide-two-node"], indirect=True)
+@pytest.mark.parametrize("plane", ["guide-two-node-zed"], indirect=True)
 def test_each_side_of_the_drbd_pair_is_replaced_in_turn(plane: ControlPlane) -> None:
     """The row survives only if both copies went in the right direction."""
     first = holder(plane, "database")

@@ -21,7 +21,7 @@ from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, up_and_applied
 from lab.router import make_router
 
-EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "three-node-active-passive.yaml"
+EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "three-node-active-passive-zed.yaml"
 NODES = ("node1", "node2", "node3")
 API = ("p_ip_api", "p_keystone", "p_glance-api", "p_cinder-api", "p_neutron-server",
        "p_ceilometer-agent-central")

@@ -57,7 +57,7 @@ def site() -> Site:
 
 @pytest.fixture
 def guide() -> Cluster:
-    return file.load(EXAMPLES / "guide-two-node.yaml", SPECS)
+    return file.load(EXAMPLES / "guide-two-node-zed.yaml", SPECS)
 
 
 @pytest.fixture

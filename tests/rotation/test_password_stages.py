@@ -24,7 +24,7 @@ from fournines.layers.layer import Site
 from fournines.layers.messaging.accounts import site_definitions
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
-NAMES = ("everything", "three-node-active-passive")
+NAMES = ("everything", "three-node-active-passive-zed")
 
 
 @cache
@@ -110,7 +110,7 @@ def test_old_accounts_are_removed_in_the_last_stage_only(example):
 
 
 def test_the_end_of_a_rotation_leaves_nothing_to_apply():
-    *_, retire, after = sites("three-node-active-passive")
+    *_, retire, after = sites("three-node-active-passive-zed")
     assert blueprint(retire).files == blueprint(after).files
     assert records.mark(retire) == records.mark(after)
 
@@ -127,4 +127,4 @@ def test_a_second_rotation_returns_to_the_plain_names():
 
 def test_verify_warns_during_a_rotation_only():
     assert [any("rotation" in each.name for each in blueprint(site).invariants)
-            for site in sites("three-node-active-passive")] == [False, True, True, True, False]
+            for site in sites("three-node-active-passive-zed")] == [False, True, True, True, False]

@@ -22,7 +22,7 @@ DEBIAN12 = Distro(
                     "neutron-metadata-agent"),
     },
     optional_layers=debian.OPTIONAL_LAYERS,
-    fence_agents=FENCE_AGENTS,
+    fence_base="fence-agents", fence_agents=FENCE_AGENTS,
     patches=frozenset(Patch),
     unsupported_layers=dict.fromkeys(("ceph", "compute", "etcd", "ovn", "swift"),
                                      "new services are added to 2025.1 only"),

@@ -12,7 +12,7 @@ class Patch(StrEnum):
 
     GLANCE = "glance"       # layers/api/node/glance_api.py
     KEYSTONE = "keystone"   # layers/api/node/keystone_wsgi.py
-    RABBITMQ = "rabbitmq"   # layers/messaging/node/rabbitmq_code.erl and rabbitmq_leaders.erl
+    RABBITMQ = "rabbitmq"   # layers/messaging/node/rabbitmq_code.erl, _commit.erl and _leaders.erl
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,15 +57,17 @@ class Distro:
     patches: frozenset[Patch] = frozenset()
     unsupported_layers: Mapping[str, str] = field(default_factory=dict)
     """Layers that a cluster file may not name, each with the reason."""
-    active_passive: bool = True
-    """Whether layers may have the pattern active-passive."""
+    successors: Mapping[str, str] = field(default_factory=dict)
+    """The layer to use instead of an unsupported one, if there is one."""
     cloud_layers: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """Packages by layer, for the layers that only a cloud with instances has. They are large, so a lab
     without these layers has an image without them."""
     optional_layers: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """Packages by layer, which a lab's image has only if the cluster file names that layer."""
+    fence_base: str = ""
+    """The package that every fence agent needs."""
     fence_agents: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    """The stock fence agents, each with the packages of its helper programs."""
+    """The stock fence agents, each with the packages that it needs besides."""
     spice: tuple[str, ...] = ()
     """The packages that give QEMU a SPICE server."""
 

@@ -38,7 +38,7 @@ def test_each_active_passive_service_has_its_own_vip() -> None:
 
 def test_an_api_group_is_reached_at_its_vip() -> None:
     """The service VIP is then probed at the cache's port."""
-    found = clients("three-node-active-passive")
+    found = clients("three-node-active-passive-zed")
     assert found.keystone is not None
     assert (found.keystone.url, found.glance_url) == ("http://192.168.42.103:5000", "http://192.168.42.103:9292")
     assert found.listings == {CINDER: "http://192.168.42.103:8776/v3/volumes?limit=1",

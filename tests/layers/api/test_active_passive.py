@@ -209,3 +209,17 @@ def test_invalid_combinations_are_refused() -> None:
         with pytest.raises(ClusterFileError) as refused:
             make_site(replace(cluster, recovery=PATIENT))
         assert [said in finding.summary for finding in refused.value.findings] == [True]
+
+
+@pytest.mark.parametrize(("service", "said"), [
+    ("heat", "the service heat has no resource agent"),
+    ("neutron", "the service neutron with the layer ovn has no resource agent")])
+def test_a_service_without_a_resource_agent_is_refused(service: str, said: str) -> None:
+    site = make_group(("keystone",))
+    spec = ApiSpec(services=("keystone", service), pattern="active-passive")
+    cluster = replace(site.cluster, release="2025.1", distro="debian13",
+                      layers={**site.cluster.layers, "api": spec})
+    with pytest.raises(ClusterFileError) as refused:
+        LAYER.exchange(cluster, site.timers)
+    (finding,) = refused.value.findings
+    assert finding.summary.startswith(said)

@@ -41,6 +41,15 @@ def test_helper_programs_are_installed(blueprint, agent, packages):
     assert HELPERS & set(blueprint(agent).packages["n1"]) == packages
 
 
+@pytest.mark.parametrize(("agent", "packages"), [
+    ("fence_idrac", {"fence-agents-ipmilan"}), ("fence_eaton_snmp", {"fence-agents-eaton-snmp"}),
+    ("fence_own", set())])
+def test_debian_13_installs_only_the_agents_in_use(tmp_path, agent, packages):
+    (tmp_path / "c.yaml").write_text(FILE.replace("zed", "2025.1") % (agent, ""))
+    installed = load(tmp_path / "c.yaml").blueprint_with_placeholders().packages["n1"]
+    assert {name for name in installed if name.startswith("fence-")} == {"fence-agents-common", *packages}
+
+
 @pytest.mark.parametrize(("agent", "name"), [("fence_eaton_snmp", "community"),
                                              ("fence_ipmilan", "hexadecimal_kg")])
 def test_a_secret_without_a_script_stays_out_of_the_cib(blueprint, agent, name):

@@ -56,6 +56,14 @@ def test_the_data_directory_is_chowned_before_each_start(texts: dict[str, str]) 
         assert f"ExecStartPre=+{systemd.command(command)}\n" in texts[BROKER_DROP_IN]
 
 
+def test_debian_13_uses_khepri_instead_of_patches(guide_site: Site) -> None:
+    site = replace(guide_site, cluster=replace(guide_site.cluster, release="2025.1", distro="debian13"))
+    written = {each.path: each.content.decode() for each in LAYER.contribute(site).files["node1"]}
+    assert "Environment=RABBITMQ_FEATURE_FLAGS=khepri_db," in written[BROKER_DROP_IN]
+    assert "ERL_AFLAGS" not in written[BROKER_DROP_IN]
+    assert not [path for path in written if path.endswith(".erl")]
+
+
 def test_new_accounts_are_loaded_before_services_start(guide_site: Site) -> None:
     assert LAYER.exchange(guide_site.cluster, guide_site.timers).before_service_resources == (
         "messaging: restart p_rabbitmq", "messaging: import the accounts")

@@ -20,7 +20,7 @@ class DependsOnPlatform(Protocol):
 
 
 def platform(draft: Draft) -> Iterator[Problem]:
-    """``distro`` must ship ``release``, and the platform must support every layer, pattern and service."""
+    """``distro`` must ship ``release``, and the platform must support every layer and service."""
     if not draft.release:
         return
     candidates = distros_with(draft.release)
@@ -37,12 +37,10 @@ def _of_layer(layer: str, settings: object, distro: Distro) -> Iterator[Problem]
     on = f"release {distro.release} ({distro.title})"
     if reason := distro.unsupported_layers.get(layer):
         other = next(each for each in DISTROS.values() if layer not in each.unsupported_layers)
+        successor = distro.successors.get(layer)
+        remedy = f"use the layer {successor} instead" if successor else "remove the layer"
         yield Problem(("layers", layer), f"layer {layer} is not supported on {on}, because {reason}",
-                      f"remove the layer, or write release: {other.release}", at_key=True)
-    elif getattr(settings, "pattern", "") == "active-passive" and not distro.active_passive:
-        other = next(each for each in DISTROS.values() if each.active_passive)
-        yield Problem(("layers", layer, "pattern"), f"pattern active-passive is not supported on {on}",
-                      f"write pattern: active-active, or release: {other.release}")
+                      f"{remedy}, or write release: {other.release}", at_key=True)
     elif isinstance(settings, DependsOnPlatform):
         for problem in settings.unsupported(distro):
             yield Problem(("layers", layer, *problem.path), problem.what, problem.instead)

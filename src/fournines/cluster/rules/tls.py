@@ -25,6 +25,11 @@ def tls_errors(cluster: Cluster) -> Iterator[Problem]:
     if tls.backends and cluster.release == WITHOUT_BACKEND_TLS:
         yield Problem(("tls", "backends"), f"release {cluster.release} has TLS only for the API endpoints",
                       "remove backends, or use release 2025.1")
+    elif tls.backends:
+        yield from (Problem(("tls",), f"the active-passive layer {layer} has no TLS",
+                            "write backends: false under tls, which encrypts only the API endpoints, or make "
+                            f"{layer} active-active", at_key=True)
+                    for layer in ("database", "messaging") if cluster.pattern(layer) == "active-passive")
     if "api" not in cluster.layers:
         yield from _without_apis(cluster)
     elif PUBLIC in tls.own and cluster.public_vip is None:

@@ -9,7 +9,8 @@ from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 from fournines.layers import oslo
 from fournines.layers.api import settings
-from fournines.layers.api.services import chosen
+from fournines.layers.api.services import chosen, descriptions
+from fournines.layers.api.services.service import ApiService
 
 
 def check(cluster: Cluster) -> None:
@@ -38,6 +39,9 @@ def _missing_layers(cluster: Cluster) -> Iterator[tuple[str, str]]:
 def _services(cluster: Cluster) -> Iterator[tuple[str, str]]:
     named = settings.spec_of(cluster).services
     for service in chosen(cluster):
+        if settings.is_active_passive(cluster) and not service.agent:
+            yield _without_agent(service)
+            continue
         yield from ((f"the service {service.name} needs the layer {name}", f"add {name}: under layers")
                     for name in service.needs_layers if name not in cluster.layers)
         yield from ((f"the service {service.name} needs the service {name}", f"add {name} to services")
@@ -45,3 +49,11 @@ def _services(cluster: Cluster) -> Iterator[tuple[str, str]]:
     if "glance" in named and {"ceph", "images"} <= cluster.layers.keys():
         yield ("the layers ceph and images would both store Glance's images",
                "remove one. Existing images are not moved to Ceph: download them first and upload them again")
+
+
+def _without_agent(service: ApiService) -> tuple[str, str]:
+    """Only the HA Guide's services have resource agents, and not in the variants of a cloud."""
+    is_variant = any(each.agent for each in descriptions(service.name))
+    layer = f" with the layer {service.needs_layers[0]}" if is_variant else ""
+    return (f"the service {service.name}{layer} has no resource agent, so it cannot be active-passive",
+            f"remove pattern: active-passive from layer api, or {service.name} from its services")

@@ -61,9 +61,7 @@ def server(site: Site, spec: DatabaseSpec, node: Node) -> ini.Document:
         # Galera replicates rows, and its appliers insert in another order than the writer.
         "binlog_format": "ROW",
         "innodb_autoinc_lock_mode": 2,
-        # On by default since 11.6.2. It rolls back concurrent updates of a row with error 1020, which oslo.db
-        # does not retry (Launchpad bug 2116186).
-        **({"innodb_snapshot_isolation": False} if site.distro.mariadb >= (11, 6) else {}),
+        **isolation(site),
         # An acknowledged write is on this member's disk, so it survives a power loss of all members.
         "innodb_flush_log_at_trx_commit": 1,
         "sync_binlog": 1,
@@ -199,3 +197,9 @@ def guard_unit(site: Site) -> systemd.Document:
             "RestartSec": site.timers.seconds("systemd.restart_delay"),
         },
         "Install": {"WantedBy": "multi-user.target"}})
+
+
+def isolation(site: Site) -> dict[str, bool]:
+    """Turns off snapshot isolation, which is on by default since 11.6.2. It rolls back concurrent updates of
+    a row with error 1020, which oslo.db does not retry (Launchpad bug 2116186)."""
+    return {"innodb_snapshot_isolation": False} if site.distro.mariadb >= (11, 6) else {}

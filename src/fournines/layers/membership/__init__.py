@@ -13,7 +13,7 @@ from fournines.layers.layer import Layer, Site
 from fournines.layers.membership import ports
 from fournines.layers.membership.spec import MembershipSpec
 
-PACKAGES = ("corosync", "crmsh", "fence-agents", "pacemaker", "pacemaker-cli-utils", "resource-agents")
+PACKAGES = ("corosync", "crmsh", "pacemaker", "pacemaker-cli-utils", "resource-agents")
 
 
 def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
@@ -39,11 +39,12 @@ def _contribute(site: Site) -> Contribution:
     )
 
     members, alone = site.controllers, arbitrator.nodes(site)
+    base = sorted((*PACKAGES, site.distro.fence_base))
     more = (*(arbitrator.MEMBER_PACKAGES if site.cluster.arbitrated else ()),
             *(watchdog.PACKAGES if watchdog.entry(site.cluster) else ()),
             *(reach.PACKAGES if reach.measured(site) else ()), *fencing.packages(site))
     return Contribution(
-        packages={**dict.fromkeys(members, (*PACKAGES, *more)),
+        packages={**dict.fromkeys(members, (*base, *more)),
                   **dict.fromkeys(alone, arbitrator.PACKAGES)},
         directories=dict.fromkeys(members, (*artifacts.DIRECTORIES, *fencing.directories(site.cluster))),
         files={**{node.name: artifacts.files(site, node) for node in site.cluster.controllers},

@@ -85,7 +85,7 @@ def _device(cluster: Cluster, entry: FencingDevice, number: int, node: str) -> D
 
 
 def packages(site: Site) -> tuple[str, ...]:
-    """The packages of the agents' helper programs, such as ipmitool."""
+    """The packages of the agents and of their helper programs, such as ipmitool."""
     return tuple(dict.fromkeys(package for entry in entries(site.cluster)
                                for package in site.distro.fence_agents.get(entry.agent, ())))
 

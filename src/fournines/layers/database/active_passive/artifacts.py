@@ -16,6 +16,7 @@ from fournines.layers.database.artifacts import (
     DROP_IN,
     SERVER_FILE,
     SOCKET,
+    isolation,
 )
 from fournines.layers.database.spec import DatabaseSpec
 from fournines.layers.layer import Site
@@ -60,7 +61,9 @@ def server(site: Site, spec: DatabaseSpec) -> ini.Document:
         "innodb_buffer_pool_size_max": pool,
         # An acknowledged write is on this disk, and by DRBD's protocol C on the other node's too.
         "innodb_flush_log_at_trx_commit": 1,
-        "innodb_flush_method": "O_DIRECT",
+        # The default since 11.0, which deprecates the option.
+        **({"innodb_flush_method": "O_DIRECT"} if site.distro.mariadb < (11, 0) else {}),
+        **isolation(site),
         # Loading the pool at start-up would compete with clients after a failover.
         "innodb_buffer_pool_load_at_startup": False,
     }})

@@ -37,7 +37,7 @@ def contribute(site: Site, spec: MessagingSpec) -> Contribution:
         files=files,
         services=procedures.services(nodes),
         steps=(*procedures.steps(nodes), *account_steps.steps(site, (LOAD_RESOURCES, procedures.RESTART))),
-        probes=health.probes(nodes, files),
+        probes=health.probes(site, files),
         invariants=health.invariants(site),
         seats=health.seats(nodes),
         members=(health.membership(volume, nodes),))

@@ -6,6 +6,7 @@ from fournines.artifacts import environment, erlang, rabbitmq, systemd
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.volumes import given_to
 from fournines.cluster.topology import Cluster, Vip
+from fournines.distros import Patch
 from fournines.layers.layer import Site
 from fournines.layers.messaging.accounts import site_definitions
 from fournines.layers.messaging.artifacts import (
@@ -38,6 +39,10 @@ CODE, CODE_SCRIPT = "/usr/lib/fournines/erlang", "/usr/lib/fournines/rabbitmq_co
 PLUGINS = "/usr/lib/fournines/rabbitmq-plugins"
 WAIT_FOR_COMMIT = "/usr/lib/fournines/rabbitmq_commit.erl"
 DIRECTORIES = (NodeDirectory(PLUGINS), NodeDirectory(f"{PLUGINS}/rabbit"))
+# RabbitMQ 4.0's stable feature flags, and Khepri as the metadata store. Mnesia confirms a new queue before it
+# is on disk, so a power loss can erase the queue with its messages. Only a new broker reads this list.
+FEATURE_FLAGS = ("khepri_db", "message_containers_deaths_v2", "quorum_queue_non_voters",
+                 "rabbit_exchange_type_local_random", "rabbitmq_4.0.0")
 
 
 def vip_of(cluster: Cluster, spec: MessagingSpec) -> Vip:
@@ -54,12 +59,17 @@ def files(site: Site, spec: MessagingSpec) -> tuple[NodeFile, ...]:
         NodeFile(ADVANCED, erlang.emit(_advanced()).encode()),
         NodeFile(ENVIRONMENT, environment.emit(_environment(spec)).encode()),
         NodeFile(DEFINITIONS, accounts.encode(), 0o640, "root", "rabbitmq", secret=True),
-        NodeFile(BROKER_DROP_IN, systemd.emit(_broker_drop_in()).encode()),
+        NodeFile(BROKER_DROP_IN, systemd.emit(_broker_drop_in(site)).encode()),
         NodeFile(EPMD_DROP_IN, systemd.emit(_epmd_drop_in()).encode()),
         script("messaging", CODE_SCRIPT),
-        script("messaging", LOAD_CODE, 0o644),
-        script("messaging", WAIT_FOR_COMMIT, 0o644),
+        *(script("messaging", path, 0o644) for path in patches(site)),
         *shipped([AGENT]))
+
+
+def patches(site: Site) -> tuple[str, ...]:
+    """The Erlang files that the broker evaluates at boot. Only RabbitMQ 3.10, which has no Khepri, gets any.
+    """
+    return (LOAD_CODE, WAIT_FOR_COMMIT) if Patch.RABBITMQ in site.distro.patches else ()
 
 
 def _config(site: Site, spec: MessagingSpec) -> rabbitmq.Document:
@@ -91,13 +101,14 @@ def _environment(spec: MessagingSpec) -> environment.Document:
                                  "SERVER_ADDITIONAL_ERL_ARGS": f"-pa {CODE}{schedulers}"})
 
 
-def _broker_drop_in() -> systemd.Document:
+def _broker_drop_in(site: Site) -> systemd.Document:
     return systemd.document({
         "Unit": {"StartLimitIntervalSec": 0},
         "Service": {
             # + runs it as root.
             "ExecStartPre": ["+" + systemd.command(each) for each in given_to("rabbitmq", DATADIR)],
-            "Environment": evaluating(LOAD_CODE, WAIT_FOR_COMMIT),
+            "Environment": (evaluating(*patches(site)) if patches(site)
+                            else f"RABBITMQ_FEATURE_FLAGS={','.join(FEATURE_FLAGS)}"),
             "ExecStartPost": WRITTEN,
             # Debian's ExecStop starts a second Erlang VM to do what SIGTERM does.
             "ExecStop": "",

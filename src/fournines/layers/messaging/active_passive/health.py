@@ -15,9 +15,9 @@ from fournines.blueprint.resources import Runs
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.volumes import Volume
 from fournines.layers.layer import Site
-from fournines.layers.messaging.active_passive.artifacts import CODE_SCRIPT, HERE, WAIT_FOR_COMMIT
+from fournines.layers.messaging.active_passive.artifacts import CODE_SCRIPT, HERE, patches
 from fournines.layers.messaging.active_passive.resources import RABBITMQ
-from fournines.layers.messaging.artifacts import BROKER_FILES, BROKER_UNIT, DATADIR, EPMD_PORT, LOAD_CODE
+from fournines.layers.messaging.artifacts import BROKER_FILES, BROKER_UNIT, DATADIR, EPMD_PORT
 from fournines.layers.messaging.health import BROKER, PORT_MAPPER, asking, parse_broker, parse_port_mapper
 
 BOOT, CODE = "messaging.boot", "messaging.code"
@@ -42,8 +42,9 @@ def in_force(nodes: tuple[str, ...]) -> InForce:
     return InForce("messaging", "rabbitmq", RABBITMQ, (BROKER_UNIT,), nodes)
 
 
-def probes(nodes: tuple[str, ...], files: Mapping[str, Sequence[NodeFile]]) -> tuple[Probe, ...]:
+def probes(site: Site, files: Mapping[str, Sequence[NodeFile]]) -> tuple[Probe, ...]:
     """The probes of every node, although the broker responds on only one. ``files`` has each node's files."""
+    nodes = site.controllers
     current = Run((*NODE_PYTHON, CODE_SCRIPT, "current"), check=False)
     return (
         Probe(BROKER, dict.fromkeys(nodes, asking(HERE)), parse_broker),
@@ -51,7 +52,7 @@ def probes(nodes: tuple[str, ...], files: Mapping[str, Sequence[NodeFile]]) -> t
         left(nodes).asked(),
         first_entry(LOCAL_QUEUES, nodes, DATADIR, unless_mounted="xfs", matching=_QUEUE_DIRECTORY),
         Probe(CODE, dict.fromkeys(nodes, current), parse_code),
-        in_force(nodes).asked(files, (*BROKER_FILES, LOAD_CODE, WAIT_FOR_COMMIT)),
+        in_force(nodes).asked(files, (*BROKER_FILES, *patches(site))),
     )
 
 

@@ -3,12 +3,20 @@
 %% Until the broker is ready, only its boot state may be read. Most functions of RabbitMQ 3.10 load the
 %% feature flags on first use, and doing so during the boot deadlocks it permanently.
 %% Only local state is read. In RabbitMQ 4.0, rabbit_nodes:all_running and rabbit_amqqueue:list call every
-%% member, and wait up to 10 s for one that is down.
+%% member, and wait up to 10 s for one that is down. Only the active-passive broker uses Khepri, and it has no
+%% other members.
 case rabbit_boot_state:get() of
     ready ->
-        Running = rabbit_mnesia:cluster_nodes(running),
+        {Running, AllQueues, Users, Permitted} =
+            case ets:whereis(rabbit_user) of
+                undefined -> {[node()], rabbit_amqqueue:list(), rabbit_db_user:get_all(),
+                              [proplists:get_value(user, Row)
+                               || Row <- rabbit_auth_backend_internal:list_permissions()]};
+                _ -> {rabbit_mnesia:cluster_nodes(running), ets:tab2list(rabbit_queue), ets:tab2list(rabbit_user),
+                      [element(2, element(2, Row)) || Row <- ets:tab2list(rabbit_user_permission)]}
+            end,
         Members = rabbit_nodes:all(),
-        Queues = [Q || Q <- ets:tab2list(rabbit_queue), amqqueue:get_type(Q) =:= rabbit_quorum_queue],
+        Queues = [Q || Q <- AllQueues, amqqueue:get_type(Q) =:= rabbit_quorum_queue],
         Label = fun(Q) ->
                     {resource, Vhost, _, Name} = amqqueue:get_name(Q),
                     <<Vhost/binary, " ", Name/binary>>
@@ -31,10 +39,9 @@ case rabbit_boot_state:get() of
                      end
                  end([Q || Q <- Queues, lists:member(node(), Replicas(Q))], 10),
         Led = [Q || Q <- Queues, element(2, amqqueue:get_pid(Q)) =:= node()],
-        Permitted = [element(2, element(2, Row)) || Row <- ets:tab2list(rabbit_user_permission)],
         Digest = fun(Hash) -> binary:encode_hex(binary:part(crypto:hash(sha256, Hash), 0, 8)) end,
         Accounts = [{Name, Digest(internal_user:get_password_hash(User))}
-                    || User <- ets:tab2list(rabbit_user), Name <- [internal_user:get_username(User)],
+                    || User <- Users, Name <- [internal_user:get_username(User)],
                        lists:member(Name, Permitted)],
         io:put_chars(rabbit_json:encode(#{
             state => ready, cluster => rabbit_nodes:cluster_name(), members => Members, running => Running,

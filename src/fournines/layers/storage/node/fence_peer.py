@@ -152,11 +152,11 @@ def constraint_name(volume: str, clone: str) -> str:
 
 
 def constraint(name: str, volume: str, clone: str, here: str) -> str:
-    """Allow promotion only here. The ids and the old role name are those of crm-fence-peer.sh, so that
-    crm-unfence-peer.sh removes it."""
+    """Allow promotion only here. The ids are those of crm-fence-peer.sh, so that crm-unfence-peer.sh
+    removes it. That script's role is Master, about which Pacemaker 3 warns."""
     ids = f"drbd-fence-by-handler-{volume}"
     return (f'<rsc_location rsc="{clone}" id="{name}">'
-            f'<rule role="Master" score="-INFINITY" id="{ids}-rule-{clone}">'
+            f'<rule role="Promoted" score="-INFINITY" id="{ids}-rule-{clone}">'
             f'<expression attribute="#uname" operation="ne" value="{here}" id="{ids}-expr-{clone}"/>'
             '</rule></rsc_location>')
 

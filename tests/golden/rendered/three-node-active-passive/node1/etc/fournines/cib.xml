@@ -144,77 +144,6 @@
           <op id="p_cinder-api-monitor-4s" name="monitor" interval="4s" timeout="60s"/>
         </operations>
       </primitive>
-      <primitive id="p_neutron-server" class="ocf" provider="openstack" type="neutron-server">
-        <instance_attributes id="p_neutron-server-instance_attributes">
-          <nvpair id="p_neutron-server-instance_attributes-config" name="config" value="/etc/neutron/neutron.conf"/>
-          <nvpair id="p_neutron-server-instance_attributes-unit" name="unit" value="neutron-api.service neutron-rpc-server.service"/>
-          <nvpair id="p_neutron-server-instance_attributes-url" name="url" value="http://192.168.42.103:9696"/>
-        </instance_attributes>
-        <operations>
-          <op id="p_neutron-server-start-0s" name="start" interval="0s" timeout="180s"/>
-          <op id="p_neutron-server-stop-0s" name="stop" interval="0s" timeout="60s"/>
-          <op id="p_neutron-server-monitor-4s" name="monitor" interval="4s" timeout="60s"/>
-        </operations>
-      </primitive>
-      <primitive id="p_ceilometer-agent-central" class="ocf" provider="openstack" type="ceilometer-agent-central">
-        <instance_attributes id="p_ceilometer-agent-central-instance_attributes">
-          <nvpair id="p_ceilometer-agent-central-instance_attributes-config" name="config" value="/etc/ceilometer/ceilometer.conf"/>
-          <nvpair id="p_ceilometer-agent-central-instance_attributes-unit" name="unit" value="ceilometer-agent-central.service"/>
-        </instance_attributes>
-        <operations>
-          <op id="p_ceilometer-agent-central-start-0s" name="start" interval="0s" timeout="180s"/>
-          <op id="p_ceilometer-agent-central-stop-0s" name="stop" interval="0s" timeout="60s"/>
-          <op id="p_ceilometer-agent-central-monitor-4s" name="monitor" interval="4s" timeout="60s"/>
-        </operations>
-      </primitive>
-      <primitive id="p_neutron-linuxbridge-agent" class="ocf" provider="openstack" type="neutron-linuxbridge-agent">
-        <instance_attributes id="p_neutron-linuxbridge-agent-instance_attributes">
-          <nvpair id="p_neutron-linuxbridge-agent-instance_attributes-config" name="config" value="/etc/neutron/fournines-agents.conf"/>
-          <nvpair id="p_neutron-linuxbridge-agent-instance_attributes-plugin_config" name="plugin_config" value="/etc/neutron/plugins/ml2/linuxbridge_agent.ini"/>
-          <nvpair id="p_neutron-linuxbridge-agent-instance_attributes-unit" name="unit" value="neutron-linuxbridge-agent.service"/>
-        </instance_attributes>
-        <operations>
-          <op id="p_neutron-linuxbridge-agent-start-0s" name="start" interval="0s" timeout="180s"/>
-          <op id="p_neutron-linuxbridge-agent-stop-0s" name="stop" interval="0s" timeout="60s"/>
-          <op id="p_neutron-linuxbridge-agent-monitor-4s" name="monitor" interval="4s" timeout="60s"/>
-        </operations>
-      </primitive>
-      <primitive id="p_neutron-l3-agent" class="ocf" provider="openstack" type="neutron-agent-l3">
-        <instance_attributes id="p_neutron-l3-agent-instance_attributes">
-          <nvpair id="p_neutron-l3-agent-instance_attributes-config" name="config" value="/etc/neutron/fournines-agents.conf"/>
-          <nvpair id="p_neutron-l3-agent-instance_attributes-plugin_config" name="plugin_config" value="/etc/neutron/l3_agent.ini"/>
-          <nvpair id="p_neutron-l3-agent-instance_attributes-unit" name="unit" value="neutron-l3-agent.service"/>
-        </instance_attributes>
-        <operations>
-          <op id="p_neutron-l3-agent-start-0s" name="start" interval="0s" timeout="180s"/>
-          <op id="p_neutron-l3-agent-stop-0s" name="stop" interval="0s" timeout="60s"/>
-          <op id="p_neutron-l3-agent-monitor-4s" name="monitor" interval="4s" timeout="60s"/>
-        </operations>
-      </primitive>
-      <primitive id="p_neutron-dhcp-agent" class="ocf" provider="openstack" type="neutron-agent-dhcp">
-        <instance_attributes id="p_neutron-dhcp-agent-instance_attributes">
-          <nvpair id="p_neutron-dhcp-agent-instance_attributes-config" name="config" value="/etc/neutron/fournines-agents.conf"/>
-          <nvpair id="p_neutron-dhcp-agent-instance_attributes-plugin_config" name="plugin_config" value="/etc/neutron/dhcp_agent.ini"/>
-          <nvpair id="p_neutron-dhcp-agent-instance_attributes-unit" name="unit" value="neutron-dhcp-agent.service"/>
-        </instance_attributes>
-        <operations>
-          <op id="p_neutron-dhcp-agent-start-0s" name="start" interval="0s" timeout="180s"/>
-          <op id="p_neutron-dhcp-agent-stop-0s" name="stop" interval="0s" timeout="60s"/>
-          <op id="p_neutron-dhcp-agent-monitor-4s" name="monitor" interval="4s" timeout="60s"/>
-        </operations>
-      </primitive>
-      <primitive id="p_neutron-metadata-agent" class="ocf" provider="openstack" type="neutron-metadata-agent">
-        <instance_attributes id="p_neutron-metadata-agent-instance_attributes">
-          <nvpair id="p_neutron-metadata-agent-instance_attributes-config" name="config" value="/etc/neutron/fournines-agents.conf"/>
-          <nvpair id="p_neutron-metadata-agent-instance_attributes-plugin_config" name="plugin_config" value="/etc/neutron/metadata_agent.ini"/>
-          <nvpair id="p_neutron-metadata-agent-instance_attributes-unit" name="unit" value="neutron-metadata-agent.service"/>
-        </instance_attributes>
-        <operations>
-          <op id="p_neutron-metadata-agent-start-0s" name="start" interval="0s" timeout="180s"/>
-          <op id="p_neutron-metadata-agent-stop-0s" name="stop" interval="0s" timeout="60s"/>
-          <op id="p_neutron-metadata-agent-monitor-4s" name="monitor" interval="4s" timeout="60s"/>
-        </operations>
-      </primitive>
     </resources>
     <constraints>
       <rsc_location id="l_fence_node1_1" rsc="fence_node1_1" node="node1" score="-INFINITY"/>
@@ -225,31 +154,14 @@
           <expression id="l_p_ip_api_where_members_are_reached-expression" attribute="reached-members" operation="gte" value="2" type="integer"/>
         </rule>
       </rsc_location>
-      <rsc_location id="l_p_neutron-linuxbridge-agent_where_members_are_reached" rsc="p_neutron-linuxbridge-agent">
-        <rule id="l_p_neutron-linuxbridge-agent_where_members_are_reached-rule" score="10000">
-          <expression id="l_p_neutron-linuxbridge-agent_where_members_are_reached-expression" attribute="reached-members" operation="gte" value="2" type="integer"/>
-        </rule>
-      </rsc_location>
       <rsc_colocation id="c_p_keystone_with_p_ip_api" rsc="p_keystone" with-rsc="p_ip_api" score="INFINITY"/>
       <rsc_colocation id="c_p_glance-api_with_p_ip_api" rsc="p_glance-api" with-rsc="p_ip_api" score="INFINITY"/>
       <rsc_colocation id="c_p_cinder-api_with_p_ip_api" rsc="p_cinder-api" with-rsc="p_ip_api" score="INFINITY"/>
-      <rsc_colocation id="c_p_neutron-server_with_p_ip_api" rsc="p_neutron-server" with-rsc="p_ip_api" score="INFINITY"/>
-      <rsc_colocation id="c_p_ceilometer-agent-central_with_p_ip_api" rsc="p_ceilometer-agent-central" with-rsc="p_ip_api" score="INFINITY"/>
-      <rsc_colocation id="c_p_neutron-l3-agent_with_p_neutron-linuxbridge-agent" rsc="p_neutron-l3-agent" with-rsc="p_neutron-linuxbridge-agent" score="INFINITY"/>
-      <rsc_colocation id="c_p_neutron-dhcp-agent_with_p_neutron-linuxbridge-agent" rsc="p_neutron-dhcp-agent" with-rsc="p_neutron-linuxbridge-agent" score="INFINITY"/>
-      <rsc_colocation id="c_p_neutron-metadata-agent_with_p_neutron-linuxbridge-agent" rsc="p_neutron-metadata-agent" with-rsc="p_neutron-linuxbridge-agent" score="INFINITY"/>
       <rsc_order id="o_p_keystone_before_p_glance-api" first="p_keystone" then="p_glance-api" kind="Optional"/>
       <rsc_order id="o_p_keystone_before_p_cinder-api" first="p_keystone" then="p_cinder-api" kind="Optional"/>
-      <rsc_order id="o_p_keystone_before_p_neutron-server" first="p_keystone" then="p_neutron-server" kind="Optional"/>
-      <rsc_order id="o_p_keystone_before_p_ceilometer-agent-central" first="p_keystone" then="p_ceilometer-agent-central" kind="Optional"/>
       <rsc_order id="o_p_ip_api_before_p_keystone" first="p_ip_api" then="p_keystone" kind="Mandatory"/>
       <rsc_order id="o_p_ip_api_before_p_glance-api" first="p_ip_api" then="p_glance-api" kind="Mandatory"/>
       <rsc_order id="o_p_ip_api_before_p_cinder-api" first="p_ip_api" then="p_cinder-api" kind="Mandatory"/>
-      <rsc_order id="o_p_ip_api_before_p_neutron-server" first="p_ip_api" then="p_neutron-server" kind="Mandatory"/>
-      <rsc_order id="o_p_ip_api_before_p_ceilometer-agent-central" first="p_ip_api" then="p_ceilometer-agent-central" kind="Mandatory"/>
-      <rsc_order id="o_p_neutron-linuxbridge-agent_before_p_neutron-l3-agent" first="p_neutron-linuxbridge-agent" then="p_neutron-l3-agent" kind="Optional"/>
-      <rsc_order id="o_p_neutron-linuxbridge-agent_before_p_neutron-dhcp-agent" first="p_neutron-linuxbridge-agent" then="p_neutron-dhcp-agent" kind="Optional"/>
-      <rsc_order id="o_p_neutron-linuxbridge-agent_before_p_neutron-metadata-agent" first="p_neutron-linuxbridge-agent" then="p_neutron-metadata-agent" kind="Optional"/>
     </constraints>
     <fencing-topology>
       <fencing-level id="fl_node1_1" target="node1" index="1" devices="fence_node1_1"/>

@@ -1,0 +1,48 @@
+# three-node-active-passive.yaml on Debian 12 with OpenStack Zed. Pacemaker also runs Neutron's server and
+# Ceilometer's central agent with the APIs, and Neutron's agents as a second group.
+cluster: active-passive
+release: zed
+
+recovery:
+  recover_within: 20s            # detection, fencing and a start elsewhere; see: fournines render --explain
+
+networks:
+  management:  {cidr: 192.168.42.0/24, switch: sw-a}
+  replication: {cidr: 10.0.42.0/24,    switch: sw-b}    # Galera, and Corosync's second link
+
+vips:
+  internal: 192.168.42.101       # Keepalived and HAProxy, for the database and the broker
+  api:      192.168.42.103       # Pacemaker, for the APIs
+
+nodes:
+  - {name: node1, management: 192.168.42.81, replication: 10.0.42.101, rack: r1, power: pdu-a}
+  - {name: node2, management: 192.168.42.82, replication: 10.0.42.102, rack: r2, power: pdu-b}
+  - {name: node3, management: 192.168.42.83, replication: 10.0.42.103, rack: r3, power: pdu-c}
+
+layers:
+  host: {}
+  firewall: {backend_clients: [192.168.42.254]}   # lab: the drills' SQL and AMQP clients
+  database: {buffer_pool_mib: 128}
+  messaging: {disk_reserve_mb: 100}
+  cache: {}
+  images: {}
+  loadbalancer: {}
+  api:
+    pattern: active-passive
+    services: [keystone, glance, cinder, neutron, ceilometer-central]
+  network: {}                    # add external_interface: eth2 for an external network
+  membership:
+    fencing: lab                 # the lab's virtual BMCs; on real hosts, list the fence devices:
+    # fencing:
+    #   - agent: fence_redfish
+    #     parameters: {username: fournines, ssl_secure: true}
+    #     nodes:
+    #       node1: {ip: 192.168.43.81, systems_uri: /redfish/v1/Systems/1}
+    #       node2: {ip: 192.168.43.82, systems_uri: /redfish/v1/Systems/1}
+    #       node3: {ip: 192.168.43.83, systems_uri: /redfish/v1/Systems/1}
+    #     secrets: {password: bmc}          # set once: FOURNINES_SECRET_FENCING_BMC=... fournines apply
+    #   - agent: fence_apc                  # the fallback if the BMC does not respond, e.g. after a power loss
+    #     level: 2
+    #     parameters: {ip: 192.168.43.90, username: fournines}
+    #     nodes: {node1: {plug: 1}, node2: {plug: 2}, node3: {plug: 3}}
+    #     secrets: {password: pdu}
