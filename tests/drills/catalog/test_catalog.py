@@ -34,7 +34,8 @@ from fournines.layers.storage.spec import StorageSpec
 EXAMPLES = Path(__file__).parents[3] / "examples"
 CLUSTER, GUIDE, GROUPS, ARBITRATED = (
     load(EXAMPLES / f"{name}.yaml", SPECS)
-    for name in ("three-controllers", "guide-two-node-zed", "three-node-active-passive", "two-node-arbitrator"))
+    for name in ("three-controllers", "guide-two-node-zed", "three-node-active-passive-zed",
+                 "two-node-arbitrator"))
 WATCHED = replace(ARBITRATED, layers={**ARBITRATED.layers, "membership": MembershipSpec(
     fencing=(FencingDevice("fence_watchdog", level=2),))})
 CLOUD = load(EXAMPLES / "cloud.yaml", SPECS)

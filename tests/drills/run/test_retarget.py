@@ -20,7 +20,8 @@ from fournines.layers import SPECS
 EXAMPLES = Path(__file__).parents[3] / "examples"
 THREE, PAIR, GROUPS, ARBITRATED = (
     load(EXAMPLES / f"{name}.yaml", SPECS)
-    for name in ("three-controllers", "guide-two-node-zed", "three-node-active-passive", "two-node-arbitrator"))
+    for name in ("three-controllers", "guide-two-node-zed", "three-node-active-passive-zed",
+                 "two-node-arbitrator"))
 
 
 @pytest.mark.parametrize(("target", "counts"), [
