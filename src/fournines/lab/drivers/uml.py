@@ -38,6 +38,8 @@ DOOR_NEAR = "169.254.254.1/30"
 DOOR_FAR = "169.254.254.2"
 DOOR_PORT = 22022
 KNOCK_TIMEOUT_S = 0.3
+# OpenSSH 10 starts a program for each connection before it greets, and blocks a client that keeps leaving.
+GREETING_TIMEOUT_S = 20.0
 # Segment packets before they reach a machine, whose kernel drops larger frames by default (0.3 MB/s between
 # two machines, and 235 MB/s with this). It may send large ones.
 WHOLE_PACKETS = ("gso_max_segs", "1")
@@ -127,6 +129,7 @@ class UmlMachine(ProcessMachine):
                 with fabric_socket(Path(f"/proc/{init.pid}/ns/net")) as knock:
                     knock.settimeout(KNOCK_TIMEOUT_S)
                     knock.connect((DOOR_FAR, DOOR_PORT))
+                    knock.settimeout(GREETING_TIMEOUT_S)
                     return knock.recv(4) == b"SSH-"
         return False
 
