@@ -171,6 +171,9 @@ MODULES = {
 # Old "module.name": new "module.name", for a renamed or moved class, function or constant.
 # If the old module is in MODULES, either of its paths works on the left.
 NAMES = {
+    "drills.clients.workloads.images.DOWNLOADED": "drills.clients.workloads.stored_data.DOWNLOADED",
+    "drills.clients.workloads.images.NOTHING_THERE": "drills.clients.workloads.stored_data.NOTHING_THERE",
+    "drills.clients.workloads.images.SIZE": "drills.clients.workloads.stored_data.SIZE",
     "layers.database.PACKAGES": "distros.debian.DATABASE",
     "layers.host.PACKAGES": "distros.debian.HOST",
     "layers.images.PACKAGES": "distros.debian.IMAGES",

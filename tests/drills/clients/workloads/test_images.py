@@ -11,7 +11,8 @@ import pytest
 
 from fournines.drills.clients.outcomes import HttpError
 from fournines.drills.clients.workloads import images
-from fournines.drills.clients.workloads.images import PREFIX, ImageWorkload, content_of
+from fournines.drills.clients.workloads.images import ImageWorkload
+from fournines.drills.clients.workloads.stored_data import PREFIX, content_of
 from fournines.drills.model.operation import NOT_AT_ONCE, Outcome
 from fournines.drills.model.settings import KeystoneSettings
 

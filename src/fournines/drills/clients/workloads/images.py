@@ -8,25 +8,27 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import hashlib
 import time
 from collections.abc import AsyncIterator
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
 import httpx
 
 from fournines.drills.clients.outcomes import of_http_status
 from fournines.drills.clients.workloads.http import client, log_in, unanswered
+from fournines.drills.clients.workloads.stored_data import (
+    AT_ONCE,
+    PREFIX,
+    content_of,
+    final_state,
+    read_at_once,
+)
 from fournines.drills.clients.workloads.workload import Emit, Reply
-from fournines.drills.model.operation import NOT_AT_ONCE, OTHER_BYTES, ImageState, Outcome
+from fournines.drills.model.operation import ImageState
 from fournines.drills.model.settings import KeystoneSettings
 
-SIZE = 16 * 1024
-AT_ONCE = 4
 TIDY_S = 5.0   # to list leftovers, and again to delete them; the start may take 15 s
-CREATED, STORED, DOWNLOADED = 201, 204, 200
-NOTHING_THERE = (204, 404)   # an image without data, or no image
-PREFIX = "fournines-drill"
+CREATED, STORED = 201, 204
 
 
 @dataclass(slots=True)
@@ -78,20 +80,8 @@ class ImageWorkload:
                 return _refused(stored, STORED, sent_s)
         except httpx.HTTPError as problem:
             return unanswered(problem, sent_s)
-        return await self._read_at_once(image, value, sent_s)
-
-    async def _read_at_once(self, image: str, value: str, sent_s: float) -> Reply:
-        """Download an acknowledged upload. It stays acknowledged even if this fails."""
-        try:
-            got = await self._request("GET", f"/{image}/file")
-        except httpx.HTTPError as problem:
-            return replace(unanswered(problem, sent_s), outcome=Outcome.OK)
-        if got.status_code in NOTHING_THERE:
-            return Reply(Outcome.OK, sent_s, f"status {got.status_code}", NOT_AT_ONCE)
-        if got.status_code != DOWNLOADED:
-            return Reply(Outcome.OK, sent_s, f"status {got.status_code}")   # still acknowledged
-        same = got.content == content_of(self.run, value)
-        return Reply(Outcome.OK, sent_s, result="same" if same else OTHER_BYTES)
+        download = self._request("GET", f"/{image}/file")
+        return await read_at_once(download, content_of(self.run, value), sent_s)
 
     async def finish(self) -> None:
         """Record the state of each upload, then delete the images."""
@@ -116,15 +106,8 @@ class ImageWorkload:
     async def _state(self, ids: list[str], value: str) -> ImageState:
         if not ids:
             return ImageState.MISSING
-        try:
-            got = await self._request("GET", f"/{ids[0]}/file")
-        except httpx.HTTPError:
-            return ImageState.UNREAD
-        if got.status_code == STORED:   # an image without data: its upload never finished
-            return ImageState.MISSING
-        if got.status_code != DOWNLOADED:
-            return ImageState.UNREAD
-        return ImageState.GOOD if got.content == content_of(self.run, value) else ImageState.CORRUPT
+        # An image whose upload never finished has no data, and answers with the status of a stored one.
+        return await final_state(self._request("GET", f"/{ids[0]}/file"), content_of(self.run, value), STORED)
 
     async def _listed(self, prefix: str) -> AsyncIterator[tuple[str, str]]:
         """The ID and name of every image with that prefix. Raises httpx.HTTPError, KeyError or ValueError."""
@@ -155,11 +138,6 @@ class ImageWorkload:
                    headers: dict[str, str] | None = None) -> httpx.Response:
         return await self.web.request(method, f"{self.url}/v2/images{what}", json=json, content=content,
                                        headers={"X-Auth-Token": self._token, **(headers or {})})
-
-
-def content_of(run: str, value: str) -> bytes:
-    """The data of an image, derived from its name."""
-    return hashlib.shake_128(f"{run} {value}".encode()).digest(SIZE)
 
 
 def _refused(answer: httpx.Response, wanted: int, sent_s: float) -> Reply:

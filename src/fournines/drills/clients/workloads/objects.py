@@ -8,19 +8,24 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import time
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from urllib.parse import quote
 
 import httpx
 
 from fournines.drills.clients.outcomes import of_http_status
 from fournines.drills.clients.workloads.http import authenticate, client, unanswered
-from fournines.drills.clients.workloads.images import AT_ONCE, PREFIX, content_of
+from fournines.drills.clients.workloads.stored_data import (
+    AT_ONCE,
+    PREFIX,
+    content_of,
+    final_state,
+    read_at_once,
+)
 from fournines.drills.clients.workloads.workload import Emit, Reply
-from fournines.drills.model.operation import NOT_AT_ONCE, OTHER_BYTES, ImageState, Outcome
 from fournines.drills.model.settings import KeystoneSettings
 
-CREATED, DOWNLOADED, NOT_FOUND = 201, 200, 404
+CREATED, NOT_FOUND = 201, 404
 EXPIRES_S = 86400   # Swift then removes what a killed drill has left
 
 
@@ -60,15 +65,7 @@ class ObjectWorkload:
             return unanswered(problem, sent_s)
         if stored.status_code != CREATED:
             return Reply(of_http_status(stored.status_code, CREATED), sent_s, f"status {stored.status_code}")
-        try:
-            got = await self._request("GET", value)
-        except httpx.HTTPError as problem:
-            return replace(unanswered(problem, sent_s), outcome=Outcome.OK)   # still acknowledged
-        if got.status_code != DOWNLOADED:
-            missing = Reply(Outcome.OK, sent_s, f"status {got.status_code}")
-            return replace(missing, result=NOT_AT_ONCE) if got.status_code == NOT_FOUND else missing
-        return Reply(Outcome.OK, sent_s,
-                     result="same" if got.content == content_of(self.run, value) else OTHER_BYTES)
+        return await read_at_once(self._request("GET", value), content_of(self.run, value), sent_s)
 
     async def finish(self) -> None:
         """Record the state of each upload, then delete the objects."""
@@ -76,8 +73,8 @@ class ObjectWorkload:
 
         async def check(value: str) -> None:
             async with gate:
-                self.emit({"event": "object", "path": self.path, "value": value,
-                           "state": (await self._state(value)).value})
+                state = await final_state(self._request("GET", value), content_of(self.run, value), NOT_FOUND)
+                self.emit({"event": "object", "path": self.path, "value": value, "state": state.value})
 
         async def remove(value: str) -> None:
             async with gate:
@@ -87,15 +84,6 @@ class ObjectWorkload:
         await asyncio.gather(*map(check, self._values))
         await asyncio.gather(*map(remove, self._values))
         await self.web.aclose()
-
-    async def _state(self, value: str) -> ImageState:
-        try:
-            got = await self._request("GET", value)
-        except httpx.HTTPError:
-            return ImageState.UNREAD
-        if got.status_code != DOWNLOADED:
-            return ImageState.MISSING if got.status_code == NOT_FOUND else ImageState.UNREAD
-        return ImageState.GOOD if got.content == content_of(self.run, value) else ImageState.CORRUPT
 
     async def _request(self, method: str, value: str, content: bytes | None = None) -> httpx.Response:
         expiry = {"X-Delete-After": str(EXPIRES_S)} if content else {}

@@ -16,7 +16,7 @@ from typing import TypeVar
 import httpx
 
 from fournines.drills.clients.openstack import POLL_S, ApiError, Session, describe, is_transient
-from fournines.drills.clients.workloads.images import PREFIX
+from fournines.drills.clients.workloads.stored_data import PREFIX
 from fournines.drills.clients.workloads.workload import Reply
 from fournines.drills.model.operation import OTHER_BYTES, Outcome
 from fournines.drills.model.settings import KeystoneSettings

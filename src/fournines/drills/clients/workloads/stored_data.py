@@ -1,0 +1,47 @@
+"""The data that the image and object workloads upload, and the check of its download."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Awaitable
+from dataclasses import replace
+
+import httpx
+
+from fournines.drills.clients.workloads.http import unanswered
+from fournines.drills.clients.workloads.workload import Reply
+from fournines.drills.model.operation import NOT_AT_ONCE, OTHER_BYTES, ImageState, Outcome
+
+SIZE = 16 * 1024
+AT_ONCE = 4
+PREFIX = "fournines-drill"
+DOWNLOADED = 200
+NOTHING_THERE = (204, 404)   # an image without data, or no image or object
+
+
+def content_of(run: str, value: str) -> bytes:
+    """The data of an upload, derived from its name."""
+    return hashlib.shake_128(f"{run} {value}".encode()).digest(SIZE)
+
+
+async def read_at_once(download: Awaitable[httpx.Response], wanted: bytes, sent_s: float) -> Reply:
+    """The reply for an acknowledged upload. It stays acknowledged even if its download fails."""
+    try:
+        got = await download
+    except httpx.HTTPError as problem:
+        return replace(unanswered(problem, sent_s), outcome=Outcome.OK)
+    if got.status_code != DOWNLOADED:
+        unread = Reply(Outcome.OK, sent_s, f"status {got.status_code}")
+        return replace(unread, result=NOT_AT_ONCE) if got.status_code in NOTHING_THERE else unread
+    return Reply(Outcome.OK, sent_s, result="same" if got.content == wanted else OTHER_BYTES)
+
+
+async def final_state(download: Awaitable[httpx.Response], wanted: bytes, missing: int) -> ImageState:
+    """What a download at the drill's end shows. ``missing`` is the status that proves the data absent."""
+    try:
+        got = await download
+    except httpx.HTTPError:
+        return ImageState.UNREAD
+    if got.status_code != DOWNLOADED:
+        return ImageState.MISSING if got.status_code == missing else ImageState.UNREAD
+    return ImageState.GOOD if got.content == wanted else ImageState.CORRUPT
