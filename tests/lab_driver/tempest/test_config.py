@@ -72,3 +72,13 @@ def test_layer_4_tests_stand_in_for_the_smoke_tests_of_octavia():
     assert re.search(selection("", smoke=True), f"{name}[id-1]")
     assert not re.search(selection("", smoke=True), f"{name}_with_compute_flavor[id-2]")
     assert not re.search(selection("volume", smoke=True), f"{name}[id-1]")
+
+
+@pytest.mark.parametrize(("name", "is_smoke"), [
+    ("heat_tempest_plugin.tests.api.test_heat_api.stacks_stack_list.test_request[id-1]", True),
+    ("heat_tempest_plugin.tests.scenario.test_volumes.T.test_a[id-1]", False),
+    ("telemetry_tempest_plugin.aodh.api.test_alarming_api.T.test_alarm_list[id-1]", True),
+    ("telemetry_tempest_plugin.scenario.test_gnocchi.GnocchiGabbiTest.test_live", True),
+    ("telemetry_tempest_plugin.scenario.test_telemetry_integration.T.test_autoscaling", False)])
+def test_api_tests_stand_in_for_the_smoke_tests_of_heat_and_telemetry(name, is_smoke):
+    assert bool(re.search(selection("", smoke=True), name)) == is_smoke

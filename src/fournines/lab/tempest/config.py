@@ -5,11 +5,16 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-# The one smoke test of Octavia's plugin needs layer 7. These take its place.
-_OCTAVIA = (r"octavia_tempest_plugin\.tests\.scenario\..*\.test_"
-            r"(?:load_balancer_ipv4_CRUD|TCP_SIP_pool_with_listener_CRUD|TCP_SIP_member_crud)\b")
-SMOKE = rf"(?:\[.*\bsmoke\b.*\]|{_OCTAVIA})"
+# The plugins of Heat and Telemetry have no smoke tests, and Octavia's one needs layer 7. These stand in.
+_STAND_INS = (
+    r"heat_tempest_plugin\.tests\.api\.",
+    r"telemetry_tempest_plugin\.(?:aodh\.api\.test_alarming_api|scenario\.test_gnocchi)\.",
+    r"octavia_tempest_plugin\.tests\.scenario\..*\.test_"
+    r"(?:load_balancer_ipv4_CRUD|TCP_SIP_pool_with_listener_CRUD|TCP_SIP_member_crud)\b",
+)
+SMOKE = rf"(?:\[.*\bsmoke\b.*\]|{'|'.join(_STAND_INS)})"
 """Matches the IDs of smoke tests, which end in their tags."""
+PASSWORD_VARIABLES = ("OS_AUTH__ADMIN_PASSWORD", "OS_HEAT_PLUGIN__PASSWORD")
 # Generous, because guests are emulated on a few shared cores. A timeout is no pass criterion here.
 BUILD = {"build_timeout": 600, "build_interval": 3}
 
@@ -38,7 +43,7 @@ def selection(regex: str, *, smoke: bool) -> str:
 
 
 def tempest_conf(cloud: Cloud, credentials: Mapping[str, str], guest_user: str, directory: str) -> str:
-    """The configuration without the password, which oslo.config reads from ``OS_AUTH__ADMIN_PASSWORD``.
+    """The configuration without the password, which oslo.config reads from ``PASSWORD_VARIABLES``.
 
     ``credentials`` are the admin's ``OS_*`` variables. ``directory`` takes the log and the lock files.
     """
@@ -54,7 +59,9 @@ def tempest_conf(cloud: Cloud, credentials: Mapping[str, str], guest_user: str, 
         "service-clients": {"http_timeout": 180},
         "service_available": {"nova": "compute" in cloud.services, "neutron": "network" in cloud.services,
                               "glance": "image" in cloud.services, "cinder": bool(volume),
-                              "swift": "object-store" in cloud.services, "horizon": False},
+                              "swift": "object-store" in cloud.services, "horizon": False,
+                              "heat": "orchestration" in cloud.services, "aodh": "alarming" in cloud.services,
+                              "gnocchi": "metric" in cloud.services},
         "compute": {"image_ref": cloud.images[0], "image_ref_alt": cloud.images[1],
                     "flavor_ref": cloud.flavors[0], "flavor_ref_alt": cloud.flavors[1],
                     "min_compute_nodes": max(cloud.computes, 1), **BUILD},
@@ -71,6 +78,12 @@ def tempest_conf(cloud: Cloud, credentials: Mapping[str, str], guest_user: str, 
         "volume": {"catalog_type": volume or "block-storage", "storage_protocol": "ceph", **BUILD},
         "volume-feature-enabled": {"backup": False},
         "load_balancer": {"provider": "ovn", "enabled_provider_drivers": "ovn:OVN", "test_with_ipv6": False},
+        "heat_plugin": {"auth_url": credentials["OS_AUTH_URL"], "region": credentials["OS_REGION_NAME"],
+                        "username": credentials["OS_USERNAME"],
+                        "project_name": credentials["OS_PROJECT_NAME"],
+                        "user_domain_name": credentials["OS_USER_DOMAIN_NAME"],
+                        "project_domain_name": credentials["OS_USER_DOMAIN_NAME"]},
+        "telemetry_services": {"metric_backends": "gnocchi"},
         "validation": {"run_validation": True, "image_ssh_user": guest_user, "image_alt_ssh_user": guest_user,
                        "ssh_timeout": 600, "ping_timeout": 600, "connect_timeout": 120},
     }

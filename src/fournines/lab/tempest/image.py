@@ -15,7 +15,8 @@ from fournines.lab.paths import Places
 
 PACKAGES = ("ca-certificates", "iputils-ping", "netbase", "openssh-client", "python3-openstacksdk",
             "python3-stestr", "tempest")
-PLUGINS = {"octavia": "octavia-tempest-plugin"}
+PLUGINS = {"gnocchi": "telemetry-tempest-plugin", "heat": "heat-tempest-plugin",
+           "octavia": "octavia-tempest-plugin"}
 
 
 def ensure_tempest_image(distro: Distro, progress: Progress, places: Places,

@@ -21,7 +21,7 @@ from fournines.lab.events import Event, Progress, silently
 from fournines.lab.image.builder import in_namespaces
 from fournines.lab.paths import Places
 from fournines.lab.process import run
-from fournines.lab.tempest.config import Cloud, selection, tempest_conf
+from fournines.lab.tempest.config import PASSWORD_VARIABLES, Cloud, selection, tempest_conf
 from fournines.lab.tempest.image import ensure_tempest_image
 from fournines.lab.tempest.results import Results, parse_results
 
@@ -29,7 +29,8 @@ HERE = Path(__file__).parent
 WORK = "/mnt"
 GUEST_IMAGE = "/tmp/guest-image"  # noqa: S108 - on a tmpfs of the run's own
 PREPARE_TIMEOUT_S = 1800.0
-# Arguments: the image's root, the run's directory, the guest image, and the command.
+# Arguments: the image's root, the run's directory, the guest image, and the command. The cloud's CA
+# replaces the system's, because the plugins' gabbi tests have no option for one.
 _CHROOT = f"""set -e
 mount --bind -o ro "$1" "$1"
 mount --bind "$2" "$1{WORK}"
@@ -40,6 +41,7 @@ touch "$1{GUEST_IMAGE}"
 mount --bind -o ro "$3" "$1{GUEST_IMAGE}"
 mount --bind /etc/hosts "$1/etc/hosts"
 mount --bind /dev/null "$1/etc/resolv.conf"
+[ ! -e "$2/ca.pem" ] || mount --bind -o ro "$2/ca.pem" "$1/etc/ssl/certs/ca-certificates.crt"
 root=$1; shift 3
 exec unshare --root="$root" --wd={WORK} -- "$@"
 """
@@ -105,8 +107,8 @@ def run_tempest(cluster: Cluster, credentials: Mapping[str, str], directory: Pat
     ended = subprocess.run(
         [*inside, "tempest", "run", f"--config-file={WORK}/tempest.conf", f"--regex={tests}",
          "--exclude-list=exclude.txt", f"--concurrency={options.concurrency}"],
-        env={**plain, "OS_AUTH__ADMIN_PASSWORD": credentials["OS_PASSWORD"]}, stdin=subprocess.DEVNULL,
-        stdout=sys.stderr, check=False)
+        env={**plain, **dict.fromkeys(PASSWORD_VARIABLES, credentials["OS_PASSWORD"])},
+        stdin=subprocess.DEVNULL, stdout=sys.stderr, check=False)
 
     table = run([*inside, "sh", "-c", "stestr last --subunit | subunit2csv --no-passthrough"], env=plain,
                 inherit=False, accept=None, timeout_s=PREPARE_TIMEOUT_S).output
