@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import json
 import sys
+from types import SimpleNamespace
 
 import pytest
 
 from fournines.errors import ClusterFileError
 from fournines.layers.api import records
-from fournines.layers.api.node import stack_guard
+from fournines.layers.api.node import heat_ec2token, stack_guard
 from fournines.layers.api.node.stack_guard import MISSED, Engines, State, abandoned
 from fournines.layers.api.services import heat
 
@@ -100,3 +101,17 @@ def test_the_question_of_heat_manage_gets_a_fresh_answer(monkeypatch, tmp_path, 
     outcome = stack_guard.reset(str(tmp_path / "answer"), lambda: is_abandoned)
     assert (tmp_path / "answer").read_text() == answer
     assert (outcome == "marked as failed") is is_abandoned
+
+
+@pytest.mark.parametrize(("parameters", "authorization", "signed_parameters"), [
+    ({"AWSAccessKeyId": "key", "Signature": "c2ln="}, "", {"AWSAccessKeyId"}),
+    ({"X-Amz-Credential": "key/1", "X-Amz-Signature": "c2ln="}, "", {"X-Amz-Credential", "X-Amz-Signature"}),
+    ({}, "AWS4-HMAC-SHA256 Credential=key/1/x, SignedHeaders=host, Signature=c2ln=", set()),
+    ({"AWSAccessKeyId": "key"}, "", None),
+])
+def test_ec2_signatures_are_found(parameters, authorization, signed_parameters):
+    found = heat_ec2token.credentials(SimpleNamespace(
+        params=parameters, headers={"Authorization": authorization}, host="h", method="POST", path="/",
+        body=b""))
+    assert (found and (found["access"], found["signature"], set(found["params"]))) == (
+        None if signed_parameters is None else ("key", "c2ln=", signed_parameters))

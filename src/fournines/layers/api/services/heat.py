@@ -23,13 +23,16 @@ GUARD_UNIT = "fournines-stack-guard.service"
 CONFIG = "/etc/heat/heat.conf"
 UWSGI, CFN_UWSGI = "/etc/heat/fournines-uwsgi.ini", "/etc/heat/fournines-cfn-uwsgi.ini"
 GUARD, GUARD_SETTINGS = "/usr/lib/fournines/stack_guard.py", "/etc/heat/fournines-stack-guard.json"
+CFN_PASTE, CFN_FILTERS = "/etc/heat/fournines-cfn-paste.ini", "/usr/lib/fournines/heat"
 PORT, CFN_PORT = 8004, 8000
 IDENTITY_SECRET = oslo.identity_secret("heat")
 KEY_SECRET = "api.heat.encryption-key"  # noqa: S105 - its name in the secret store
 STACK_DOMAIN = Domain("heat", "heat_domain_admin", "api.heat.domain-admin", roles=("heat_stack_user",))
 # Every request waits for an engine. If those are silent, health checks must still find a free thread.
 API_WSGI = uwsgi.Application("heat", "heat-api", "/usr/bin/heat-wsgi-api", PORT, threads=16)
-CFN_WSGI = uwsgi.Application("heat", "heat-api-cfn", "/usr/bin/heat-wsgi-api-cfn", CFN_PORT, threads=16)
+CFN_WSGI = uwsgi.Application("heat", "heat-api-cfn", "/usr/bin/heat-wsgi-api-cfn", CFN_PORT, threads=16,
+                             options={"pythonpath": CFN_FILTERS,
+                                      "env": f"OS_PASTE_DEPLOY__API_PASTE_CONFIG={CFN_PASTE}"})
 _HEARTBEAT_S = 15
 _STACKS = "/v1/{project}/stacks?limit=1"
 # Only the parent gets SIGTERM. Its workers then finish the resources that they are working on.
@@ -43,6 +46,8 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "heat", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, API_WSGI)),
         NodeFile(CFN_UWSGI, uwsgi.emit(site, node, CFN_WSGI)),
+        NodeFile(CFN_PASTE, ini.emit(_cfn_pipeline()).encode()),
+        script("api", f"{CFN_FILTERS}/heat_ec2token.py", 0o644),
         NodeFile(GUARD_SETTINGS, _guard_settings(site), 0o640, "root", "heat", secret=True),
         script("api", GUARD),
         units.unit_file(site, UNIT, "heat", "OpenStack Orchestration API", uwsgi.command(UWSGI, layout),
@@ -73,20 +78,31 @@ def _config(site: Site, node: Node) -> ini.Document:
             "stack_domain_admin": STACK_DOMAIN.administrator,
             "stack_domain_admin_password": site.secret(STACK_DOMAIN.secret),
             "server_keystone_endpoint_type": "public",
-            # The defaults use EC2 signatures, which this Keystone verifies only for a caller that logs in.
-            "default_deployment_signal_transport": "HEAT_SIGNAL",
-            "default_software_config_transport": "POLL_SERVER_HEAT",
             **messaging["DEFAULT"],
         },
         "clients": {"endpoint_type": "internalURL"},
         "clients_heat": {"endpoint_type": "publicURL"},   # the URLs that instances get
         "clients_keystone": {"auth_uri": settings.identity_url(site)},
         **SERVICE.database_sections(site),
-        "ec2authtoken": {"auth_uri": settings.identity_url(site)},
         "keystone_authtoken": settings.authtoken(site, "heat", IDENTITY_SECRET),
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         "trustee": trustee,
         **{name: section for name, section in messaging.items() if name != "DEFAULT"},
+    })
+
+
+def _cfn_pipeline() -> ini.Document:
+    """The packaged pipeline of the CloudFormation API, with our filter for EC2 signatures."""
+    packaged = "config:/etc/heat/api-paste.ini"
+    filters = ("cors", "request_id", "http_proxy_to_wsgi", "cfnversionnegotiation", "ec2authtoken",
+               "authtoken", "context", "osprofiler")
+    return ini.paste({
+        "composite:heat-api-cfn": {"paste.composite_factory": "heat.api:root_app_factory", "/": "api-cfn",
+                                   "/healthcheck": "healthcheck"},
+        "pipeline:api-cfn": {"pipeline": " ".join((*filters, "apicfnv1app"))},
+        **{f"app:{name}": {"use": f"{packaged}#{name}"} for name in ("apicfnv1app", "healthcheck")},
+        **{f"filter:{name}": {"use": f"{packaged}#{name}"} for name in filters},
+        "filter:ec2authtoken": {"paste.filter_factory": "heat_ec2token:filter_factory"},
     })
 
 
