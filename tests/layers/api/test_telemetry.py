@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import shlex
+import subprocess
+
 import pytest
 from ruamel.yaml import YAML
 
@@ -71,3 +74,28 @@ def test_an_incomplete_selection_is_refused(tmp_path, services, changes, message
     with pytest.raises(ClusterFileError) as refused:
         cloud(tmp_path, services, *changes).blueprint_with_placeholders()
     assert message in refused.value.findings[0].summary
+
+
+def test_controllers_take_turns_to_create_the_resource_types(blueprint):
+    unit = content(blueprint, "ctl2", f"/etc/systemd/system/{ceilometer_agents.UNIT}")
+    (line,) = (line for line in unit.splitlines() if line.startswith("ExecStartPre=/usr/bin/etcdctl "))
+    assert " lock --ttl=60 ceilometer-upgrade -- /usr/bin/ceilometer-upgrade " in line
+
+
+def test_the_group_s_own_key_is_no_member():
+    group = ceilometer_agents.GROUP
+    assert ceilometer_agents.count_members({"stdout": f"{group}\n\n{group}a\n\n{group}b\n\n"}) == 2
+    assert ceilometer_agents.count_members({"stdout": ""}) == 0
+
+
+def test_the_guard_restarts_the_agent_for_a_new_lease_only(blueprint, tmp_path):
+    journal = ("WARNING tooz.coordination [-] Retrying heartbeat",
+               "DEBUG tooz.drivers.etcd3gw [-] Created new lease 2 after previous lease 1 expired.")
+    programs = {"guard": content(blueprint, "ctl1", ceilometer_agents.GUARD),
+                "journalctl": f"#!/bin/sh\nprintf '%s\\n' {shlex.join(journal)}",
+                "systemctl": '#!/bin/sh\necho systemctl "$@"'}
+    for name, text in programs.items():
+        (tmp_path / name).write_text(text)
+        (tmp_path / name).chmod(0o755)
+    said = subprocess.check_output([tmp_path / "guard", "a.service"], env={"PATH": str(tmp_path)}, text=True)
+    assert said.splitlines()[1:] == ["systemctl try-restart --no-block -- a.service"]

@@ -119,7 +119,8 @@ def probes(site: Site) -> tuple[Probe, ...]:
     frontends = (Probe(frontend_probe(each), {node.name: TcpConnect(str(node.management), each.port, 5.0)
                                               for node in nodes}, _is_open)
                  for service in chosen(site.cluster) for each in service.frontends)
-    return (*pages, *others, *frontends,
+    own = (probe for service in chosen(site.cluster) for probe in service.probes(site))
+    return (*pages, *others, *frontends, *own,
             Probe(records.FACTS, {node.name: facts for node in nodes}, parse_records, costly=True),
             Probe(ERRANDS, {node.name: records.serve_request(site, node) for node in nodes}, parse_errands,
                   costly=True))
@@ -185,3 +186,4 @@ def _of_service(site: Site, service: ApiService) -> Iterator[Invariant]:
     for database in service.databases:
         yield Invariant(f"the schema of {database.name} matches the installed version",
                         schema_current(site, service, database), "fournines apply migrates it")
+    yield from service.invariants(site)

@@ -6,9 +6,17 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
 from fournines.artifacts import ini
-from fournines.blueprint.contribution import BrokerAccount, RbdClient, SecretKind, SecretNeed, SqlAccount
+from fournines.blueprint.contribution import (
+    BrokerAccount,
+    Invariant,
+    RbdClient,
+    SecretKind,
+    SecretNeed,
+    SqlAccount,
+)
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.requests import Run
+from fournines.blueprint.snapshot import Probe
 from fournines.cluster.topology import Cluster, Node, Stage
 from fournines.layers import tls
 from fournines.layers.api import settings
@@ -162,6 +170,9 @@ class ApiService:
     """Whether its Keystone user also has the role admin, which calls to other services require."""
     frontends: tuple[Frontend, ...] = ()
     registries: tuple[Registry, ...] = ()
+    probes: Callable[[Site], tuple[Probe, ...]] = lambda site: ()
+    invariants: Callable[[Site], tuple[Invariant, ...]] = lambda site: ()
+    """With ``probes``: what ``verify`` checks besides the invariants that every service gets."""
     rbd: RbdClient | None = None
     """Its Ceph user. The keyring goes to the controllers."""
     client_certificate: bool = False

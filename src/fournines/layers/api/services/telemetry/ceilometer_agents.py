@@ -9,23 +9,28 @@ from __future__ import annotations
 
 import json
 
-from fournines.artifacts import ini
+from fournines.artifacts import ini, systemd
 from fournines.artifacts.document import notice
+from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.files import NodeFile
-from fournines.cluster.topology import Node
-from fournines.layers import oslo
+from fournines.blueprint.predicate import Fact, OnAny, Test
+from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.snapshot import Probe
+from fournines.cluster.topology import Cluster, Node
+from fournines.layers import backends, oslo
 from fournines.layers.api import settings, units
 from fournines.layers.api.services.service import ApiService
 from fournines.layers.api.services.telemetry.ceilometer import CONFIG, IDENTITY_SECRET
 from fournines.layers.api.services.telemetry.ceilometer import UNIT as CENTRAL_UNIT
 from fournines.layers.layer import Site
+from fournines.layers.shipped_library import script
 
 UNIT = "ceilometer-agent-notification.service"
+GUARD_UNIT, GUARD = "fournines-polling-guard.service", "/usr/lib/fournines/polling_guard"
+POLLERS = "api.central_agents"
+GROUP = "tooz/groups/central-global/"   # each member has a key below it
 EVENT_PIPELINE = "/etc/ceilometer/event_pipeline.yaml"
 _PUBLISHERS = ("aodh", "ceilometer", "cinder", "glance", "heat", "keystone", "neutron", "nova")
-# Creates Ceilometer's resource types through Gnocchi's API, unless they exist.
-_UPGRADE: oslo.Section = {"ExecStartPre": f"/usr/bin/ceilometer-upgrade --config-file={CONFIG} --retry=3",
-                          "TimeoutStartSec": 600}
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
@@ -35,16 +40,37 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "ceilometer", secret=True),
         NodeFile(EVENT_PIPELINE, _event_pipeline(site)),
         units.companion_file(site, UNIT, "ceilometer", "OpenStack Telemetry notification agent",
-                             ("/usr/bin/ceilometer-agent-notification", config), _UPGRADE),
+                             ("/usr/bin/ceilometer-agent-notification", config), _upgrade(site.cluster)),
         units.companion_file(site, CENTRAL_UNIT, "ceilometer", "OpenStack Telemetry central agent",
                              ("/usr/bin/ceilometer-polling", config, "--polling-namespaces", "central")),
+        script("api", GUARD),
+        units.companion_file(site, GUARD_UNIT, "root", "Restarts a central agent that has left its group",
+                             (GUARD, CENTRAL_UNIT)),
     )
+
+
+def _etcdctl(cluster: Cluster) -> tuple[str, ...]:
+    encrypted, identity = backends.uses_tls(cluster), settings.client_identity("ceilometer")
+    endpoints = ",".join(f"{'https' if encrypted else 'http'}://{node.management}:{backends.ETCD_PORT}"
+                         for node in backends.raft_members(cluster))
+    login = (f"--cacert={identity.ca}", f"--cert={identity.certificate}", f"--key={identity.key}")
+    return ("/usr/bin/etcdctl", f"--endpoints={endpoints}", *(login if encrypted else ()))
+
+
+def _upgrade(cluster: Cluster) -> oslo.Section:
+    """Creates Ceilometer's resource types in Gnocchi, unless they exist. Controllers take turns, because two
+    that add the same attribute leave the type in the state updating_error."""
+    command = (*_etcdctl(cluster), "lock", "--ttl=60", "ceilometer-upgrade", "--",
+               "/usr/bin/ceilometer-upgrade", f"--config-file={CONFIG}", "--retry=3")
+    return {"ExecStartPre": systemd.command(command), "TimeoutStartSec": 600}
 
 
 def _config(site: Site, node: Node) -> ini.Document:
     messaging, spec = settings.messaging(site, SERVICE.broker_account), settings.spec_of(site.cluster)
     return ini.oslo({
-        "DEFAULT": {"use_stderr": True, "host": node.name, **messaging["DEFAULT"]},
+        "DEFAULT": {"use_stderr": True, "host": node.name, **messaging["DEFAULT"],
+                    # The guard waits for a debug message of tooz.
+                    "default_log_levels": settings.quiet("futurist") + ",tooz.drivers.etcd3gw=DEBUG"},
         "coordination": {"backend_url": settings.coordination_url(site, "ceilometer")},
         # Each exchange costs two connections to the broker, and the default has fourteen.
         "notification": {"workers": spec.workers, "notification_control_exchanges":
@@ -63,10 +89,29 @@ def _event_pipeline(site: Site) -> bytes:
     return f"{notice()}{json.dumps(pipeline, indent=1)}\n".encode()
 
 
+def count_members(reply: JsonValue) -> int:
+    """The members among the keys that etcdctl lists. The group itself has one too."""
+    keys = str(reply.get("stdout", "")).split() if isinstance(reply, dict) else []
+    return sum(key != GROUP for key in keys)
+
+
+def _probes(site: Site) -> tuple[Probe, ...]:
+    request = Run((*_etcdctl(site.cluster), "get", "--prefix", "--keys-only", GROUP))
+    return (Probe(POLLERS, dict.fromkeys(site.controllers, request), count_members, costly=True),)
+
+
+def _invariants(site: Site) -> tuple[Invariant, ...]:
+    """Members have random names, so they can only be counted."""
+    return (Invariant("every Ceilometer central agent is in the polling group",
+                      OnAny(site.controllers, Fact(POLLERS, test=Test.GE, wanted=len(site.controllers))),
+                      f"restart {CENTRAL_UNIT} on the controllers"),)
+
+
 # Its user lists every project's resources, and Gnocchi derives the IDs of some resources from that user's.
 SERVICE = ApiService(
     name="ceilometer", releases=("2025.1",), on_demand=True, unit=UNIT, agent="", config=CONFIG, files=files,
-    packages=("ceilometer-agent-central", "ceilometer-agent-notification", "python3-etcd3gw",
+    packages=("ceilometer-agent-central", "ceilometer-agent-notification", "etcd-client", "python3-etcd3gw",
               "python3-gnocchiclient"),
-    companions=(CENTRAL_UNIT,), needs_layers=("etcd", "messaging"), needs_services=("gnocchi",),
+    companions=(CENTRAL_UNIT, GUARD_UNIT), probes=_probes, invariants=_invariants,
+    needs_layers=("etcd", "messaging"), needs_services=("gnocchi",),
     identity_secret=IDENTITY_SECRET, keeps_user=True, administrator=True, client_certificate=True)
