@@ -1,4 +1,4 @@
-"""Swift with TLS and the firewall, used through the openstack client. One lab serves all tests, in order."""
+"""Changes to Swift's rings and storage nodes. One lab serves all tests, in order."""
 
 from __future__ import annotations
 
@@ -78,25 +78,12 @@ def test_an_object_is_stored_once_in_each_rack(plane: ControlPlane) -> None:
     assert is_intact(plane, "first")
 
 
-def test_a_node_that_was_off_gets_the_objects_that_it_missed(plane: ControlPlane) -> None:
-    plane.lab.machine("ctl1").power_off()
-    deadline = time.monotonic() + 120
-    while plane.run("lab", "run", "--", "openstack", "object", "list", "test").code:
-        assert time.monotonic() < deadline
-    upload(plane, "degraded")
-    assert is_intact(plane, "first")
-    plane.lab.machine("ctl1").power_on()
-    plane.lab.machine("ctl1").wait_up()
-    plane.wait_healthy()
-    wait_for_objects(plane, 2, 2, 2, 0)
-
-
 def test_a_drained_node_hands_its_objects_to_the_other_in_its_rack(plane: ControlPlane) -> None:
     plane.change("{sto1: 0}", "{ctl3: 0}")
     said = plane.run("apply")
     assert said.code == 0, said.out + said.err
-    wait_for_objects(plane, 2, 2, 0, 2)
-    assert is_intact(plane, "degraded")
+    wait_for_objects(plane, 1, 1, 0, 1)
+    assert is_intact(plane, "first")
 
 
 def test_a_controller_that_lost_the_rings_copies_them(plane: ControlPlane) -> None:
@@ -112,9 +99,3 @@ def test_no_acknowledged_object_is_lost_with_a_storage_node(plane: ControlPlane)
     assert said.out, said.err
     assert [each["truth"] for each in json.loads(said.out)["verdicts"]
             if "acknowledged object" in each["question"]] == ["true"]
-
-
-def test_tempest_passes(plane: ControlPlane) -> None:
-    said = plane.run("lab", "tempest", "--regex", "object_storage", timeout_s=3600.0)
-    assert said.code == 0, said.out + said.err
-    assert not said.out.splitlines()[-1].startswith("0 passed")

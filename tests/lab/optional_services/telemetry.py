@@ -1,0 +1,65 @@
+"""Ceilometer, Gnocchi and Aodh through the openstack client."""
+
+from __future__ import annotations
+
+import json
+
+from fournines.lab.lab import Lab
+from fournines.layers.api.services.telemetry.ceilometer_agents import GROUP
+from fournines.layers.etcd.artifacts import IDENTITY
+from lab.conftest import on
+from lab.controlplane import ControlPlane
+from lab.optional_services.client import eventually, openstack, shown
+
+ALARMS = 3
+
+
+def poll_often(lab: Lab) -> None:
+    """Before the agents start. They would poll every five minutes."""
+    for machine in lab.machines:
+        on(lab, machine.name, "sed", "-i", "s/interval: 300/interval: 60/", "/etc/ceilometer/polling.yaml")
+
+
+def _newest(plane: ControlPlane, resource: str, metric: str) -> tuple[str, float]:
+    command = f"metric measures show --refresh --resource-id {resource} {metric}"
+    rows = eventually(lambda: shown(plane, command), f"no samples of {metric}", 30.0)
+    return rows[-1]["timestamp"], rows[-1]["value"]
+
+
+def use(plane: ControlPlane, name: str) -> None:
+    """Alarms fire once the instance has used more CPU time than now, which takes a new sample."""
+    server = shown(plane, "server show test")["id"]
+    _, used = _newest(plane, server, "cpu")
+    alarms = {shown(plane, f"alarm create --name {name}-{number} --type gnocchi_resources_threshold "
+                           f"--resource-type instance --resource-id {server} --metric cpu --granularity 300 "
+                           f"--aggregation-method mean --comparison-operator gt --threshold {used}"
+                    )["alarm_id"]
+              for number in range(ALARMS)}
+    eventually(lambda: alarms <= {each["alarm_id"] for each in shown(plane, "alarm list")
+                                  if each["state"] == "alarm"}, "not every alarm fired", 30.0)
+
+
+def volumes_are_polled(plane: ControlPlane) -> None:
+    """Only a central agent measures a volume that does not change. One must start a new period."""
+    volume = openstack(plane, "volume show test -fvalue -cid")
+    before, size = _newest(plane, volume, "volume.size")
+    assert size == 1
+    eventually(lambda: _newest(plane, volume, "volume.size")[0] > before, "no new sample", 60.0)
+
+
+def central_agents_rejoin(plane: ControlPlane) -> None:
+    """Revoking their leases has the effect of an outage of etcd."""
+    def etcdctl(*words: str) -> str:
+        return on(plane.lab, "ctl1", "etcdctl", "--endpoints=https://192.168.52.11:2379",
+                  f"--cacert={IDENTITY.ca}", f"--cert={IDENTITY.certificate}", f"--key={IDENTITY.key}",
+                  *words)
+
+    def leases() -> set[int]:
+        keys = json.loads(etcdctl("get", "--prefix", GROUP, "--write-out=json"))["kvs"]
+        return {key["lease"] for key in keys if "lease" in key}
+
+    revoked = leases()
+    assert len(revoked) == 3
+    for lease in revoked:
+        etcdctl("lease", "revoke", f"{lease:x}")
+    eventually(lambda: len(leases() - revoked) == 3, "an agent did not rejoin")

@@ -1,0 +1,115 @@
+"""examples/cloud.yaml with all optional services: each is used, and used again while the VIP holder is off.
+
+One lab serves all tests, in this order.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+import pytest
+
+from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
+from lab.optional_services import heat, octavia, swift, telemetry, web
+from lab.optional_services.browser import Browser
+from lab.optional_services.client import eventually, shown
+from lab.test_cloud import address  # noqa: F401 - a fixture
+
+pytestmark = pytest.mark.usefixtures("address")
+each_service = pytest.mark.parametrize("service", [swift, octavia, heat, telemetry],
+                                       ids=lambda module: module.__name__.rpartition(".")[2])
+CHANGES = {
+    "neutron, cinder]": "neutron, cinder, swift, octavia, heat, horizon, gnocchi, aodh, ceilometer]\n"
+                        "    notifications: true",
+    "  ovn:\n": "  swift: {plain_directory: true, part_power: 6}\n  ovn:\n",
+    "    hypervisor: qemu": "    consoles: [novnc, spice]\n    hypervisor: qemu",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Outage:
+    node: str
+    session: str
+    """The browser's session, which that node has served."""
+    stack: str
+    """A stack that the node's engine was working on."""
+
+
+@pytest.fixture(scope="module")
+def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
+    with up_and_applied(tmp_path_factory.mktemp("optional"), EXAMPLE.with_name("cloud.yaml"),
+                        {"cluster: cloud": "cluster: optionaltest", **CHANGES}, telemetry.poll_often) as made:
+        yield made
+
+
+@pytest.fixture(scope="module")
+def window(plane: ControlPlane) -> Iterator[Browser]:
+    with web.window_on(plane) as opened:
+        yield opened
+
+
+def test_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:
+    plane.wait_healthy()
+    plane.assert_no_plan()
+
+
+@each_service
+def test_use(plane: ControlPlane, service) -> None:
+    service.use(plane, "healthy")
+
+
+def test_an_object_is_stored_once_in_each_rack(plane: ControlPlane) -> None:
+    swift.every_node_has(plane, 1)
+
+
+def test_central_agents_rejoin_their_group(plane: ControlPlane) -> None:
+    telemetry.central_agents_rejoin(plane)
+
+
+def test_a_spice_console_opens(plane: ControlPlane, window: Browser) -> None:
+    web.open_console(plane, window, "healthy")
+
+
+@pytest.mark.parametrize("regex", ["object_storage", "heat_tempest", "telemetry_tempest", "octavia_tempest"])
+def test_tempest_passes(plane: ControlPlane, regex: str) -> None:
+    said = plane.run("lab", "tempest", "--regex", regex, timeout_s=3600.0)
+    assert said.code == 0, said.out + said.err
+    assert not said.out.splitlines()[-1].startswith("0 passed")
+
+
+class TestWithAControllerOff:
+    @pytest.fixture(scope="class", autouse=True)
+    def outage(self, plane: ControlPlane, window: Browser) -> Iterator[Outage]:
+        node = web.vip_holder(plane)
+        web.log_in_at_the_vip_holder(plane, window)
+        outage = Outage(node, window.session_id(), heat.start_slow_stack(plane, node))
+        machine = plane.lab.machine(node)
+        machine.power_off()
+        eventually(lambda: shown(plane, "server list"), "the APIs did not recover")
+        yield outage
+        machine.power_on()
+        machine.wait_up()
+
+    def test_the_session_goes_on(self, plane: ControlPlane, window: Browser, outage: Outage) -> None:
+        assert web.list_instances(plane, window, "degraded") != outage.node
+        assert window.session_id() == outage.session
+
+    def test_a_spice_console_opens(self, plane: ControlPlane, window: Browser) -> None:
+        web.open_console(plane, window, "degraded")
+
+    @each_service
+    def test_use(self, plane: ControlPlane, service) -> None:
+        service.use(plane, "degraded")
+
+    def test_the_dead_engine_s_stack_fails_and_can_be_updated(self, plane: ControlPlane,
+                                                              outage: Outage) -> None:
+        heat.fails_and_can_be_updated(plane, outage.stack)
+
+    def test_volumes_are_polled(self, plane: ControlPlane) -> None:
+        telemetry.volumes_are_polled(plane)
+
+
+def test_the_controller_returns_and_gets_the_object_that_it_missed(plane: ControlPlane) -> None:
+    plane.wait_healthy()
+    swift.every_node_has(plane, 2)
