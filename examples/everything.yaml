@@ -28,6 +28,29 @@ nodes:
 layers:
   host: {}
   firewall: {}
+  membership:                   # only for instance recovery: Pacemaker fences controllers and computes
+    fencing:
+      - agent: fence_redfish
+        parameters: {username: fence, ssl_secure: true}
+        nodes:
+          ctl1: {ip: 10.0.64.11}
+          ctl2: {ip: 10.0.64.12}
+          ctl3: {ip: 10.0.64.13}
+          cmp1: {ip: 10.0.64.21}
+          cmp2: {ip: 10.0.64.22}
+        secrets: {password: bmc}
+        acts_within: 5s
+      - agent: fence_apc        # a BMC loses power with its machine
+        level: 2
+        parameters: {username: fence}
+        nodes:
+          ctl1: {ip: 10.0.64.91, plug: 1}
+          ctl2: {ip: 10.0.64.92, plug: 1}
+          ctl3: {ip: 10.0.64.93, plug: 1}
+          cmp1: {ip: 10.0.64.91, plug: 2}
+          cmp2: {ip: 10.0.64.92, plug: 2}
+        secrets: {password: pdu}
+        acts_within: 5s
   database: {}
   messaging: {}
   cache: {}
@@ -42,6 +65,7 @@ layers:
     tunnel_network: tunnel
   api:
     services: [keystone, glance, placement, nova, neutron, cinder, swift, octavia, heat, horizon,
-               gnocchi, aodh, ceilometer]
+               gnocchi, aodh, ceilometer, masakari]
     notifications: true         # Ceilometer reads them
   compute: {consoles: [novnc, spice]}
+  instances: {recover: true}    # restart the instances of a failed compute on the other

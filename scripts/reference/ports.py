@@ -17,7 +17,8 @@ from fournines.cluster.topology import ROLES, Cluster, Network, Node, Vip
 from fournines.engine.compile import chosen, exchange
 from fournines.layers import LAYERS, SPECS
 
-# A layer is described as the first of these has it. Together they have every layer.
+# A layer is described as the first of these has it, membership with an arbitrator. Together they have every
+# layer.
 _EXAMPLES = ("everything", "three-controllers", "two-node-arbitrator", "three-node-active-passive-zed")
 _LISTS = (Source.BACKEND_CLIENTS, Source.API_CLIENTS, Source.METRICS_CLIENTS)
 
@@ -28,7 +29,7 @@ def page() -> str:
     for cluster in map(_cluster, _EXAMPLES):
         requests = exchange(cluster, derive(cluster), LAYERS)
         for layer in chosen(cluster, LAYERS):
-            if layer.ports and layer.name not in rows:
+            if layer.ports and layer.name not in rows and (layer.name != "membership" or cluster.arbitrators):
                 rows[layer.name] = [_row(port) for port in layer.ports(cluster, requests)]
     columns = ("port", "purpose", "on", "address", "who may connect", "authentication", "encryption")
     return markdown.page(

@@ -25,6 +25,7 @@ GUIDE = {
     "mariadb": {"config", "socket", "answer_within"},
     "rabbitmq": {"config", "address", "port", "answer_within"},
     "reach": {"host_list", "enough", "name", "timeout", "dampen"},
+    "instance-recovery": set(),
 }
 DTD = Path("/usr/share/resource-agents/ra-api-1.dtd")
 

@@ -22,6 +22,7 @@ from fournines.artifacts.pacemaker import (
     Preference,
     Primitive,
     Resources,
+    Restriction,
 )
 from fournines.errors import Unwritable
 
@@ -149,6 +150,14 @@ def _preference(parent: etree._Element, preference: Preference) -> None:
         "value": str(preference.least), "type": "integer"})
 
 
+def _restriction(parent: etree._Element, restriction: Restriction) -> None:
+    element = etree.SubElement(parent, "rsc_location", {
+        "id": _id(restriction.id), "rsc-pattern": restriction.pattern, "resource-discovery": "never"})
+    rule = etree.SubElement(element, "rule", {"id": f"{restriction.id}-rule", "score": "-INFINITY"})
+    etree.SubElement(rule, "expression", {"id": f"{restriction.id}-expression", "attribute": "#kind",
+                                          "operation": "ne", "value": restriction.kind})
+
+
 def _constraints(parent: etree._Element, resources: Resources) -> None:
     def add(tag: str, name: str, values: Mapping[str, str]) -> None:
         etree.SubElement(parent, tag, {"id": _id(name),
@@ -159,6 +168,8 @@ def _constraints(parent: etree._Element, resources: Resources) -> None:
                                           "node": location.node, "score": location.score})
     for preference in resources.preferences:
         _preference(parent, preference)
+    for restriction in resources.restrictions:
+        _restriction(parent, restriction)
     for each in resources.colocations:
         add("rsc_colocation", each.id, {
             "rsc": each.resource, "rsc-role": each.role, "with-rsc": each.with_resource,

@@ -90,6 +90,16 @@ class Preference:
 
 
 @dataclass(frozen=True, slots=True)
+class Restriction:
+    """Resources whose ID matches ``pattern`` are run and probed only on nodes of one ``kind``: cluster or
+    remote. A leading ``!`` inverts the pattern."""
+
+    id: str
+    pattern: str
+    kind: str
+
+
+@dataclass(frozen=True, slots=True)
 class Colocation:
     """``resource`` (in ``role``) runs where ``with_resource`` (in ``with_role``) does."""
 
@@ -128,12 +138,13 @@ class Resources:
     colocations: tuple[Colocation, ...] = ()
     orders: tuple[Order, ...] = ()
     preferences: tuple[Preference, ...] = ()
+    restrictions: tuple[Restriction, ...] = ()
 
     def __add__(self, other: Resources) -> Resources:
         return Resources(self.primitives + other.primitives, self.groups + other.groups,
                          self.clones + other.clones, self.locations + other.locations,
                          self.colocations + other.colocations, self.orders + other.orders,
-                         self.preferences + other.preferences)
+                         self.preferences + other.preferences, self.restrictions + other.restrictions)
 
     def __bool__(self) -> bool:
         return bool(self.primitives)

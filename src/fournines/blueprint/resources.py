@@ -20,6 +20,7 @@ from fournines.artifacts.pacemaker import Order as Order
 from fournines.artifacts.pacemaker import Preference as Preference
 from fournines.artifacts.pacemaker import Primitive as Primitive
 from fournines.artifacts.pacemaker import Resources as Resources
+from fournines.artifacts.pacemaker import Restriction as Restriction
 from fournines.blueprint.predicate import Judgement, OnExactly
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 from fournines.cluster.timers import Timers

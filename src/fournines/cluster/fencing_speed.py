@@ -10,6 +10,9 @@ from fournines.cluster.topology import Cluster
 LAB_BMC_S = 1.0
 ORDINARY_BMC_S = 10.0   # assumed unless stated: login, command and confirmed power state
 WATCHDOG = "fence_watchdog"
+NO_POWER_SWITCH = frozenset(f"fence_{name}" for name in (
+    "brocade", "cisco_mds", "heuristics_ping", "ifmib", "kdump", "mpath", "sanbox2", "sbd", "scsi"))
+"""These cut a node off from its disks or network, or only observe it."""
 
 
 def power_action_s(cluster: Cluster) -> float:

@@ -200,6 +200,19 @@ class Cluster:
         """The nodes that run no service and only vote."""
         return tuple(node for node in self.nodes if node.arbitrator)
 
+    @cached_property
+    def remote_nodes(self) -> tuple[Node, ...]:
+        """The computes that Pacemaker watches and fences as remote nodes, for instance recovery."""
+        settings = self.layers.get("instances")
+        recovers = (settings.get("recover") if isinstance(settings, Mapping)   # a recorded run
+                    else getattr(settings, "recover", False))
+        return tuple(node for node in self.with_role(COMPUTE) if recovers and not node.has(CONTROLLER))
+
+    @property
+    def fenced_nodes(self) -> tuple[Node, ...]:
+        """The nodes that need a fencing device in a cluster with Pacemaker."""
+        return (*self.controllers, *self.remote_nodes)
+
     @property
     def arbitrated(self) -> bool:
         """Whether Corosync has an arbitrator, either a node of the file or an external one."""

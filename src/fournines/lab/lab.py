@@ -325,7 +325,8 @@ class Lab:
     def _await_fencing(self, lost: Sequence[Machine]) -> None:
         """A real installation takes longer than fencing. Here the BMC would hit the new system."""
         members = [node.name for node in self._cluster.controllers if node.name in self._layout().machines]
-        lost = [machine for machine in lost if machine.name in members]
+        fenced = {node.name for node in self._cluster.fenced_nodes}
+        lost = [machine for machine in lost if machine.name in fenced]
         if (lost and "membership" in self._cluster.layers and self.bmc.running
                 and any(self.machine(name).power is Power.ON for name in members)):
             self._progress(Event("lab", "waiting for Pacemaker to fence"))

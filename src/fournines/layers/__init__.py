@@ -16,6 +16,7 @@ from fournines.layers import (
     firewall,
     host,
     images,
+    instances,
     loadbalancer,
     membership,
     messaging,
@@ -31,7 +32,7 @@ from fournines.layers.layer import Layer
 LAYERS: Final[tuple[Layer, ...]] = (
     firewall.LAYER, host.LAYER, membership.LAYER, storage.LAYER, san.LAYER, database.LAYER, messaging.LAYER,
     cache.LAYER, images.LAYER, ceph.LAYER, swift.LAYER, etcd.LAYER, ovn.LAYER, loadbalancer.LAYER,
-    api.LAYER, network.LAYER, compute.LAYER, backup.LAYER)
+    api.LAYER, network.LAYER, compute.LAYER, instances.LAYER, backup.LAYER)
 
 # Each layer's settings in the cluster file.
 SPECS: Final[Mapping[str, type]] = {layer.name: layer.spec for layer in LAYERS}

@@ -25,6 +25,7 @@ from fournines.layers.api import instances
 from fournines.layers.ceph import maintenance as ceph
 from fournines.layers.host import maintenance as host
 from fournines.layers.images import maintenance as images
+from fournines.layers.instances import maintenance as recovery
 from fournines.layers.layer import Site
 from fournines.layers.loadbalancer import maintenance as loadbalancer
 from fournines.layers.membership import maintenance as membership
@@ -36,9 +37,9 @@ _Table = dict[str, Callable[[Site, str], Work]]
 _HAND_OVER: _Table = {"loadbalancer": loadbalancer.hand_over}
 _DRAIN: _Table = {"loadbalancer": loadbalancer.drain, "compute": instances.drain, "ovn": ovn.drain,
                   "messaging": messaging.drain, "images": images.drain, "ceph": ceph.drain,
-                  "membership": membership.drain}
+                  "membership": membership.drain, "instances": recovery.drain}
 _RESUME: _Table = {"membership": membership.resume, "ceph": ceph.resume, "messaging": messaging.resume,
-                   "ovn": ovn.resume, "compute": instances.resume}
+                   "ovn": ovn.resume, "instances": recovery.resume, "compute": instances.resume}
 
 
 def drain(node: str) -> Operation:

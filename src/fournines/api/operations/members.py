@@ -29,6 +29,7 @@ from fournines.layers.database import departure as database
 from fournines.layers.departure import Departure
 from fournines.layers.etcd import departure as etcd
 from fournines.layers.images import departure as images
+from fournines.layers.instances import departure as instances
 from fournines.layers.layer import Site
 from fournines.layers.membership import departure as membership
 from fournines.layers.messaging import departure as messaging
@@ -37,7 +38,8 @@ from fournines.layers.storage import departure as storage
 from fournines.layers.swift import departure as swift
 
 Table = Mapping[str, Callable[[Site, Departure], Work]]
-PREPARE: Table = {"swift": swift.prepare, "api": api.prepare, "ceph": ceph.prepare}
+PREPARE: Table = {"swift": swift.prepare, "api": api.prepare, "instances": instances.prepare,
+                  "ceph": ceph.prepare}
 """By layer, in order: what to do while a removed node still runs."""
 FORGET: Table = {"membership": membership.forget, "storage": storage.forget,
                  "database": database.forget, "messaging": messaging.forget, "images": images.forget,

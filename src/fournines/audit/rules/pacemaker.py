@@ -199,7 +199,9 @@ def risky_properties(cloud: Cloud) -> Hits:
             yield Hit(delay.at, f"every recovery waits {delay.text} first",
                       change=new_value("transition-delay", delay.text, "100ms", delay.at.column))
         recheck = cluster.properties.get("cluster-recheck-interval")
-        if recheck is not None and seconds(recheck, DEFAULT_RECHECK_S) < DEFAULT_RECHECK_S:
+        # Pacemaker connects to a remote node that was shut down only at a recheck.
+        remote = any(each.agent == "ocf:pacemaker:remote" for each in cluster.primitives)
+        if recheck is not None and not remote and seconds(recheck, DEFAULT_RECHECK_S) < DEFAULT_RECHECK_S:
             yield Hit(recheck.at, "cluster-recheck-interval is shorter than its default, which Pacemaker has "
                                   "not needed since 2.0.3", Severity.INFO,
                       change=_without("cluster-recheck-interval", recheck))

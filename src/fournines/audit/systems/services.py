@@ -23,7 +23,7 @@ PORTS = {
     8773: "nova ec2", 8774: "nova", 8775: "nova metadata", 8778: "placement", 8776: "cinder", 9696: "neutron",
     8777: "ceilometer", 8042: "aodh", 8041: "gnocchi", 8004: "heat", 8000: "heat cfn", 8080: "swift",
     9311: "barbican", 9876: "octavia", 9001: "designate", 8786: "manila", 9511: "magnum", 6385: "ironic",
-    6080: "novnc", 6082: "spice",
+    6080: "novnc", 6082: "spice", 15868: "masakari",
 }
 HTTP_APIS = frozenset(PORTS.values()) - {"mysql", "amqp", "memcached", "postgresql", "redis"}
 SHARED_PORTS: Mapping[int | None, tuple[str, ...]] = {

@@ -9,7 +9,7 @@ from typing import Any
 from fournines.cluster.document import Problem
 from fournines.cluster.draft import Draft, called
 from fournines.cluster.fencing_speed import WATCHDOG
-from fournines.cluster.topology import CONTROLLER
+from fournines.cluster.topology import COMPUTE, CONTROLLER
 from fournines.cluster.wording import proposal
 
 BMC_AGENT = re.compile(r"fence_(redfish|ipmilan|ipmilanplus|idrac|imm|ilo[2-5]?)")   # one device per machine
@@ -78,7 +78,9 @@ def _fencing(draft: Draft) -> Iterator[Problem]:
                       "{NAME: {ip: ADDRESS}}, secrets: {password: bmc}}]; in a lab, fencing: lab",
                       at_key=True)
         return
-    names = [node.name for node in draft.nodes if node.name and node.has(CONTROLLER)]
+    remote = getattr(draft.layers.get("instances"), "recover", False) or draft.is_invalid("instances")
+    names = [node.name for node in draft.nodes
+             if node.name and (node.has(CONTROLLER) or (remote and node.has(COMPUTE)))]
     for index, device in enumerate(devices):
         for name in device.nodes:
             if name not in names:

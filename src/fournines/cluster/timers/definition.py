@@ -33,6 +33,8 @@ class Given:
     """Whether volumes are on a SAN, whose paths can fail over."""
     overridden: Collection[str] = ()
     """The names of the timers that the cluster file sets."""
+    remote_nodes: bool = False
+    """Whether Pacemaker watches the computes."""
 
     def of(self, name: str) -> float:
         """The value of an earlier timer, or the recovery target."""

@@ -73,7 +73,7 @@ def _timers(cluster: Cluster, target_s: float, overrides: Mapping[str, float],
     for definition in DEFINITIONS:
         value, formula = definition.value(Given(target_s, len(cluster.controllers), values,
                                                 cluster.arbitrated, cluster.knows_who_is_cut_off, device_s,
-                                                shared_disks, overrides))
+                                                shared_disks, overrides, bool(cluster.remote_nodes)))
         overridden = definition.name in overrides
         if overridden:
             formula = f"set by the operator; would be {formula}"

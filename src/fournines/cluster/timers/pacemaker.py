@@ -80,6 +80,12 @@ def _write_within(given: Given) -> tuple[float, str]:
     return _WRITE.value(given)
 
 
+def _recheck_interval(given: Given) -> tuple[float, str]:
+    if given.remote_nodes:
+        return 30, "30 s, as Pacemaker connects to a compute that was shut down only at a recheck"
+    return 900, f"always {shown(900)}"
+
+
 DEFINITIONS: tuple[Definition, ...] = (
     Share("pacemaker.monitor_interval", 1 / 5, at_least=2, at_most=10, grain=1,
           source=f"{_EXPLAINED}, operations: interval (the agents advise 10 to 20 s)",
@@ -134,11 +140,11 @@ DEFINITIONS: tuple[Definition, ...] = (
           source=f"{_EXPLAINED}, cluster options: transition-delay (default 0 s)",
           because="The loss of a member arrives as several messages. A DC that schedules at the first one "
                   "finds the others pending, and sleeps for a second or two."),
-    Fixed("pacemaker.recheck_interval", 900,
-          source=f"{_EXPLAINED}, cluster options: cluster-recheck-interval (default 15 min); HA Guide line "
-                 "479",
-          because="Since Pacemaker 2.0.3 failures expire by their own timers, so this is only a safety net. "
-                  "The HA Guide's 5 min was for version 1.1."),
+    Calculated("pacemaker.recheck_interval", _recheck_interval, unit=Unit.SECONDS,
+               source=f"{_EXPLAINED}, cluster options: cluster-recheck-interval (default 15 min); HA Guide "
+                      "line 479",
+               because="Since Pacemaker 2.0.3 failures expire by their own timers, so this is only a safety "
+                       "net. The HA Guide's 5 min was for version 1.1."),
     Fixed("pacemaker.failure_timeout", 600, source=f"{_EXPLAINED}, resource meta-attributes: failure-timeout "
           "(default: never)",
           because="Failures expire well after the longest action. Repeated ones add up, and a repaired node "

@@ -102,6 +102,7 @@ def on_demand_packages(cluster: Cluster) -> tuple[str, ...]:
     return (*(name for service in chosen(cluster) if service.on_demand for name in service.packages),
             *(compute.console_packages(DISTROS[cluster.distro]) if compute else ()),
             *(telemetry.packages(cluster) if compute else ()),
+            *((REMOTE,) if cluster.remote_nodes else ()),
             *(swift.PACKAGES if "swift" in cluster.layers else ()))
 
 

@@ -10,7 +10,7 @@ from fournines.cluster.timers import Timers
 from fournines.cluster.topology import COMPUTE, CONTROLLER, Cluster
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
-from fournines.layers import backends
+from fournines.layers import backends, remote_nodes
 from fournines.layers.compute import artifacts, encryption, health, identity, migration, ports, telemetry
 from fournines.layers.compute.spec import ComputeSpec
 from fournines.layers.layer import Layer, Site
@@ -46,6 +46,7 @@ def _services(site: Site, steps: tuple[Step, ...]) -> tuple[Service, ...]:
     nodes = _nodes(site.cluster)
     before_nova = (f"compute: start {artifacts.LIBVIRT_UNIT}", f"compute: start {migration.UNIT}",
                    *(step.name for step in steps))
+    up = remote_nodes.or_held_down(site.cluster, health.hypervisor_up(site))
     return (
         Service(artifacts.LIBVIRT_UNIT, nodes, artifacts.LIBVIRT_FILES,
                 Gate(health.LIBVIRT_ANSWERS, _READY_S)),
@@ -53,7 +54,7 @@ def _services(site: Site, steps: tuple[Step, ...]) -> tuple[Service, ...]:
         Service(artifacts.METADATA_UNIT, nodes, artifacts.METADATA_FILES,
                 Gate(All((Fact(health.METADATA), health.metadata_agent_alive(site))), _REGISTERED_S)),
         Service(artifacts.NOVA_UNIT, nodes, artifacts.NOVA_FILES,
-                Gate(All((Fact(health.NOVA), health.hypervisor_up(site))), _REGISTERED_S), needs=before_nova),
+                Gate(All((Fact(health.NOVA), up)), _REGISTERED_S), needs=before_nova),
         *telemetry.services(site.cluster, nodes),
     )
 
@@ -65,7 +66,8 @@ def _contribute(site: Site) -> Contribution:
                            refusal="enable virtualization in the node's firmware, or write hypervisor: qemu"),
               ) if spec.hypervisor == "kvm" else ()
     joining = tuple(name for name in nodes if name in site.joining)
-    steps = (*checks, *encryption.steps(site, nodes, artifacts.LIBVIRT_UNIT), *identity.steps(joining))
+    steps = (*checks, *encryption.steps(site, nodes, artifacts.LIBVIRT_UNIT), *identity.steps(joining),
+             *remote_nodes.before_nova(site.cluster))
     return Contribution(
         packages=dict.fromkeys(nodes, (*site.distro.cloud_layers["compute"],
                                        *spec.console_packages(site.distro),
@@ -80,5 +82,5 @@ def _contribute(site: Site) -> Contribution:
         members=(health.members(site, nodes),))
 
 
-LAYER = Layer("compute", ComputeSpec, after=("ceph", "ovn", "api"), exchange=_exchange,
+LAYER = Layer("compute", ComputeSpec, after=("membership", "ceph", "ovn", "api"), exchange=_exchange,
               contribute=_contribute, ports=ports.ports)

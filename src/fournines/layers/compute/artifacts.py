@@ -9,7 +9,7 @@ from fournines.artifacts.document import notice
 from fournines.blueprint.contribution import BrokerAccount
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.topology import Node
-from fournines.layers import backends, oslo, tls
+from fournines.layers import backends, oslo, remote_nodes, tls
 from fournines.layers.compute import encryption, migration
 from fournines.layers.compute.spec import ComputeSpec
 from fournines.layers.layer import Site
@@ -46,7 +46,9 @@ def _nova(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
     config, unit, secret_script = NOVA_FILES
     secrets = ["+" + systemd.command((secret_script, backends.libvirt_secret(site.cluster, user), user))
                for user in CEPH_USERS]
-    service = {"User": "nova", "Group": "nova", "WorkingDirectory": "~", "ExecStartPre": secrets,
+    permitted = ["+" + systemd.command(remote_nodes.MAY_START_NOVA)] if site.cluster.remote_nodes else []
+    service = {"User": "nova", "Group": "nova", "WorkingDirectory": "~",
+               "ExecStartPre": [*permitted, *secrets],
                "ExecStart": systemd.command(("/usr/bin/nova-compute", f"--config-file={config}"))}
     return (NodeFile(config, ini.emit(_nova_config(site, spec, node)).encode(), 0o640, "root", "nova",
                      secret=True),

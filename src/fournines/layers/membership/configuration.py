@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from fournines.artifacts.pacemaker import Configuration, Level, Property
 from fournines.blueprint.resources import Resources, address
+from fournines.layers import remote_nodes
 from fournines.layers.layer import Site
 from fournines.layers.membership import fencing, reach, watchdog
 
@@ -35,7 +36,7 @@ def _configuration(site: Site, asked: Resources) -> Configuration:
     return Configuration(
         properties=tuple(Property(name, value) for name, value in _properties(site).items()),
         resources=(fencing.resources(site.cluster, timers) + watchdog.resources(site)
-                   + reach.resources(site, run) + run),
+                   + reach.resources(site, run) + run + remote_nodes.resources(site.cluster, timers)),
         levels=(*(Level(f"fl_{node}_{level}", node, level, tuple(
             each.name for each in devices if (each.node, each.level) == (node, level)))
             for node, level in dict.fromkeys((each.node, each.level) for each in devices)),

@@ -60,16 +60,16 @@ def entries(cluster: Cluster) -> tuple[FencingDevice, ...]:
     return (FencingDevice(
         "fence_redfish", parameters={"ip": str(address), "username": LAB_USER, "ssl_secure": True},
         nodes={node.name: {"systems_uri": f"/redfish/v1/Systems/{node.name}"}
-               for node in cluster.controllers},
+               for node in cluster.fenced_nodes},
         secrets={"password": LAB}),)
 
 
 def devices(cluster: Cluster) -> tuple[Device, ...]:
     """One device per entry and node, sorted by node and level."""
     found = [_device(cluster, entry, number, node.name)
-             for node in cluster.controllers for number, entry in enumerate(entries(cluster), 1)
+             for node in cluster.fenced_nodes for number, entry in enumerate(entries(cluster), 1)
              if entry.agent != WATCHDOG and (not entry.nodes or node.name in entry.nodes)]
-    order = [node.name for node in cluster.controllers]
+    order = [node.name for node in cluster.fenced_nodes]
     return tuple(sorted(found, key=lambda each: (order.index(each.node), each.level)))
 
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from fournines.blueprint.requests import Failed, Reply, Run, Unit
+from fournines.cluster.fencing_speed import NO_POWER_SWITCH
 from fournines.cluster.wording import proposal
 from fournines.errors import Refused
 from fournines.layers.layer import Site
@@ -20,9 +21,6 @@ from fournines.layers.membership.units import COROSYNC_UNIT, PACEMAKER_UNIT
 # Stopping Corosync first stops Pacemaker, which moves its resources away.
 LEAVE = (Unit("stop", COROSYNC_UNIT, timeout_s=600.0), Run(("sync",), timeout_s=120.0))
 REJOIN = Unit("start", PACEMAKER_UNIT)
-# These cut a node off from its disks or network, or only observe it.
-_NO_POWER_SWITCH = frozenset(f"fence_{name}" for name in (
-    "brocade", "cisco_mds", "heuristics_ping", "ifmib", "kdump", "mpath", "sanbox2", "sbd", "scsi"))
 _LOGIN_S = 30.0
 
 
@@ -67,7 +65,7 @@ def plan(site: Site, node: str) -> PowerCycles:
         raise Refused(f"{node} is not a member of Pacemaker's cluster",
                       hint=proposal(node, list(site.controllers)))
     own = [each for each in fencing.devices(site.cluster) if each.node == node]
-    switches = [each for each in own if each.agent not in _NO_POWER_SWITCH]
+    switches = [each for each in own if each.agent not in NO_POWER_SWITCH]
     if not switches:
         raise Refused(f"no fencing device of {node} switches its power",
                       hint=f"test it by hand: stonith_admin --fence {node}")

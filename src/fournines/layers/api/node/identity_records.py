@@ -61,7 +61,9 @@ def known(services: Iterable[str]) -> Json:
             continue
         connection = connect(config, section, name)
         try:
-            at = column(connection, "SELECT version_num FROM alembic_version")
+            # Masakari leaves the default table to TaskFlow.
+            at = column(connection, "SELECT version_num FROM masakari_alembic_version"
+                        if package == "masakari" else "SELECT version_num FROM alembic_version")
             schemas[name] = {"at": at, "heads": heads(package_folder(package) / migrations)}
             if package == "keystone":
                 records |= identity_records(connection)

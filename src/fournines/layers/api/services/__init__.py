@@ -10,6 +10,7 @@ from fournines.layers.api.services import (
     heat,
     horizon,
     keystone,
+    masakari,
     neutron,
     nova,
     octavia,
@@ -24,7 +25,7 @@ from fournines.layers.api.services.variants import cinder_rbd, glance_rbd, neutr
 SERVICES: tuple[ApiService, ...] = (keystone.SERVICE, glance.SERVICE, placement.SERVICE, cinder.SERVICE,
                                     neutron.SERVICE, nova.SERVICE, swift.SERVICE, octavia.SERVICE,
                                     heat.SERVICE, horizon.SERVICE, gnocchi.SERVICE, aodh.SERVICE,
-                                    ceilometer_agents.SERVICE, ceilometer.SERVICE)
+                                    ceilometer_agents.SERVICE, ceilometer.SERVICE, masakari.SERVICE)
 
 # Each replaces the service of its name in clusters that have the first of its ``needs_layers``.
 VARIANTS: tuple[ApiService, ...] = (glance_rbd.SERVICE, cinder_rbd.SERVICE, neutron_ovn.SERVICE)

@@ -23,7 +23,7 @@ CONDUCTOR_UNIT, SCHEDULER_UNIT = "nova-conductor.service", "nova-scheduler.servi
 CONSOLE_UNIT, SPICE_UNIT = "nova-novncproxy.service", "nova-spicehtml5proxy.service"
 CONFIG = "/etc/nova/nova.conf"
 UWSGI, METADATA_UWSGI = "/etc/nova/fournines-uwsgi.ini", "/etc/nova/fournines-metadata-uwsgi.ini"
-PORT = 8774
+PORT = backends.NOVA_PORT
 IDENTITY_SECRET = oslo.identity_secret("nova")
 API_WSGI = uwsgi.Application("nova", "nova-api", "/usr/bin/nova-api-wsgi", PORT, amqp_heartbeats=False)
 METADATA_WSGI = uwsgi.Application("nova", "nova-metadata", "/usr/bin/nova-metadata-wsgi",

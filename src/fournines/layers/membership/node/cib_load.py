@@ -27,7 +27,8 @@ SETS = ("meta_attributes", "instance_attributes", "utilization")
 # An operator sets these to keep Pacemaker away from a resource. Removing them could start a database on
 # half-restored files.
 HANDS_OFF = ("is-managed", "maintenance")
-FOREIGN_CONSTRAINTS = ("drbd-fence-by-handler-",)
+BAN = "fournines-ban-"   # of a remote node that is fenced or drained
+FOREIGN_CONSTRAINTS = ("drbd-fence-by-handler-", BAN)
 SECTIONS = ("crm_config", "resources", "constraints", "fencing-topology", "rsc_defaults", "op_defaults")
 CHANGED_MEANWHILE = ("Update was older", "Application of an update diff failed")   # cibadmin's messages
 ATTEMPTS, PAUSE_S = 20, 0.5
@@ -236,7 +237,8 @@ def merged(now: Element, want: Element) -> Element:
     configuration = result.find("configuration")
     assert configuration is not None
     kept = [pair for pair in section(now, "crm_config").iter("nvpair") if pair.get("name") in OWN_PROPERTIES]
-    strangers = [each for each in section(now, "constraints") if foreign(each)]
+    strangers = [each for each in section(now, "constraints") if foreign(each)
+                 and (not each.get("id", "").startswith(BAN) or each.get("rsc") in resources_of(want))]
     for name in SECTIONS:
         new = copy.deepcopy(section(want, name))
         if name == "crm_config" and len(new):
@@ -252,7 +254,16 @@ def merged(now: Element, want: Element) -> Element:
             configuration.insert(place, new)
         elif len(new):
             configuration.append(new)
+    forget_former_remote_nodes(result, resources_of(now))
     return result
+
+
+def forget_former_remote_nodes(cib: Element, resources: list[str]) -> None:
+    """Pacemaker keeps their state. One that is added again must not count as fenced."""
+    for status in cib.iterfind("status"):
+        for each in status.findall("node_state[@remote_node='true']"):
+            if each.get("uname") not in resources:
+                status.remove(each)
 
 
 def keep_hands_off(old: Element, new: Element) -> None:

@@ -1,0 +1,69 @@
+"""Instance recovery: Pacemaker fences a failed compute, and Masakari then restarts its instances elsewhere.
+
+The layer membership loads the computes' connections and fencing devices; see ``remote_nodes.py``.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from fournines.blueprint.contribution import Contribution, Exchange, SecretKind, SecretNeed
+from fournines.blueprint.predicate import Answers, Fact
+from fournines.blueprint.requests import Run
+from fournines.blueprint.resources import Primitive, Resources, operations
+from fournines.blueprint.steps import Gate, On, Service, Step
+from fournines.cluster.timers import Timers
+from fournines.cluster.topology import Cluster
+from fournines.layers import remote_nodes
+from fournines.layers.instances import artifacts, health, maintenance, ports, rules
+from fournines.layers.instances.artifacts import AGENT, RECORDS
+from fournines.layers.instances.spec import InstancesSpec
+from fournines.layers.layer import Layer, Site
+
+_PACKAGES = ("pacemaker-cli-utils", "pacemaker-remote")
+_READY_S = 120.0
+_REPORT_S = 180.0   # a monitor waits for the APIs, and a stop for the monitor
+_NOVA_RUNS = "compute: restart nova-compute.service"
+
+
+def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
+    if not (cluster.spec(InstancesSpec) or InstancesSpec()).recover:
+        return Exchange()
+    rules.check(cluster)
+    reporter = Primitive("p_instance_recovery", f"ocf:openstack:{AGENT}", operations=operations(
+        timers, monitor_s=remote_nodes.MONITOR_S, stop_s=_REPORT_S, timeout_s=_REPORT_S))
+    return Exchange(secrets=(SecretNeed(artifacts.KEY_SECRET, SecretKind.COROSYNC_KEY),),
+                    resources=Resources((reporter,)), before_pacemaker=("instances: write files",),
+                    before_resources=(f"instances: start {artifacts.UNIT}",))
+
+
+def _steps(site: Site) -> tuple[Step, ...]:
+    """Both need computes that Nova knows."""
+    computes = health.names(site)
+    registered = health.Registered(site.controllers, computes)
+    register = Step("instances: register the computes in Masakari", On.FIRST,
+                    dict.fromkeys(site.controllers, (Run((RECORDS, "register"), timeout_s=1800.0),)),
+                    "Masakari evacuates only the hosts of a failover segment", unless=registered,
+                    only_if=Answers(remote_nodes.RECORDED), refusal="Masakari and Nova must answer",
+                    until=Gate(registered, _READY_S))
+    replaced = (step for node in computes if node in site.joining
+                for step in maintenance.enable(site, node).steps)
+    return tuple(replace(step, needs=(_NOVA_RUNS,), trailing=True) for step in (register, *replaced))
+
+
+def _contribute(site: Site) -> Contribution:
+    if not (computes := health.names(site)):
+        return Contribution()
+    return Contribution(
+        packages=dict.fromkeys(computes, _PACKAGES),
+        directories=dict.fromkeys((*site.controllers, *computes), artifacts.DIRECTORIES),
+        files={**dict.fromkeys(site.controllers, artifacts.on_controller(site)),
+               **{node.name: artifacts.on_compute(site, node) for node in site.cluster.remote_nodes}},
+        services=(Service(artifacts.UNIT, computes, (artifacts.DROP_IN,),
+                          Gate(Fact(health.RUNS), _READY_S)),),
+        steps=_steps(site), probes=health.probes(site), invariants=health.invariants(site),
+        members=(health.members(site),))
+
+
+LAYER = Layer("instances", InstancesSpec, after=("host",), exchange=_exchange, contribute=_contribute,
+              ports=ports.ports)

@@ -1,0 +1,87 @@
+"""Keep Pacemaker from fencing a drained compute, and return a drained or fenced one to service."""
+
+from __future__ import annotations
+
+from fournines.blueprint.contribution import Invariant
+from fournines.blueprint.operation import Work
+from fournines.blueprint.predicate import All, Answers, Fact, Not, OnAny, Predicate, Surely, Test
+from fournines.blueprint.requests import Run
+from fournines.blueprint.steps import Gate, On, Step
+from fournines.layers.instances import health
+from fournines.layers.instances.artifacts import BANS, RECORDS
+from fournines.layers.layer import Site
+from fournines.layers.remote_nodes import CONNECTED_S, RECORDED, STATES, OfCompute
+
+_SEEN_S, _ENABLED_S = 120.0, 420.0
+_PROBE_OF = {BANS: STATES, RECORDS: RECORDED}
+
+
+def _has(site: Site, node: str, probe: str, field: str, wanted: object, test: Test = Test.EQ) -> Predicate:
+    return OnAny((node,), OfCompute(site.controllers, probe, field, wanted, test))
+
+
+def _step(site: Site, name: str, why: str, command: tuple[str, ...], *, done: Predicate,
+          only_if: Predicate | None = None, refusal: str = "", within_s: float = _SEEN_S) -> Work:
+    """A step for the first controller on which the command's script works."""
+    answers = Answers(_PROBE_OF[command[0]])
+    return Work((Step(f"instances: {name}", On.FIRST,
+                      dict.fromkeys(site.established, (Run(command, timeout_s=_ENABLED_S),)), why,
+                      unless=done, only_if=All((answers, only_if)) if only_if else answers,
+                      refusal=refusal or "see fournines verify", until=Gate(done, within_s)),))
+
+
+def no_recovery_due(site: Site, node: str) -> Work:
+    """The requirement of everything that lets the compute start its instances again."""
+    return Work(requires=(Invariant(f"no recovery of {node} is due",
+                                    health.NoRecoveryDue(site.controllers, node),
+                                    "run the command again when fournines status shows that it has ended"),))
+
+
+def disconnect(site: Site, node: str) -> Work:
+    """Pacemaker stops the connection in order, and then neither watches nor fences the node."""
+    done = All((_has(site, node, STATES, "ban", "drained"), _has(site, node, STATES, "state", "offline")))
+    return _step(site, f"disconnect Pacemaker from {node}", "it may then be stopped without being fenced",
+                 (BANS, "drain", node), done=done)
+
+
+def drain(site: Site, node: str) -> Work:
+    """It runs last, so that the compute is fenced for as long as it has running instances."""
+    if node not in health.names(site):
+        return Work()
+    not_fenced = Invariant(f"{node} is not fenced", _has(site, node, STATES, "ban", "fenced", Test.NE),
+                           f"run fournines node resume {node} first")
+    return Work(requires=(not_fenced,)) + disconnect(site, node)
+
+
+def reconnect(site: Site, node: str) -> Work:
+    """Each step ends one way in which the compute could still be evacuated."""
+    over = health.NoRecoveryDue(site.controllers, node)
+    return no_recovery_due(site, node).then(_step(
+        site, f"close the recovery of {node}", "its fencing is then no longer reported to Masakari",
+        (BANS, "drain", node), done=_has(site, node, STATES, "ban", "fenced", Test.NE), only_if=over,
+    )).then(_step(
+        site, f"end Masakari's maintenance of {node}", "Masakari refuses notifications of it until then",
+        (RECORDS, "end-maintenance", node), done=_has(site, node, RECORDED, "maintenance", False),
+        only_if=Fact(RECORDED, f"{node}.busy", wanted=False),
+        refusal="Masakari changes no host while it recovers one; run the command again afterwards",
+    )).then(_step(
+        site, f"let Pacemaker connect to {node}", "it is watched again, and nova-compute may start",
+        (BANS, "lift", node), done=_has(site, node, STATES, "ban", ""), only_if=over))
+
+
+def enable(site: Site, node: str) -> Work:
+    """It needs a running nova-compute."""
+    held = _has(site, node, RECORDED, "held_down", True)
+    return _step(site, f"end the forced down state of {node} in Nova", "Nova schedules instances to it again",
+                 (RECORDS, "enable", node), done=Not(held),
+                 only_if=Surely(_has(site, node, STATES, "watched", True)))
+
+
+def resume(site: Site, node: str) -> Work:
+    """No instance moves back."""
+    if node not in health.names(site):
+        return Work()
+    watched = health.Watched(site.controllers)
+    wait = Step(f"instances: wait until Pacemaker watches {node}", On.EACH, {node: ()},
+                "only then is it fenced if it fails", unless=watched, until=Gate(watched, CONNECTED_S))
+    return reconnect(site, node).then(Work((wait,))).then(enable(site, node))

@@ -1,0 +1,49 @@
+"""The settings of the instances layer in the cluster file."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from fournines.cluster.notation import Wrong, parse_duration
+
+_SHORTEST_S, _LONGEST_S = 5, 300
+
+
+@dataclass(frozen=True, slots=True)
+class InstancesSpec:
+    """What becomes of the instances of a failed compute.
+
+    recover: fence the compute, and have Masakari restart its instances on the others. It needs the service
+    masakari, and the layer membership with a fencing device for every compute. fence_after: how long a
+    compute may leave Pacemaker without an answer, from 5s to 5min. recover_within: how soon an instance must
+    answer again in a drill, its boot included."""
+
+    recover: bool = False
+    fence_after: str = "15s"
+    recover_within: str = "90s"
+
+    def __post_init__(self) -> None:
+        if not _SHORTEST_S <= self.fence_after_s <= _LONGEST_S:
+            raise Wrong(f"has fence_after {self.fence_after}", "write 5s to 5min")
+        if self.recover_within_s <= self.fence_after_s:
+            raise Wrong(f"has recover_within {self.recover_within}, which passes before a compute is fenced",
+                        f"write more than fence_after, {self.fence_after}")
+        if not self.recover and (self.fence_after, self.recover_within) != ("15s", "90s"):
+            raise Wrong("has times, but recovers no instance", "add recover: true, or remove them")
+
+    @property
+    def fence_after_s(self) -> float:
+        """``fence_after`` in seconds."""
+        return _seconds("fence_after", self.fence_after)
+
+    @property
+    def recover_within_s(self) -> float:
+        """``recover_within`` in seconds."""
+        return _seconds("recover_within", self.recover_within)
+
+
+def _seconds(name: str, text: str) -> float:
+    try:
+        return parse_duration(text)
+    except Wrong as wrong:
+        raise Wrong(f"has {name}, which {wrong.what}", wrong.instead) from None

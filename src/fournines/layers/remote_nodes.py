@@ -1,0 +1,89 @@
+"""Computes as Pacemaker Remote nodes: what the layers membership, compute and instances share.
+
+Pacemaker fences a remote node only if a resource may be active there. So each compute runs a clone that
+stands for its instances. Its state file also permits nova-compute to start: a compute that was fenced gets no
+connection until it is resumed, and so cannot restart the instances that are being evacuated.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from fournines.blueprint import drained
+from fournines.blueprint.predicate import Either, Fact, Judgement, Not, Predicate, Surely, Test
+from fournines.blueprint.resources import Clone, Operation, Primitive, Resources, Restriction, operations
+from fournines.blueprint.snapshot import Snapshot
+from fournines.blueprint.steps import Gate, On, Step
+from fournines.cluster.timers import Timers
+from fournines.cluster.topology import Cluster
+
+STATES, RECORDED, PERMITTED = "instances.remote_nodes", "instances.records", "instances.permitted"
+"""Probes of the layer instances: Pacemaker's view of each compute, Masakari's and Nova's, and whether
+``MAY_START_NOVA`` succeeds."""
+
+_PRIMITIVE, _CLONE, _STATE_FILE = "p_instances", "cl_instances", "/run/fournines-instances.state"
+# A drained compute has no connection either, but it has no running instances and is not fenced.
+MAY_START_NOVA = ("/bin/sh", "-c",
+                  f"test -e {_STATE_FILE} || grep -qsx {drained.FULLY} {drained.MARK} || "
+                  "{ echo 'Pacemaker does not watch this node yet; see fournines status'; exit 1; }")
+MONITOR_S = 3.0
+_CONNECT_S = 15.0   # an attempt to reach a compute that is off delays other recovery by this much
+_RECONNECT_S = 30.0
+CONNECTED_S = 300.0
+"""How long Pacemaker may take to connect to a compute that runs."""
+
+
+@dataclass(frozen=True, slots=True)
+class OfCompute:
+    """A fact about a compute, from the first controller whose probe has a table of the computes."""
+
+    controllers: tuple[str, ...]
+    probe: str
+    field: str
+    wanted: object = True
+    test: Test = Test.EQ
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        fact = Fact(self.probe, f"{node}.{self.field}", self.test, self.wanted)
+        judged = [fact.judge(snapshot, each) for each in self.controllers]
+        return next((each for each in judged if each.truth is not None), judged[0])
+
+    def __str__(self) -> str:
+        return str(Fact(self.probe, self.field, self.test, self.wanted))
+
+
+def resources(cluster: Cluster, timers: Timers) -> Resources:
+    """The connection to each compute, and the clone. Nothing else runs on a compute."""
+    if not cluster.remote_nodes:
+        return Resources()
+    silent_s = getattr(cluster.layers["instances"], "fence_after_s")  # noqa: B009 - another layer
+    default_s = timers.seconds("pacemaker.operation_timeout")
+    connections = tuple(Primitive(
+        node.name, "ocf:pacemaker:remote",
+        {"server": str(node.management), "reconnect_interval": f"{_RECONNECT_S:g}s"},
+        (Operation("start", 0, _CONNECT_S), Operation("stop", 0, default_s),
+         Operation("monitor", MONITOR_S, silent_s)),
+        # One failed start moves the connection to the next member. If none can connect, the node is fenced.
+        meta={"migration-threshold": "1"}) for node in cluster.remote_nodes)
+    instances = Primitive(_PRIMITIVE, "ocf:pacemaker:Dummy", {"state": _STATE_FILE},
+                          operations(timers, monitor_s=default_s))
+    return Resources((*connections, instances), clones=(Clone(_CLONE, _PRIMITIVE),), restrictions=(
+        Restriction("l_on_computes", f"^{_CLONE}$", "remote"),
+        Restriction("l_on_members", f"!^{_CLONE}$", "cluster")))
+
+
+def before_nova(cluster: Cluster) -> tuple[Step, ...]:
+    """The step that waits until nova-compute may start, in clusters with remote nodes."""
+    fenced = OfCompute(tuple(node.name for node in cluster.controllers), STATES, "ban", "fenced")
+    step = Step("compute: wait until Pacemaker watches the node", On.EACH,
+                {node.name: () for node in cluster.remote_nodes},
+                "nova-compute starts only on a node that Pacemaker would fence", unless=Fact(PERMITTED),
+                only_if=Not(Surely(fenced)), refusal="it was fenced; run fournines node resume for it",
+                until=Gate(Fact(PERMITTED), CONNECTED_S))
+    return (step,) if cluster.remote_nodes else ()
+
+
+def or_held_down(cluster: Cluster, up: Predicate) -> Predicate:
+    """A fenced compute that was replaced is forced down in Nova until its nova-compute has started."""
+    held = OfCompute(tuple(node.name for node in cluster.controllers), RECORDED, "held_down")
+    return Either((up, held)) if cluster.remote_nodes else up
