@@ -72,6 +72,7 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None, tenant: Te
 
     A lab allows every fault that it supports, and real hosts those in the cluster file.
     """
+    from fournines.api.operations.fenced_compute import return_to_service
     from fournines.blueprint.constraints import precedences
     from fournines.cluster.timers.waits import give_up_s
     from fournines.drills.clients.endpoints import clients_of
@@ -111,6 +112,7 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None, tenant: Te
             majorities=majorities_of(opened.cluster, blueprint), configuration=configuration_of(blueprint),
             made_of={name: driver.value for name, driver in lab.drivers.items()} if lab else {},
             mounts=mounts_of(resources), orders=precedences(resources), recheck=recheck_of(blueprint, nodes),
+            resume=partial(return_to_service, opened, nodes),
             reopen=lambda: place_of(open_cluster(opened.file), via, ssh_config, tenant))
     finally:
         await leave(nodes, doors)

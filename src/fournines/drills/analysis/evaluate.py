@@ -15,6 +15,7 @@ from fournines.drills.checkers.bank import balanced
 from fournines.drills.checkers.fencing import fenced_first
 from fournines.drills.checkers.gaps import measure, recovered_by_itself, recovered_within
 from fournines.drills.checkers.images import images_kept
+from fournines.drills.checkers.instances import moved_after_fencing, runs_once
 from fournines.drills.checkers.majorities import APART_S, View, one_majority
 from fournines.drills.checkers.owners import SILENCE_S, one_answers, one_owner, was_held
 from fournines.drills.checkers.register import register
@@ -140,7 +141,7 @@ def _recovery(evidence: Evidence, path: str, writes: Writes | None, recover_with
     blocked_until_s = evidence.timeline.healed_s if evidence.blocks else -math.inf
     operations = evidence.history.of(path)
     measured = measure(operations, evidence.timeline, in_time_s(path, slow_s))
-    limit_s = math.inf if evidence.beyond else allowed_s(path, recover_within_s)
+    limit_s = math.inf if evidence.beyond else allowed_s(path, recover_within_s, evidence.instance_within_s)
     recovery = recovered_by_itself(measured) if evidence.beyond else \
         recovered_within(measured, limit_s, blocked_until_s)
     recovery = saturation.of_recovery(recovery, measured, operations, evidence, limit_s)
@@ -271,6 +272,9 @@ def _of_tenant(evidence: Evidence) -> list[Verdict]:
             found.append(saturation.with_reason(verdict, evidence, window) if may_be_a_timeout else verdict)
     if (operations := history.of(CONNECTION)) and not evidence.beyond:
         found.append(stayed_open(CONNECTION, operations, injected_s))
+    if evidence.instance_within_s:
+        found += [moved_after_fencing(evidence.sightings, evidence.target, evidence.off_s),
+                  runs_once(evidence.sightings, evidence.target)]
     return found
 
 

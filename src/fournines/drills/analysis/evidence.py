@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from fournines.blueprint.constraints import Precedence
 from fournines.drills.checkers.actions import Actions
 from fournines.drills.checkers.bank import Books
+from fournines.drills.checkers.instances import Sighting
 from fournines.drills.checkers.majorities import View
 from fournines.drills.checkers.owners import Sample
 from fournines.drills.faults.effects import Sight
@@ -85,6 +86,10 @@ class Evidence:
     """The lab host's CPU readings."""
     injected: bool = True
     """False if there was no fault, but a planned operation that may have changed or rebooted any node."""
+    instance_within_s: float = 0.0
+    """The recovery target of the drill's instance, if the fault restarts that."""
+    sightings: Sequence[Sighting] = ()
+    """Where that instance ran."""
 
     @property
     def target(self) -> str:

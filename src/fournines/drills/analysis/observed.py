@@ -13,6 +13,7 @@ from typing import TypeVar
 
 from fournines.drills.checkers.actions import Action, Actions
 from fournines.drills.checkers.bank import Books
+from fournines.drills.checkers.instances import Sighting
 from fournines.drills.faults.effects import Sight
 from fournines.drills.model.json_fields import Data, items, number, object_, objects
 from fournines.drills.model.redundancy import Redundancy, redundancy_from_data
@@ -47,6 +48,7 @@ class Observed:
     actions: Actions = field(default_factory=dict)
     during_status: int | None = None
     """The exit status of the ``--during`` command, if there was one."""
+    sightings: tuple[Sighting, ...] = ()
 
     def as_data(self) -> dict[str, object]:
         """Plain data. Equal digests become equal numbers."""
@@ -61,6 +63,7 @@ class Observed:
             "rows": _grouped(self.rows, list), "bank": _grouped(self.bank, asdict),
             "before": _grouped(before, asdict), "after": _grouped(changed, asdict),
             "steps": [step.as_data() for step in self.steps],
+            **({"sightings": list(map(asdict, self.sightings))} if self.sightings else {}),
             "processors": [asdict(reading) for reading in self.processors],
             "actions": {node: [asdict(action) for action in done] for node, done in self.actions.items()}}
 
@@ -78,6 +81,7 @@ def observed_from_data(data: Data) -> Observed:
         steps=tuple(map(step_from_data, objects(data, "steps"))),
         processors=tuple(map(_reading, objects(data, "processors"))) if "processors" in data else (),
         actions=_actions(object_(data, "actions")) if "actions" in data else {},
+        sightings=tuple(map(_sighting, objects(data, "sightings"))) if "sightings" in data else (),
         during_status=None if data.get("during_status") is None else int(number(data, "during_status")))
 
 
@@ -114,6 +118,10 @@ def _targets(data: Data) -> tuple[str, ...]:
 
 def _sight(data: Data) -> Sight:
     return Sight(data["shown"] is True, str(data["because"]))
+
+
+def _sighting(data: Data) -> Sighting:
+    return Sighting(str(data["node"]), number(data, "lo_s"), number(data, "hi_s"), data["runs"] is True)
 
 
 def _reading(data: Data) -> Reading:

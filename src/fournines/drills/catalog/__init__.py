@@ -9,6 +9,7 @@ from fournines.drills.catalog import (
     auxiliary,
     cascades,
     cloud,
+    instances,
     links,
     machines,
     pacemaker,
@@ -22,7 +23,7 @@ FAMILIES: Mapping[str, tuple[Drill, ...]] = {
     "processes": processes.DRILLS, "attendants": auxiliary.DRILLS, "links": links.DRILLS,
     "machines": machines.DRILLS, "resources": resources.DRILLS, "pacemaker": pacemaker.DRILLS,
     "arbitrator": arbitrator.DRILLS, "cascades": cascades.DRILLS, "rolling": rolling.DRILLS,
-    "cloud": cloud.DRILLS}
+    "cloud": cloud.DRILLS, "instances": instances.DRILLS}
 DRILLS: Mapping[str, Drill] = {drill.name: drill for family in FAMILIES.values() for drill in family}
 
 _PLAIN_WORDS = {"api-errands": "api-agent-check", "swallow": "blackhole", "copy-guard": "brick-watchdog",

@@ -34,14 +34,15 @@ class Fixture:
         """The IDs, the floating IP and the volume's device. Raises ``ApiError`` or httpx.HTTPError."""
         found = TenantSettings()
         if wanted.server:
-            found = replace(found, address=await self._address_of(wanted.server))
+            server = await self._id_of(wanted.server)
+            found = replace(found, server_id=server, address=await self._address_of(server, wanted.server))
         if wanted.template or wanted.instance:
             found = replace(found, image_id=await self._image(wanted), flavor_id=await self._flavor(wanted),
                             network_id=await self._network())
         if wanted.instance:
             external = await self._router(found.network_id)
             server = await self._server(found, wanted.public_key)
-            found = replace(found, address=await self._floating_ip(server, external))
+            found = replace(found, server_id=server, address=await self._floating_ip(server, external))
             await self._await_ssh(found.address)   # a guest that is still booting may miss a new disk
             if wanted.volume:
                 found = replace(found, device=await self._volume(server))
@@ -92,8 +93,8 @@ class Fixture:
             "POST", "network", f"/{kind}s", {_key(kind): {"name": NAME, **attributes}}))[_key(kind)]
         return created
 
-    async def _address_of(self, server: str) -> str:
-        """The floating IP of a user's instance."""
+    async def _id_of(self, server: str) -> str:
+        """The ID of a user's instance."""
         async def listed(**query: str) -> list[Resource]:
             found = await self._admin.get("compute", "/servers/detail", all_tenants="1", **query)
             return [each for each in found["servers"] if server in (each["id"], each["name"])]
@@ -102,7 +103,11 @@ class Fixture:
         if len(servers) != 1:
             raise ApiError(f"{len(servers)} servers are named {server}: give its ID to --server" if servers
                            else f"there is no server {server}: see `openstack server list --all-projects`")
-        ports = (await self._admin.get("network", "/ports", device_id=servers[0]["id"]))["ports"]
+        return str(servers[0]["id"])
+
+    async def _address_of(self, server_id: str, server: str) -> str:
+        """Its floating IP."""
+        ports = (await self._admin.get("network", "/ports", device_id=server_id))["ports"]
         for port in ports:
             found = await self._admin.get("network", "/floatingips", port_id=port["id"])
             if found["floatingips"]:

@@ -23,11 +23,12 @@ class LineService:
     """Sends ``VALUE ...`` and expects ``VALUE ok`` or ``VALUE ERROR``. Many requests may be pending.
 
     A late reply does not end the connection, because a tenant's TCP connection would also survive it.
-    ``connect`` starts the process and raises OSError if it cannot.
+    ``connect`` starts the process and raises OSError if it cannot. ``silent_s`` replaces ``SILENT_S``.
     """
 
-    def __init__(self, connect: Callable[[], AbstractAsyncContextManager[Pipe]], timeout_s: float) -> None:
-        self._connect, self._timeout_s = connect, timeout_s
+    def __init__(self, connect: Callable[[], AbstractAsyncContextManager[Pipe]], timeout_s: float,
+                 silent_s: float = 0.0) -> None:
+        self._connect, self._timeout_s, self._silent_s = connect, timeout_s, silent_s or SILENT_S
         self._write: Callable[[bytes], None] | None = None
         self._pending: dict[str, asyncio.Future[str]] = {}
         self._task: asyncio.Task[None] | None = None
@@ -92,5 +93,5 @@ class LineService:
 
     async def _next(self, lines: AsyncIterator[bytes]) -> bytes:
         """Raises TimeoutError after a long silence. The peer may have rebooted without resetting us."""
-        async with asyncio.timeout(SILENT_S):
+        async with asyncio.timeout(self._silent_s):
             return await anext(lines)

@@ -106,6 +106,7 @@ class Target(StrEnum):
     NORTHBOUND_LEADER = "ovn-northbound-leader"
     SOUTHBOUND_LEADER = "ovn-southbound-leader"
     ETCD_LEADER = "etcd-leader"
+    INSTANCE_HOST = "instance-host"   # the compute that runs the drill's instance
     ONE = "one"                     # any candidate, chosen by the seed
     OTHER = "other"                 # not the VIP holder; for a second fault, not the first's target
     MINORITY = "minority"           # the largest minority, chosen by the seed
@@ -265,6 +266,8 @@ class Drill:
     """The node ends the fault by itself, so its effect is confirmed only once."""
     during: str = ""
     """A shell command that runs on the operator's host. The fault lasts until it ends."""
+    instance_within_s: float = 0.0
+    """The recovery target of the paths into the drill's instance, if the fault restarts that."""
 
     def as_data(self) -> dict[str, object]:
         """Plain data for ``drill list --json``."""

@@ -45,6 +45,7 @@ REQUESTS: Mapping[str, int] = {IMAGES: 3, OBJECTS: 2}
 """The number of consecutive requests in one probe, where it is more than one."""
 SELDOM_S: Mapping[str, float] = {IMAGES: PERIOD_S[IMAGES]}
 """How much a gap may exceed the target on a path with a long interval."""
+LOGIN_AGAIN_S = 30.0   # until the volume's writer has logged in to a restarted instance
 
 
 def listing_path(title: str) -> str:
@@ -59,8 +60,10 @@ def in_time_s(path: str, slow_s: float) -> float:
     return slow_s * REQUESTS.get(path, 1)
 
 
-def allowed_s(path: str, recover_within_s: float) -> float:
-    """The longest gap that this path may show under that recovery target."""
+def allowed_s(path: str, recover_within_s: float, instance_within_s: float = 0.0) -> float:
+    """The longest gap that this path may show under that recovery target, or that of a restarted instance."""
+    if instance_within_s and path in DATA_PLANE:
+        return instance_within_s + (LOGIN_AGAIN_S if path == VOLUME else 0.0)
     return recover_within_s + SELDOM_S.get(path, 0.0)
 
 

@@ -78,3 +78,7 @@ class TenantSettings:
     """The block device in the instance to write to."""
     transfer: bool = False
     """Whether to upload and download a large image."""
+    server_id: str = ""
+    """The instance at ``address``."""
+    restarts: bool = False
+    """Whether the fault restarts it, so that no connection to it survives."""

@@ -163,6 +163,8 @@ class Place:
     """None if there is no RPC path."""
     reopen: Callable[[], AbstractAsyncContextManager[Place]] | None = None
     """Reads the cluster file again, after a command that may have changed it or replaced nodes."""
+    resume: Callable[[str], Awaitable[bool]] | None = None
+    """Returns a compute to service that may have been fenced, and whether that succeeded."""
 
     @property
     def has_pacemaker(self) -> bool:

@@ -8,6 +8,7 @@ from pathlib import Path
 from fournines.blueprint.predicate import Judgement
 from fournines.cluster.topology import Cluster
 from fournines.drills.catalog.cloud import BUILT_IN_CEPH
+from fournines.drills.catalog.instances import RECOVERY
 from fournines.drills.clients.endpoints import is_one
 from fournines.drills.model.drill import Drill
 from fournines.drills.observe.environment import Health, Place
@@ -71,6 +72,7 @@ def _services(cluster: Cluster) -> set[str]:
     api = cluster.spec(ApiSpec)
     return {*(api.services if api is not None else ()), *(("qdevice",) if cluster.arbitrated else ()),
             *((BUILT_IN_CEPH,) if not getattr(cluster.layers.get("ceph"), "external", True) else ()),
+            *((RECOVERY,) if cluster.remote_nodes else ()),
             *(("qnetd",) if cluster.arbitrators else ()),
             *(("sbd",) if watchdog.entry(cluster) is not None else ()),
             *(("cache-guard",) if "loadbalancer" in cluster.layers else ()),

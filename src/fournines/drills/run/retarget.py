@@ -53,6 +53,9 @@ def refuse_what_makes_no_sense(drill: Drill, named: str, cluster: Cluster) -> No
     if drill.fault.target is Target.ARBITRATOR:
         raise Refused(f"{drill.name} targets the arbitrator, so it cannot be redirected",
                       hint="leave --on out")
+    if drill.fault.target is Target.INSTANCE_HOST:
+        raise Refused(f"{drill.name} targets the compute that runs its instance, so it cannot be redirected",
+                      hint="leave --on out; --server chooses another instance")
     if named not in ROLES:
         if named not in controllers:
             raise Refused(f"{named} is not a {kind} of {cluster.name}",

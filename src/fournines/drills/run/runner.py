@@ -14,6 +14,7 @@ from fournines.drills.analysis.observed import Observed
 from fournines.drills.analysis.prediction import predicted
 from fournines.drills.analysis.result import Result
 from fournines.drills.checkers.bank import Books
+from fournines.drills.checkers.instances import Sighting
 from fournines.drills.clients.endpoints import is_cloud, is_one
 from fournines.drills.clients.history import HistoryWriter
 from fournines.drills.clients.process import Crowd, crowd
@@ -24,6 +25,7 @@ from fournines.drills.model.extent import Extent
 from fournines.drills.model.groups import DATABASE
 from fournines.drills.model.schedule import Timeline, Window
 from fournines.drills.model.settings import SERVER, TRANSFER
+from fournines.drills.observe import instance_hosts
 from fournines.drills.observe.environment import Health, Place
 from fournines.drills.observe.host_cpu import (
     OVERLOADED,
@@ -50,6 +52,7 @@ from fournines.drills.run.tenant import rpc_calls
 from fournines.drills.store.reevaluate import judged
 from fournines.drills.store.writer import OBSERVED, SPEC, TIMELINE, VERDICT, RunFolder
 from fournines.errors import DrillError, GateTimeout, Refused
+from fournines.nodes.node import Node
 
 BEFORE = "before.json"      # in a run's folder
 AGAIN_LOOKS = 15
@@ -111,6 +114,7 @@ class _Run:
         self._striker = Striker(place, drill, folder, progress, self._stamp)
         self._settings = place.clients(f"run_{self._stamp}_{time.monotonic_ns():x}")
         self._violated = False
+        self._sightings: list[Sighting] = []
         self._patience = CLOUD_PATIENCE if is_cloud(place.cluster) else 1
 
     async def run(self, whole: Health | None) -> Result:
@@ -123,7 +127,8 @@ class _Run:
             if self._place.tenant is not None:
                 self._settings = replace(self._settings, tenant=await self._place.tenant(self._tell))
             with self._unknown_if_starved(processors):
-                began_s = await self._experiment(processors)
+                began_s = await (self._restart_instance if self._fault.target is Target.INSTANCE_HOST
+                                 else self._experiment)(processors)
         result = judged(self._folder.path)
         self._folder.write(VERDICT, result.as_data())
         if result.verdict.truth is not True:
@@ -155,6 +160,28 @@ class _Run:
             raise Refused(
                 f"the cluster is not healthy: {timeout.last_seen}",
                 hint="repair it first ('fournines verify'); a drill would be a second failure") from None
+
+    @property
+    def _computes(self) -> dict[str, Node]:
+        return {node.name: self._place.nodes[node.name] for node in self._place.cluster.remote_nodes}
+
+    async def _restart_instance(self, processors: Sequence[Reading]) -> float:
+        """The experiment for a fault of the instance's compute. RPC calls might come from that compute."""
+        tenant = self._settings.tenant
+        if tenant is None or not tenant.server_id:
+            raise Refused(f"{self._drill.name} needs an instance",
+                          hint="keep the path floating-ip or volume; on real hosts, give --image or --server")
+        self._settings = replace(self._settings, tenant=replace(tenant, restarts=True))
+        self._place = replace(self._place, rpc=None)
+        async with instance_hosts.watching(self._computes, tenant.server_id, self._sightings):
+            return await self._experiment(processors)
+
+    async def _resume(self, compute: str) -> None:
+        """A fenced compute stays out of service until it is resumed."""
+        if self._place.resume is not None:
+            self._tell(f"returning {compute} to service")
+            if not await self._place.resume(compute):
+                self._tell(f"that failed; 'fournines node resume {compute}' shows why")
 
     async def _experiment(self, processors: Sequence[Reading]) -> float:
         """Record everything in the run's folder. Returns the start of the baseline."""
@@ -215,6 +242,8 @@ class _Run:
         injected_s = time.monotonic()
         with self._creating_a_server(clients, extent):
             effect, healed_s = await self._striker.strike([*beside, *blows], blocks=extent.blocks)
+        if self._fault.target is Target.INSTANCE_HOST:
+            await self._resume(targets[0])
         if self._drill.then is not None:
             second, healed_s = await self._strike_again(self._drill.then, samples)
             effect = effect.then(second)
@@ -257,7 +286,7 @@ class _Run:
         self._folder.write(OBSERVED, Observed(
             targets, effect, converged.truth, converged.because, finished, converged.redundancy(timeline),
             rows, bank, before.traces, traces_after, told.steps, tuple(processors),
-            told.actions, self._striker.during_status).as_data(), indent=None)
+            told.actions, self._striker.during_status, tuple(self._sightings)).as_data(), indent=None)
         return began_s
 
     def _start_task(self, clients: Crowd, path: str) -> None:
@@ -274,7 +303,8 @@ class _Run:
         drill = self._drill
         timer = asyncio.get_running_loop().call_later(self._place.cluster.recovery.recover_within_s,
                                                       self._start_task, clients, SERVER)
-        if extent.is_beyond or extent.blocks or drill.then is not None or drill.rolling:
+        if (extent.is_beyond or extent.blocks or drill.then is not None or drill.rolling
+                or drill.instance_within_s):
             timer.cancel()
         try:
             yield
@@ -339,6 +369,8 @@ class _Run:
                 return await self._place.find(Target.API, self._settings)
             case Target.ONE | Target.API:
                 return draw(candidates, self._seed)
+            case Target.INSTANCE_HOST if self._settings.tenant is not None:
+                return await instance_hosts.hosts(self._computes, self._settings.tenant.server_id)
             case Target.ARBITRATOR:
                 return tuple(node.name for node in self._place.cluster.arbitrators)
             case Target.OTHER:

@@ -13,7 +13,7 @@ from fournines.drills.clients.endpoints import is_cloud
 from fournines.drills.clients.fixture_process import run_fixture
 from fournines.drills.clients.probe_loop import keep_asking, start
 from fournines.drills.clients.process import Crowd
-from fournines.drills.model.drill import Drill
+from fournines.drills.model.drill import Drill, Target
 from fournines.drills.model.schedule import Grid
 from fournines.drills.model.settings import PERIOD_S, RPC, KeystoneSettings
 from fournines.drills.model.tenant import FixtureRequest, TenantOptions, TenantPath, TenantSettings
@@ -22,6 +22,7 @@ from fournines.drills.observe.rpc import RpcSettings, RpcWorkload
 from fournines.drills.run.preflight import Progress
 from fournines.durable import write_durably
 from fournines.errors import Refused
+from fournines.layers.instances.spec import InstancesSpec
 from fournines.layers.messaging.accounts import DRILL_ACCOUNT, DRILL_VHOST
 
 GUEST_USER = "guest"
@@ -37,8 +38,12 @@ def adapted(drill: Drill, cluster: Cluster, *, in_lab: bool, keep_watch: bool) -
     if not is_cloud(cluster):
         return drill
     drill = replace(drill, converge_s=CONVERGE_S)
+    if drill.fault.target is Target.INSTANCE_HOST:
+        spec = cluster.spec(InstancesSpec) or InstancesSpec()
+        drill = replace(drill, instance_within_s=spec.recover_within_s)
     if not keep_watch and not drill.rolling:
-        drill = replace(drill, observe_s=max(drill.observe_s, 2 * cluster.recovery.recover_within_s))
+        drill = replace(drill, observe_s=max(drill.observe_s, 2 * cluster.recovery.recover_within_s,
+                                             drill.instance_within_s))
     return replace(drill, baseline_s=LAB_BASELINE_S, slow_s=LAB_SLOW_S) if in_lab else drill
 
 

@@ -139,7 +139,8 @@ def _evidence(record: Record, drill: Drill, observed: Observed, said_meanwhile: 
         majorities={group: record.sampling.views(group) for group in spec.majorities if group != DATABASE},
         actions=observed.actions, orders=spec.orders,
         controllers=[node.name for node in spec.cluster.controllers], complete=complete,
-        processors=observed.processors, injected=drill.injects)
+        processors=observed.processors, injected=drill.injects,
+        instance_within_s=drill.instance_within_s, sightings=observed.sightings)
 
 
 def _silent_until_s(record: Record, healed_s: float, *, blocks: bool) -> float:

@@ -17,6 +17,7 @@ from fournines.drills.model.operation import Outcome
 from fournines.drills.model.tenant import TenantSettings
 
 LOGIN_S = 30.0        # an emulated guest on a busy host
+RESTARTED_S = 15.0    # TCP would notice a restarted instance only at its next retransmission
 READ_BACK_S = 120.0
 SECTORS = 8192        # the device's first 4 MiB, one sector for each write
 MARKER = "fournines-drill"
@@ -102,7 +103,7 @@ class VolumeWorkload:
         self.path, self.period_s = path, period_s
         self._tenant, self._run, self._emit = tenant, run, emit
         self._lines = LineService(partial(_serving, tenant, _as_root(_WRITE, tenant.device, run)),
-                                  REPLY_TIMEOUT_S)
+                                  REPLY_TIMEOUT_S, RESTARTED_S if tenant.restarts else 0.0)
         self._sector = 0
 
     async def start(self) -> None:

@@ -83,8 +83,9 @@ def _of_instance(tenant: TenantSettings, run: str, emit: Emit,
 
     found: list[Workload] = []
     if tenant.floating_ip:
-        found += [PingWorkload(tenant.address, PING, periods_s[PING]),
-                  ConnectionWorkload(tenant, CONNECTION, periods_s[CONNECTION])]
+        found.append(PingWorkload(tenant.address, PING, periods_s[PING]))
+    if tenant.floating_ip and not tenant.restarts:
+        found.append(ConnectionWorkload(tenant, CONNECTION, periods_s[CONNECTION]))
     if tenant.device:
         found.append(VolumeWorkload(tenant, run, emit, VOLUME, periods_s[VOLUME]))
     return found

@@ -1,0 +1,91 @@
+"""examples/cloud.yaml with instance recovery. One lab serves all tests, in this order."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+
+import pytest
+
+from fournines.drills.analysis.evaluate import WHOLE_AGAIN
+from fournines.drills.checkers.instances import MOVES, RUNS_ONCE
+from lab.conftest import on
+from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
+from lab.test_cloud import COMPUTES, address, host_of, in_guest, openstack  # noqa: F401 - address is a fixture
+
+MARK, BOOT_ID = "written-before-the-failure", "cat /proc/sys/kernel/random/boot_id"
+
+
+@pytest.fixture(scope="module")
+def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
+    changes = {"cluster: cloud": "cluster: recovertest", "cinder]": "cinder, masakari]",
+               "  database: {}": "  membership: {fencing: lab}\n  instances: {recover: true}\n  database: {}"}
+    with up_and_applied(tmp_path_factory.mktemp("recover"), EXAMPLE.with_name("cloud.yaml"), changes) as made:
+        yield made
+
+
+def succeeds(plane: ControlPlane, *words: str) -> None:
+    said = plane.run(*words)
+    assert said.code == 0, said.out + said.err
+
+
+def await_status(plane: ControlPlane, compute: str, words: str) -> None:
+    deadline = time.monotonic() + 600
+    while True:
+        rows = {each["layer"]: each for each in plane.run("status", plane.file, "--json").data["members"]}
+        said = rows["instance recovery"]["unwell"].get(compute, "")
+        if words in said:
+            return
+        assert time.monotonic() < deadline, said
+        time.sleep(5)
+
+
+def test_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:
+    plane.wait_healthy()
+    plane.assert_no_plan()
+
+
+def test_a_planned_reboot_is_not_fenced(plane: ControlPlane, address: str) -> None:  # noqa: F811
+    boot, source = in_guest(plane, address, BOOT_ID), host_of(plane)
+    succeeds(plane, "reboot", "--node", source, "--yes")
+    assert source not in on(plane.lab, "ctl1", "stonith_admin", "--history", "*")
+    assert in_guest(plane, address, BOOT_ID) == boot
+
+
+def test_nothing_is_evacuated_until_the_bmc_answers(plane: ControlPlane, address: str) -> None:  # noqa: F811
+    in_guest(plane, address, f"echo {MARK} | sudo dd of=/dev/vdb conv=fsync")
+    source = host_of(plane)
+    plane.lab.bmc.stop()
+    plane.lab.machine(source).power_off()
+    await_status(plane, source, "fencing it has failed")
+    time.sleep(90)   # Nova now counts it as down, and would allow an evacuation
+    assert host_of(plane) == source
+    assert openstack(plane, "server", "migration", "list", "--type=evacuation", "-fvalue") == ""
+
+    plane.lab.bmc.start()
+    await_status(plane, source, "its instances were evacuated")
+    assert {source, host_of(plane)} == COMPUTES
+    assert in_guest(plane, address, "sudo head -n 1 /dev/vdb") == MARK
+    plane.lab.machine(source).wait_up()
+    assert on(plane.lab, source, "virsh", "list", "--name").strip() == ""
+
+    succeeds(plane, "node", "resume", source, str(plane.file))
+    service = ("compute", "service", "list", "--host", source, "-fvalue", "-cStatus", "-cState")
+    assert openstack(plane, *service).split() == ["enabled", "up"]
+
+
+def test_a_fenced_compute_can_be_replaced(plane: ControlPlane, address: str) -> None:  # noqa: F811
+    source = host_of(plane)
+    succeeds(plane, "lab", "reinstall", source)
+    await_status(plane, source, "its instances were evacuated")
+    succeeds(plane, "node", "replace", source, "--yes")
+    plane.wait_healthy()
+    assert in_guest(plane, address, "sudo head -n 1 /dev/vdb") == MARK
+
+
+@pytest.mark.parametrize("fault", ["power-off", "freeze", "isolate"])
+def test_the_drills_find_no_violation(plane: ControlPlane, fault: str) -> None:
+    said = plane.run("drill", "run", f"{fault}-instance-host", plane.file, "--json", timeout_s=3600.0)
+    verdicts = {each["question"]: each["truth"] for each in said.data["verdicts"]}
+    for question in (MOVES, RUNS_ONCE, WHOLE_AGAIN):
+        assert verdicts[question] == "true", said.out
