@@ -27,7 +27,7 @@ REAL_TIME = {
     "drills/clients/test_probe_loop.py",
     *(f"drills/run/test_{name}.py"
       for name in ("runner", "runner_faults", "no_fault", "runner_second_faults", "runner_several",
-                   "series_runner")),
+                   "runner_instance", "series_runner")),
     *(f"layers/loadbalancer/test_{name}.py"
       for name in ("failing", "handover", "much_to_do", "one_member", "one_owner", "sent_again", "tls")),
 }

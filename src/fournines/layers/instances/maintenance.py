@@ -41,7 +41,7 @@ def disconnect(site: Site, node: str) -> Work:
     """Pacemaker stops the connection in order, and then neither watches nor fences the node."""
     done = All((_has(site, node, STATES, "ban", "drained"), _has(site, node, STATES, "state", "offline")))
     return _step(site, f"disconnect Pacemaker from {node}", "it may then be stopped without being fenced",
-                 (BANS, "drain", node), done=done)
+                 (BANS, "drain", node), done=done, only_if=health.NoRecoveryDue(site.controllers, node))
 
 
 def drain(site: Site, node: str) -> Work:
