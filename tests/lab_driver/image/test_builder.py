@@ -11,10 +11,12 @@ from fournines.distros import DISTROS
 from fournines.lab.events import Event
 from fournines.lab.image.apt_sources import Archive
 from fournines.lab.image.builder import ensure, prune, root_of
-from fournines.lab.image.recipe import Recipe, image_path, on_demand_packages, recipe_for
+from fournines.lab.image.recipe import REMOTE, REMOTE_HOOK, Recipe, image_path, on_demand_packages, recipe_for
 
 EXAMPLES = sorted((Path(__file__).parents[3] / "examples").glob("*.yaml"))
-COME_ALONG = {"util-linux", "openssl"}   # an essential package, and a dependency of ca-certificates
+# An essential package, and dependencies of ca-certificates and of the fence agents.
+COME_ALONG = {"util-linux", "openssl", "fence-agents-common"}
+ONLY_ON_REAL_HOSTS = {"fence-agents-apc"}   # a lab has no PDU
 ARCHIVES = (Archive("http://mirror.example/debian", "bookworm", ("main",)),)
 
 
@@ -76,4 +78,5 @@ def test_the_image_has_every_package_that_the_layers_install(example: Path) -> N
     assert wanted
     image = recipe_for(DISTROS[opened.cluster.distro], ARCHIVES, opened.cluster.layers,
                        on_demand_packages(opened.cluster))
-    assert not wanted - {*image.packages} - COME_ALONG
+    by_hook = {REMOTE} if REMOTE_HOOK in image.hooks else set()
+    assert not wanted - {*image.packages} - by_hook - COME_ALONG - ONLY_ON_REAL_HOSTS
