@@ -67,10 +67,11 @@ def check_firewall(opened: Opened, via: Via, on_notice: Notify) -> None:
 
 @asynccontextmanager
 async def place_of(opened: Opened, via: Via, ssh_config: Path | None, tenant: TenantOptions | None = None,
-                   on_notice: Notify = ignore) -> AsyncIterator[Place]:
+                   on_notice: Notify = ignore, *, planned_work: bool = False) -> AsyncIterator[Place]:
     """Nodes are connected on first use and disconnected at the end.
 
-    A lab allows every fault that it supports, and real hosts those in the cluster file.
+    A lab allows every fault that it supports, and real hosts those in the cluster file. With
+    ``planned_work``, a lab's clients send fewer requests, because the operation needs the same CPUs.
     """
     from fournines.api.operations.fenced_compute import return_to_service
     from fournines.blueprint.constraints import precedences
@@ -101,7 +102,8 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None, tenant: Te
     try:
         yield Place(
             opened.cluster, doors, nodes, health_of(blueprint, nodes, paced=cloud_lab),
-            clients_of(opened.cluster, opened.timers, secrets, arp=lab is not None, low_rates=cloud_lab),
+            clients_of(opened.cluster, opened.timers, secrets, arp=lab is not None, low_rates=cloud_lab,
+                       planned_work=planned_work and lab is not None),
             machines={machine.name: machine for machine in lab.machines} if lab else {},
             can=may_here(opened, via),
             client_prefix=prefix, tenant=prepare,
@@ -113,7 +115,8 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None, tenant: Te
             made_of={name: driver.value for name, driver in lab.drivers.items()} if lab else {},
             mounts=mounts_of(resources), orders=precedences(resources), recheck=recheck_of(blueprint, nodes),
             resume=partial(return_to_service, opened, nodes),
-            reopen=lambda: place_of(open_cluster(opened.file), via, ssh_config, tenant))
+            reopen=lambda: place_of(open_cluster(opened.file), via, ssh_config, tenant,
+                                    planned_work=planned_work))
     finally:
         await leave(nodes, doors)
 

@@ -185,7 +185,8 @@ async def _run(planned: Planned, opened: Opened, runs: Path, via: Via, ssh_confi
     from fournines.drills.run import preflight, runner
     from fournines.engine.lock import only_one
 
-    async with place_of(opened, via, ssh_config, tenant, on_notice) as place:
+    async with place_of(opened, via, ssh_config, tenant, on_notice,
+                        planned_work=not planned.drill.injects) as place:
         with only_one(opened.state, f"drill {planned.name}"):
             await preflight.heal_left_behind(place, runs, on_notice)
             run = partial(runner.run, planned.drill, place, runs, on_notice, named=planned.named,

@@ -12,6 +12,7 @@ from fournines.drills.model.settings import (
     CLOUD_LAB_PERIOD_S,
     GLANCE,
     PERIOD_S,
+    PLANNED_WORK_PERIOD_S,
     AmqpSettings,
     ClientSettings,
     KeystoneSettings,
@@ -65,11 +66,11 @@ def _pages(cluster: Cluster) -> dict[str, str]:
 
 def clients_of(cluster: Cluster, timers: Timers,
                secrets: Mapping[str, str], *, arp: bool = False,
-               low_rates: bool = False) -> Callable[[str], ClientSettings]:
+               low_rates: bool = False, planned_work: bool = False) -> Callable[[str], ClientSettings]:
     """A function from a run's name to its settings, with a path for everything that the cluster serves.
 
     ``arp``: the clients are on the VIP's network. ``low_rates``: send fewer requests, for a lab with a whole
-    cloud.
+    cloud. ``planned_work``: send somewhat fewer, for a lab that runs an operation meanwhile.
     """
     host, ca = str(cluster.service_vip.address), "".join(tls.trusted(cluster, secrets).values())
     encrypted = backends.uses_tls(cluster)
@@ -99,7 +100,7 @@ def clients_of(cluster: Cluster, timers: Timers,
         listed = {path: service for service in chosen(cluster) if service.listing and service.name in urls
                   and (path := listing_path(service.title)) != GLANCE}
         listings = {path: urls[each.name] + each.listing for path, each in listed.items()} | _pages(cluster)
-        periods_s = dict(PERIOD_S)
+        periods_s = {**PERIOD_S, **(PLANNED_WORK_PERIOD_S if planned_work else {})}
         if low_rates:
             periods_s |= CLOUD_LAB_PERIOD_S
             periods_s |= dict.fromkeys((GLANCE, *listings), CLOUD_LAB_LISTING_PERIOD_S)
