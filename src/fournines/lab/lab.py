@@ -19,7 +19,7 @@ from fournines.cluster.topology import Cluster, Node
 from fournines.distros import DISTROS
 from fournines.durable import write_durably
 from fournines.errors import LabError
-from fournines.lab import keys, teardown
+from fournines.lab import changes, keys, teardown
 from fournines.lab.bmc.control import Bmc, BmcStatus
 from fournines.lab.drivers import uml_disk
 from fournines.lab.drivers.driver import Machine, Power
@@ -116,13 +116,7 @@ class Lab:
         """In the order of the cluster file. Raises ``LabError`` when the lab is not up, or has not yet
         followed a change of the file."""
         layout = self._layout()
-        if added := self._added(layout):
-            raise LabError(f"lab {self.name} has no machine for {_names(added)} yet",
-                           hint="fournines apply creates it, and so does fournines lab up --machines-only")
-        if moved := self._readdressed(layout):
-            raise LabError(f"the lab machine of {_names(moved)} has other addresses than the file",
-                           hint="fournines lab up --machines-only reboots it with the new ones, and "
-                                f"fournines lab reinstall {moved[0].name} also wipes it")
+        changes.check_followed(self._cluster, layout)
         return tuple(layout.machine(node.name, self._roots.images, self._places)
                      for node in self._cluster.nodes)
 
@@ -177,7 +171,7 @@ class Lab:
                 if fresh:
                     self._prepare(wanted, bare)
                 else:
-                    self._check_sufficient(wanted, bare)
+                    changes.check_sufficient(self._cluster, self._layout(), wanted, bare=bare)
                     self._check_followable(self._cluster.nodes)
                 self.fabric.create()
                 self._readdress(timeout_s)
@@ -196,12 +190,12 @@ class Lab:
 
     def add_machines(self, hardware: Mapping[str, Hardware] = MappingProxyType({})) -> None:
         """Create and boot a machine for each node that has none. The other machines are untouched."""
-        if not self._added(self._layout()):
+        if not changes.added(self._cluster, self._layout()):
             return
         refuse_site_networks(self._cluster)
         wanted = self._needed_machines(hardware)
         with teardown.alone(self.name, self._roots):
-            added = self._added(self._layout())
+            added = changes.added(self._cluster, self._layout())
             self._check_followable(added)
             self._add(wanted)
             self._boot([self.machine(node.name) for node in added], [], BOOT_TIMEOUT_S)
@@ -312,7 +306,7 @@ class Lab:
     def _add(self, wanted: Mapping[str, Made]) -> None:
         """Install a machine for each node that has none."""
         layout = self._layout()
-        if not (added := self._added(layout)):
+        if not (added := changes.added(self._cluster, layout)):
             return
         layout = layout.with_machines({**wanted, **layout.machines})   # those that left come last
         layout = replace(layout, system=layout.system or self._system(self._roots.images / layout.image,
@@ -336,13 +330,13 @@ class Lab:
             time.sleep(AGENT_S)
 
     def _install(self, node: Node) -> None:
-        layout = self._with_addresses_of(node)
+        layout = changes.with_addresses_of(self._cluster, self._layout(), node)
         install(self._cluster, node, layout, self._roots.images, self._places)
         self._record(layout)
 
     def _readdress(self, timeout_s: float) -> None:
         """Write the file's addresses to each machine that has others, and shut it down."""
-        for node in self._readdressed(self._layout()):
+        for node in changes.readdressed(self._cluster, self._layout()):
             machine = self.machine(node.name)
             if machine.power is not Power.ON:
                 self._boot([machine], [], timeout_s)
@@ -351,13 +345,7 @@ class Lab:
                 stdin=rootfs.interfaces(self._cluster, node))
             machine.shut_down(timeout_s)
             keys.remember_host(self._places.known_hosts, node)
-            self._record(self._with_addresses_of(node))
-
-    def _with_addresses_of(self, node: Node) -> Layout:
-        layout = self._layout()
-        made = replace(layout.machines[node.name], addresses=_addresses(node),
-                       interfaces=rootfs.networks_of(self._cluster, node))
-        return replace(layout, machines={**layout.machines, node.name: made})
+            self._record(changes.with_addresses_of(self._cluster, self._layout(), node))
 
     def _record(self, layout: Layout) -> None:
         """Store the layout. A running BMC is restarted, because it reads the layout once."""
@@ -399,49 +387,10 @@ class Lab:
             raise LabError(f"lab {self.name} is not up", hint="fournines lab up CLUSTER_FILE")
         return layout
 
-    def _added(self, layout: Layout) -> list[Node]:
-        return [node for node in self._cluster.nodes if node.name not in layout.machines]
-
-    def _readdressed(self, layout: Layout) -> list[Node]:
-        return [node for node in self._cluster.nodes
-                if node.name in layout.machines and layout.machines[node.name].addresses != _addresses(node)]
-
     def _check_followable(self, nodes: Sequence[Node]) -> None:
-        """Raises ``LabError`` if the networks have changed, or if another running machine has an address that
-        one of these nodes is to get."""
-        layout = self._layout()
-        if layout.networks != tuple(self._cluster.networks) or self.fabric.changed_networks():
-            raise LabError(f"lab {self.name} was created for other networks than the file has now",
-                           hint="fournines lab down, then up again")
-        wanted = {address: node.name for node in nodes for address in _addresses(node).values()}
-        for name, made in layout.machines.items():
-            taken = [address for address in made.addresses.values() if address in wanted]
-            if taken and name not in wanted.values() and self.machine(name).power is not Power.OFF:
-                raise LabError(f"{wanted[taken[0]]} cannot get {taken[0]}, because {name} is running with it",
-                               hint=f"fournines lab power {name} off")
-
-    def _check_sufficient(self, wanted: Mapping[str, Made], bare: bool) -> None:
-        """An existing lab may have more than is needed, but not less."""
-        if bare and not self._layout().bare:
-            raise LabError(f"lab {self.name} was created without --bare, so its packages are installed",
-                           hint="fournines lab down, then up again")
-        there = self._layout().machines
-        lacking = [name for name, made in wanted.items()
-                   if name in there and ((made.driver is Driver.UML and there[name].driver is not Driver.UML)
-                                         or set(made.disks) - set(there[name].disks))]
-        if lacking:
-            raise LabError(f"lab {self.name} lacks the kernels or disks that are now needed on "
-                           f"{', '.join(lacking)}", hint="fournines lab down, then up again")
+        changes.check_followable(self._cluster, self._layout(), nodes, self.machine)
 
     def _images_in_use(self) -> set[str]:
         """The keys of the images that labs on this host use."""
         return {str(json.loads(state.read_text())["image"])
                 for state in self._roots.labs.glob("*/lab.json")}
-
-
-def _addresses(node: Node) -> dict[str, str]:
-    return {name: str(address) for name, address in node.addresses.items()}
-
-
-def _names(nodes: Sequence[Node]) -> str:
-    return ", ".join(node.name for node in nodes)
