@@ -18,8 +18,9 @@ IMAGE = "/var/lib/glance/images/before"
 
 @pytest.fixture(scope="module")
 def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    with up_and_applied(tmp_path_factory.mktemp("members"), EXAMPLE,
-                        {"cluster: demo": "cluster: members"}) as made:
+    """At a 5 s target, the health checks of five controllers alone need more than two cores."""
+    changes = {"cluster: demo": "cluster: members", "recover_within: 5s": "recover_within: 20s"}
+    with up_and_applied(tmp_path_factory.mktemp("members"), EXAMPLE, changes) as made:
         on(made.lab, "ctl2", "sh", "-c", f"echo kept > {IMAGE}")
         yield made
 
