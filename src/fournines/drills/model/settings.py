@@ -37,7 +37,7 @@ Five uploads must fit in a baseline of 10 s; see ``checkers.gaps.LEAST_BASELINE`
 """
 PLANNED_WORK_PERIOD_S: Mapping[str, float] = {
     SQL_STANDING: 0.5, SQL_NEW: 1.0, AMQP: 0.5, KEYSTONE: 1.0, GLANCE: 1.0, TCP: 0.25, SQL_REGISTER: 1.5,
-    SQL_BANK: 1.5, CACHE: 1.0, IMAGES: 1.6, ARP: 0.5}
+    SQL_BANK: 1.5, CACHE: 1.0, ARP: 0.5}
 """Lower rates for the drill ``no-fault`` in a lab, where the operation needs the same CPUs."""
 CLOUD_LAB_PERIOD_S: Mapping[str, float] = {
     SQL_STANDING: 0.5, SQL_NEW: 1.0, AMQP: 0.5, KEYSTONE: 2.0, TCP: 0.25, SQL_REGISTER: 2.0, SQL_BANK: 2.0,
