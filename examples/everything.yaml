@@ -8,21 +8,22 @@ networks:
   management: {cidr: 192.168.62.0/24}
   public:     {cidr: 198.51.100.0/24}                        # users reach the APIs here
   tunnel:     {cidr: 10.0.63.0/24}                           # tenant traffic between nodes
+  replication: {cidr: 10.0.65.0/24}                          # between members; Corosync's second link
   external:   {cidr: 203.0.113.0/24, gateway: 203.0.113.1}   # floating IPs
 vips:
   internal: 192.168.62.101
   public: {address: 198.51.100.10, fqdn: cloud.example.org}
 tls: {}                         # with a CA that Fournines generates
 nodes:
-  - {name: ctl1, roles: [controller, gateway], rack: r1,
+  - {name: ctl1, roles: [controller, gateway], rack: r1, replication: 10.0.65.11,
      management: 192.168.62.11, public: 198.51.100.11, tunnel: 10.0.63.11, external: 203.0.113.11}
-  - {name: ctl2, roles: [controller, gateway], rack: r2,
+  - {name: ctl2, roles: [controller, gateway], rack: r2, replication: 10.0.65.12,
      management: 192.168.62.12, public: 198.51.100.12, tunnel: 10.0.63.12, external: 203.0.113.12}
-  - {name: ctl3, roles: [controller, gateway], rack: r3,
+  - {name: ctl3, roles: [controller, gateway], rack: r3, replication: 10.0.65.13,
      management: 192.168.62.13, public: 198.51.100.13, tunnel: 10.0.63.13, external: 203.0.113.13}
-  - {name: sto1, roles: [storage], rack: r1, management: 192.168.62.31}
-  - {name: sto2, roles: [storage], rack: r2, management: 192.168.62.32}
-  - {name: sto3, roles: [storage], rack: r3, management: 192.168.62.33}
+  - {name: sto1, roles: [storage], rack: r1, management: 192.168.62.31, replication: 10.0.65.31}
+  - {name: sto2, roles: [storage], rack: r2, management: 192.168.62.32, replication: 10.0.65.32}
+  - {name: sto3, roles: [storage], rack: r3, management: 192.168.62.33, replication: 10.0.65.33}
   - {name: cmp1, roles: [compute], rack: r1, management: 192.168.62.21, tunnel: 10.0.63.21}
   - {name: cmp2, roles: [compute], rack: r2, management: 192.168.62.22, tunnel: 10.0.63.22}
 layers:
