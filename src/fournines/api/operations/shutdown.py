@@ -28,9 +28,10 @@ _NETWORK_UNITS = (SWITCH_UNIT, SETUP_UNIT)   # the node's address may be on one 
 _STOP_S = 600.0
 # One transaction, so that systemd stops the units in the order of a shutdown. Other units start some of them
 # even if they are disabled, so they are masked too. That fails for a unit file in /etc.
-_STOP = ('units=$(systemctl list-unit-files --no-legend "$@" | cut -d" " -f1); systemctl stop $units && '
-         '{ systemctl disable --no-reload $units; for unit in $units; do systemctl mask --no-reload "$unit"; '
-         'done; systemctl daemon-reload; }')
+# Init scripts are skipped: update-rc.d fails on one that was never enabled, and then no unit is disabled.
+_STOP = ('export SYSTEMCTL_SKIP_SYSV=1; units=$(systemctl list-unit-files --no-legend "$@" | cut -d" " -f1); '
+         'systemctl stop $units && systemctl disable --no-reload $units && '
+         '{ for unit in $units; do systemctl mask --no-reload "$unit"; done; systemctl daemon-reload; }')
 
 
 async def running_nodes(context: Context, departure: Departure) -> tuple[str, ...]:
