@@ -176,7 +176,9 @@ def test_a_restore_on_blank_controllers_brings_everything_back(plane: ControlPla
 
 def test_the_first_controller_is_replaced(plane: ControlPlane, address: str) -> None:
     boot = in_guest(plane, address, "cat /proc/sys/kernel/random/boot_id")
-    plane.under_load("fournines lab reinstall ctl1", "fournines node replace ctl1 --yes")
+    # It is refused until Ceph has noticed the loss, which takes longer than a lab's reinstallation.
+    allowed = "timeout 120 sh -c 'until fournines node replace ctl1 --dry-run; test $? = 2; do sleep 2; done'"
+    plane.under_load("fournines lab reinstall ctl1", allowed, "fournines node replace ctl1 --yes")
     assert in_guest(plane, address, "cat /proc/sys/kernel/random/boot_id") == boot
     plane.assert_no_plan()
 
