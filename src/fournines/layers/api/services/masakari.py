@@ -26,6 +26,8 @@ _RECOVERY: oslo.Section = {
     "wait_period_after_service_update": 0,
     # Masakari repeats an evacuation that it has given up on, even while Nova still works on the first one.
     "wait_period_after_evacuation": 900,
+    # By default it logs in and asks Nova every second, for each instance that is being evacuated.
+    "verify_interval": 5,
     # The notification of an engine that died stays "running" until then, and no host can be changed.
     "notifications_expired_interval": 3600,
     "check_expired_notifications_interval": 60,
