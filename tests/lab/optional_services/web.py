@@ -7,7 +7,7 @@ import signal
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 
-from fournines.layers.loadbalancer.haproxy_config import SOCKET
+from fournines.layers.loadbalancer.tls_config import SOCKET
 from lab.conftest import on
 from lab.controlplane import ControlPlane
 from lab.optional_services.browser import Browser, browser
