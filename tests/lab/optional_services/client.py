@@ -29,6 +29,12 @@ def shown(plane: ControlPlane, command: str) -> Any:
     return json.loads(openstack(plane, f"{command} -fjson"))
 
 
+def tempest_passes(plane: ControlPlane, regex: str) -> None:
+    said = plane.run("lab", "tempest", "--regex", regex, timeout_s=3600.0)
+    assert said.code == 0, said.out + said.err
+    assert not said.out.splitlines()[-1].startswith("0 passed")
+
+
 def eventually(find: Callable[[], Found], what: str, pause_s: float = 15.0) -> Found:
     """The first true result. A failed command counts as false."""
     deadline = time.monotonic() + PATIENCE_S

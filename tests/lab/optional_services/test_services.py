@@ -1,6 +1,5 @@
-"""examples/cloud.yaml with all optional services: each is used, and used again while the VIP holder is off.
-
-One lab serves all tests, in this order.
+"""examples/cloud.yaml with Swift, Octavia, Heat, Horizon and SPICE: each is used, and used again while the
+VIP holder is off. One lab serves all tests, in this order. It takes 20 GB, so Telemetry has its own.
 """
 
 from __future__ import annotations
@@ -11,17 +10,16 @@ from dataclasses import dataclass
 import pytest
 
 from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
-from lab.optional_services import heat, octavia, swift, telemetry, web
+from lab.optional_services import heat, octavia, swift, web
 from lab.optional_services.browser import Browser
-from lab.optional_services.client import eventually, shown
+from lab.optional_services.client import eventually, shown, tempest_passes
 from lab.test_cloud import address  # noqa: F401 - a fixture
 
 pytestmark = pytest.mark.usefixtures("address")
-each_service = pytest.mark.parametrize("service", [swift, octavia, heat, telemetry],
+each_service = pytest.mark.parametrize("service", [swift, octavia, heat],
                                        ids=lambda module: module.__name__.rpartition(".")[2])
 CHANGES = {
-    "neutron, cinder]": "neutron, cinder, swift, octavia, heat, horizon, gnocchi, aodh, ceilometer]\n"
-                        "    notifications: true",
+    "neutron, cinder]": "neutron, cinder, swift, octavia, heat, horizon]",
     "  ovn:\n": "  swift: {plain_directory: true, part_power: 6}\n  ovn:\n",
     "    hypervisor: qemu": "    consoles: [novnc, spice]\n    hypervisor: qemu",
 }
@@ -39,7 +37,7 @@ class Outage:
 @pytest.fixture(scope="module")
 def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
     with up_and_applied(tmp_path_factory.mktemp("optional"), EXAMPLE.with_name("cloud.yaml"),
-                        {"cluster: cloud": "cluster: optionaltest", **CHANGES}, telemetry.poll_often) as made:
+                        {"cluster: cloud": "cluster: optionaltest", **CHANGES}) as made:
         yield made
 
 
@@ -63,19 +61,13 @@ def test_an_object_is_stored_once_in_each_rack(plane: ControlPlane) -> None:
     swift.every_node_has(plane, 1)
 
 
-def test_central_agents_rejoin_their_group(plane: ControlPlane) -> None:
-    telemetry.central_agents_rejoin(plane)
-
-
 def test_a_spice_console_opens(plane: ControlPlane, window: Browser) -> None:
     web.open_console(plane, window, "healthy")
 
 
-@pytest.mark.parametrize("regex", ["object_storage", "heat_tempest", "telemetry_tempest", "octavia_tempest"])
+@pytest.mark.parametrize("regex", ["object_storage", "heat_tempest", "octavia_tempest"])
 def test_tempest_passes(plane: ControlPlane, regex: str) -> None:
-    said = plane.run("lab", "tempest", "--regex", regex, timeout_s=3600.0)
-    assert said.code == 0, said.out + said.err
-    assert not said.out.splitlines()[-1].startswith("0 passed")
+    tempest_passes(plane, regex)
 
 
 class TestWithAControllerOff:
@@ -105,9 +97,6 @@ class TestWithAControllerOff:
     def test_the_dead_engine_s_stack_fails_and_can_be_updated(self, plane: ControlPlane,
                                                               outage: Outage) -> None:
         heat.fails_and_can_be_updated(plane, outage.stack)
-
-    def test_volumes_are_polled(self, plane: ControlPlane) -> None:
-        telemetry.volumes_are_polled(plane)
 
 
 def test_the_controller_returns_and_gets_the_object_that_it_missed(plane: ControlPlane) -> None:
