@@ -9,7 +9,7 @@ from fournines.distros.distro import Distro, Patch
 DEBIAN12 = Distro(
     name="debian12", title="Debian 12", codename="bookworm", os_release=("debian", "12"),
     release="zed", oslo_messaging=(14, 0), rabbitmq=(3, 10),
-    mariadb=(10, 11), base=debian.BASE, unwanted=debian.UNWANTED,
+    mariadb=(10, 11), haproxy=(2, 6), base=debian.BASE, unwanted=debian.UNWANTED,
     layers={
         **debian.LAYERS,
         # For the lab's image. These layers choose among the packages themselves, by their settings.

@@ -15,7 +15,7 @@ _MEMBERSHIP = ("corosync", "corosync-qdevice", "corosync-qnetd", "crmsh", "drbd-
 DEBIAN13 = Distro(
     name="debian13", title="Debian 13", codename="trixie", os_release=("debian", "13"),
     release="2025.1", release_aliases=("epoxy",), oslo_messaging=(16, 1), rabbitmq=(4, 0),
-    mariadb=(11, 8),
+    mariadb=(11, 8), haproxy=(3, 0),
     base=debian.BASE, layers=debian.LAYERS,
     optional_layers={**debian.OPTIONAL_LAYERS, "membership": _MEMBERSHIP},
     fence_base="fence-agents-common", fence_agents=FENCE_AGENTS,

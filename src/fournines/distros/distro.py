@@ -53,6 +53,8 @@ class Distro:
     """The version of RabbitMQ."""
     mariadb: tuple[int, int] = (0, 0)
     """The version of MariaDB."""
+    haproxy: tuple[int, int] = (0, 0)
+    """The version of HAProxy."""
     layout: Layout = Layout()
     patches: frozenset[Patch] = frozenset()
     unsupported_layers: Mapping[str, str] = field(default_factory=dict)

@@ -102,6 +102,13 @@ def test_sessions_to_a_dead_member_are_cut_everywhere(site: Site) -> None:
         assert after(member, "on-marked-down") == "shutdown-sessions"
 
 
+@pytest.mark.parametrize(("distro", "has_filter"), [("debian12", False), ("debian13", True)])
+def test_haproxy_3_needs_a_filter_to_close_a_connecting_client(site: Site, distro: str,
+                                                               has_filter: bool) -> None:
+    there = replace(site, cluster=replace(site.cluster, distro=distro))
+    assert (("filter", "trace", "quiet") in lines_of(there, "listen", "database")) == has_filter
+
+
 def test_a_paused_reader_is_cut_only_where_the_operator_sets_a_user_timeout(site: Site) -> None:
     def user_timeouts(site):
         return [after(line, "tcp-ut") for line in lines_of(site, "listen", "database") if "tcp-ut" in line]

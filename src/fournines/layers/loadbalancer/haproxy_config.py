@@ -132,6 +132,10 @@ def _listener(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
     yield from tls_config.binds(site, listener, _user_timeout(timers))
     yield ("mode", listener.mode)
     yield from _http(timers, listener) if listener.mode == "http" else _tcp(timers, listener)
+    if listener.mode == "tcp" and site.distro.haproxy >= (3, 0):
+        # Without a filter, shutdown-sessions closes only the server side of a session that is still
+        # connecting. Its client would wait for the database's greeting until its own timeout.
+        yield ("filter", "trace", "quiet")
     yield from tls_config.http_lines(site, listener)
     yield from _spread(listener, site.cluster.spec(LoadbalancerSpec) or LoadbalancerSpec())
     if listener.errand_port:
