@@ -49,6 +49,13 @@ def test_steps_are_timed_from_the_fault() -> None:
     assert [round(step.ended_s, 1) for step in found] == [6.7, 11.9, 20.5, 22.0, 24.0, 31.0]
 
 
+def test_pacemaker_3_reports_success_in_capitals() -> None:
+    old, new = ([Entry(at_s, text.replace(": ok", word)) for at_s, text in LINES]
+                for word in (": ok", ": OK"))
+    assert breakdown({"node2": new}, 0.0, 100.0) == breakdown({"node2": old}, 0.0, 100.0)
+    assert actions(new) == actions(old) != ()
+
+
 def test_entries_outside_the_run_are_ignored() -> None:
     told = [Entry(1000.0 + at_s, text) for at_s, text in LINES]
     assert [step.what for step in breakdown({"node2": told}, 1013.0, 1021.0)] == ["promote mysql"]

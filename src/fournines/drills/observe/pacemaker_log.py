@@ -21,7 +21,8 @@ _TELLING = ("corosync", "pacemaker-controld", "pacemaker-fenced", "pacemaker-att
 _LOST = re.compile(r"Node (\S+) state is now lost")
 _FENCED = re.compile(r"Peer (\S+) was terminated \(\w+\) by .*: OK")
 _BEGUN = re.compile(r"Initiating (promote|start) operation (\S+)_(?:promote|start)_0 (?:locally )?on (\S+)")
-_DONE = re.compile(r"Result of (promote|start) operation for (\S+) on (\S+): ok")
+_SUCCESS = (" ok", " OK")   # of Pacemaker 2 and 3
+_DONE = re.compile(rf"Result of (promote|start) operation for (\S+) on (\S+):(?:{'|'.join(_SUCCESS)})")
 # Filters for journalctl. Two minutes of unfiltered output may exceed the size of a reply.
 STEPS = r"state is now lost|was terminated \(|(Initiating|Result of) (promote|start) operation"
 ACTIONS = r"(Requesting local execution|Result) of (start|stop|promote|demote) operation for (\S+) on \S+"
@@ -123,7 +124,7 @@ def actions(told: Iterable[Entry]) -> tuple[Action, ...]:
     found = ((entry, re.search(ACTIONS, entry.text)) for entry in sorted(told, key=lambda each: each.at_s))
     return tuple(Action(entry.at_s, said[2], _plain(said[3]), done=said[1] == "Result")
                  for entry, said in found
-                 if said and (said[1] != "Result" or entry.text[said.end():].startswith(" ok")))
+                 if said and (said[1] != "Result" or entry.text[said.end():].startswith(_SUCCESS)))
 
 
 def _plain(resource: str) -> str:
