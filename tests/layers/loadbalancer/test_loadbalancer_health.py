@@ -12,6 +12,7 @@ import real_haproxy
 
 from fournines.blueprint.predicate import holders
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot, Unreadable
+from fournines.engine.observe import consulted
 from fournines.layers.layer import Site
 from fournines.layers.loadbalancer import LAYER, artifacts, haproxy_config, health, procedures, witness
 
@@ -252,3 +253,9 @@ def test_a_real_haproxy_tells_whether_a_reload_succeeded(site: Site, tmp_path: P
     assert told["served"]
     assert [balancer(site, told[when]).configuration for when in ("before", "failed", "done")] == [
         digest, digest, f"1234{digest}"]
+
+
+def test_the_writer_names_the_probes_of_every_possible_vip_holder(site: Site) -> None:
+    """A drill runs only these to find its target."""
+    seat = next(item for item in LAYER.contribute(site).seats if item.name == "database writer")
+    assert {(name, health.HAPROXY) for name in EVERYBODY} <= consulted([seat.holder], "ctl1", EVERYBODY)

@@ -183,10 +183,13 @@ class RoutedByHolder:
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
         holding = holds(self.listener.vip)
+        # Every HAProxy is read, so that ``consulted`` finds their probes without knowing the holder.
+        routes = Fact(HAPROXY, f"active.{self.listener.name}", wanted=node)
+        judged = {each: routes.judge(snapshot, each) for each in self.holders}
         having = [each for each in self.holders if holding.judge(snapshot, each).truth is True]
         if len(having) != 1:
             return Judgement(None, f"{len(having)} nodes hold the VIP {self.listener.vip}")
-        return Fact(HAPROXY, f"active.{self.listener.name}", wanted=node).judge(snapshot, having[0])
+        return judged[having[0]]
 
     def __str__(self) -> str:
         return f"the holder of {self.listener.vip} sends {self.listener.name} here"
