@@ -324,3 +324,9 @@ class Agree:
 def holders(predicate: Predicate, snapshot: Snapshot, nodes: Iterable[str]) -> tuple[str, ...]:
     """The nodes on which the predicate holds."""
     return tuple(node for node in nodes if predicate.judge(snapshot, node).truth is True)
+
+
+def first_known(predicate: Predicate, snapshot: Snapshot, nodes: tuple[str, ...]) -> Judgement:
+    """The judgement of the first node on which it is known, else that of the first node."""
+    judged = [predicate.judge(snapshot, each) for each in nodes]
+    return next((each for each in judged if each.truth is not None), judged[0])

@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from fournines.blueprint import drained
-from fournines.blueprint.predicate import Either, Fact, Judgement, Not, Predicate, Surely, Test
+from fournines.blueprint.predicate import Either, Fact, Judgement, Not, Predicate, Surely, Test, first_known
 from fournines.blueprint.resources import Clone, Operation, Primitive, Resources, Restriction, operations
 from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.steps import Gate, On, Step
@@ -45,8 +45,7 @@ class OfCompute:
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
         fact = Fact(self.probe, f"{node}.{self.field}", self.test, self.wanted)
-        judged = [fact.judge(snapshot, each) for each in self.controllers]
-        return next((each for each in judged if each.truth is not None), judged[0])
+        return first_known(fact, snapshot, self.controllers)
 
     def __str__(self) -> str:
         return str(Fact(self.probe, self.field, self.test, self.wanted))

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.operation import Work, wait_for
 from fournines.blueprint.preconditions import precondition
-from fournines.blueprint.predicate import Answers, Either, Fact, Judgement, Predicate, Test
+from fournines.blueprint.predicate import Answers, Either, Fact, Judgement, Predicate, Test, first_known
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import Gate, On, Step
@@ -56,8 +56,7 @@ class InNova:
     part: Predicate
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        judged = [self.part.judge(snapshot, each) for each in self.controllers]
-        return next((each for each in judged if each.truth is not None), judged[0])
+        return first_known(self.part, snapshot, self.controllers)
 
     def __str__(self) -> str:
         return str(self.part)

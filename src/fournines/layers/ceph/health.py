@@ -8,7 +8,17 @@ from dataclasses import dataclass
 from typing import Any, TypeVar
 
 from fournines.blueprint.contribution import Invariant, Members
-from fournines.blueprint.predicate import All, Answers, Either, Fact, Judgement, OnEvery, Predicate, Test
+from fournines.blueprint.predicate import (
+    All,
+    Answers,
+    Either,
+    Fact,
+    Judgement,
+    OnEvery,
+    Predicate,
+    Test,
+    first_known,
+)
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, UnixAsk
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.layers.ceph.artifacts import OSD_FILE, QUERY, SETUP
@@ -185,8 +195,7 @@ class Reported:
     part: Predicate
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        judged = [self.part.judge(snapshot, each) for each in self.monitors]
-        return next((each for each in judged if each.truth is not None), judged[0])
+        return first_known(self.part, snapshot, self.monitors)
 
     def __str__(self) -> str:
         return str(self.part)
