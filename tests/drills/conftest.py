@@ -56,7 +56,7 @@ def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.fixture(autouse=True)
 def made_up_clusters_settle_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("fournines.drills.run.runner.SETTLE_S", 0.0)
-    monkeypatch.setattr("fournines.drills.run.runner.AGAIN_LOOKS", 3)
+    monkeypatch.setattr("fournines.drills.run.targets.ATTEMPTS", 3)
 
 
 @pytest.fixture

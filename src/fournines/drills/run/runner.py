@@ -18,8 +18,7 @@ from fournines.drills.checkers.instances import Sighting
 from fournines.drills.clients.endpoints import is_cloud, is_one
 from fournines.drills.clients.history import HistoryWriter
 from fournines.drills.clients.process import Crowd, crowd
-from fournines.drills.faults.effects import Running, Sight
-from fournines.drills.faults.injection import injection
+from fournines.drills.faults.effects import Sight
 from fournines.drills.model.drill import Drill, Fault, Target
 from fournines.drills.model.extent import Extent
 from fournines.drills.model.groups import DATABASE
@@ -39,24 +38,21 @@ from fournines.drills.observe.journals import Told, told_by_pacemaker
 from fournines.drills.observe.leftovers import Everywhere, Traces, traces
 from fournines.drills.observe.liveness import Work, no_work
 from fournines.drills.observe.readback import books_everywhere, drop, rows_everywhere
-from fournines.drills.observe.roles import draw, role
 from fournines.drills.observe.sampling import START_TIMEOUT_S, Sampling, sampling
 from fournines.drills.run import actions
 from fournines.drills.run.convergence import confirm, converge
-from fournines.drills.run.injector import Blow, Striker
+from fournines.drills.run.injector import Striker
 from fournines.drills.run.postmortem import keep_console, keep_journals
 from fournines.drills.run.preflight import Progress, refuse_what_cannot_be, silently, wait_whole
 from fournines.drills.run.retarget import redirected, target_of
 from fournines.drills.run.signals import terminated_is_cancelled
+from fournines.drills.run.targets import Targets, computes
 from fournines.drills.run.tenant import rpc_calls
 from fournines.drills.store.reevaluate import judged
 from fournines.drills.store.writer import OBSERVED, SPEC, TIMELINE, VERDICT, RunFolder
 from fournines.errors import DrillError, GateTimeout, Refused
-from fournines.nodes.node import Node
 
 BEFORE = "before.json"      # in a run's folder
-AGAIN_LOOKS = 15
-FRESH_S = 1.0               # the greatest age of a sample that identifies the VIP holder
 PATIENCE_S = 60.0           # for a healthy start: a member may be busy, or still recovering
 CLOUD_PATIENCE = 5          # times as long: a cloud has many more probes, and its daemons start slowly
 TRANSFER_LEAD_S = 10.0      # the large transfer begins this long before the fault
@@ -106,10 +102,7 @@ class _Run:
                  seed: int) -> None:
         self._drill, self._place, self._folder, self._tell = drill, place, folder, progress
         self._fault, self._named, self._seed = drill.fault, named, seed
-        self._address = str(place.cluster.service_vip.address)
         self._addresses = [str(vip.address) for vip in place.cluster.vips.values()]
-        self._role = role(drill.fault.target, self._address, drill.fault.unit, named=bool(named),
-                          node_role=drill.fault.role)
         self._stamp = folder.name.split("-")[0].lower()
         self._striker = Striker(place, drill, folder, progress, self._stamp)
         self._settings = place.clients(f"run_{self._stamp}_{time.monotonic_ns():x}")
@@ -161,10 +154,6 @@ class _Run:
                 f"the cluster is not healthy: {timeout.last_seen}",
                 hint="repair it first ('fournines verify'); a drill would be a second failure") from None
 
-    @property
-    def _computes(self) -> dict[str, Node]:
-        return {node.name: self._place.nodes[node.name] for node in self._place.cluster.remote_nodes}
-
     async def _restart_instance(self, processors: Sequence[Reading]) -> float:
         """The experiment for a fault of the instance's compute. RPC calls might come from that compute."""
         tenant = self._settings.tenant
@@ -173,7 +162,7 @@ class _Run:
                           hint="keep the path floating-ip or volume; on real hosts, give --image or --server")
         self._settings = replace(self._settings, tenant=replace(tenant, restarts=True))
         self._place = replace(self._place, rpc=None)
-        async with instance_hosts.watching(self._computes, tenant.server_id, self._sightings):
+        async with instance_hosts.watching(computes(self._place), tenant.server_id, self._sightings):
             return await self._experiment(processors)
 
     async def _resume(self, compute: str) -> None:
@@ -230,14 +219,15 @@ class _Run:
         return before
 
     async def _inject_and_recover(self, samples: Sampling, clients: Crowd,
-                              processors: Sequence[Reading]) -> float:
+                                  processors: Sequence[Reading]) -> float:
         self._tell("waiting until every client path is served")
         await clients.ready()
-        at_first = await self._find_patiently(samples)
+        finder = Targets(self._drill, self._place, self._settings, samples, self._named, self._seed)
+        at_first = await finder.find()
         before = await self._baseline(clients)
-        targets = self._checked(await self._find_patiently(samples), at_first, self._fault)
-        blows = [await self._blow(name, self._fault, self._role.which) for name in targets]
-        beside = await self._beside(samples, targets[0])
+        targets = finder.checked(await finder.find(), at_first, self._fault)
+        blows = [await finder.blow(name, self._fault, finder.role.which) for name in targets]
+        beside = await finder.beside(targets[0])
         extent = Extent(self._drill, len(targets), len(self._place.cluster.controllers))
         injected_s = time.monotonic()
         with self._creating_a_server(clients, extent):
@@ -245,12 +235,12 @@ class _Run:
         if self._fault.target is Target.INSTANCE_HOST:
             await self._resume(targets[0])
         if self._drill.then is not None:
-            second, healed_s = await self._strike_again(self._drill.then, samples)
+            second, healed_s = await self._strike_again(self._drill.then, finder)
             effect = effect.then(second)
         turns = [node.name for node in self._place.cluster.controllers
                  if self._drill.rolling and node.name not in targets]
         for name in turns:
-            second, healed_s = await self._strike_in_turn(name, before.work, healed_s)
+            second, healed_s = await self._strike_in_turn(name, finder, before.work, healed_s)
             effect = effect.then(second)
         return await self._recover(samples, clients, processors, before, targets, effect, injected_s,
                                    healed_s)
@@ -314,95 +304,21 @@ class _Run:
     async def _traces(self, since_s: float) -> dict[str, Traces | None]:
         return await traces(self._place.nodes, self._place.configuration, since_s)
 
-    async def _beside(self, samples: Sampling, target: str) -> tuple[Blow, ...]:
-        """The simultaneous second fault, on another node than ``target``."""
-        fault = self._drill.beside
-        if fault is None:
-            return ()
-        found = await self._find(samples, fault, hit=target)
-        if len(found) != 1:
-            raise DrillError(f"the second fault has no target ({fault.target.value})",
-                             hint="see 'fournines status'")
-        return (await self._blow(found[0], fault),)
-
-    async def _strike_again(self, fault: Fault, samples: Sampling) -> tuple[Sight, float]:
+    async def _strike_again(self, fault: Fault, finder: Targets) -> tuple[Sight, float]:
         """The second fault of a cascade. Its target is resolved only now."""
-        found = await self._find_patiently(samples, fault)
-        (target,) = self._checked(found, found, fault)
-        return await self._striker.strike([await self._blow(target, fault, "during the first recovery")])
+        found = await finder.find(fault)
+        (target,) = finder.checked(found, found, fault)
+        return await self._striker.strike([await finder.blow(target, fault, "during the first recovery")])
 
-    async def _strike_in_turn(self, name: str, work: Work, healed_s: float) -> tuple[Sight, float]:
+    async def _strike_in_turn(self, name: str, finder: Targets, work: Work,
+                              healed_s: float) -> tuple[Sight, float]:
         """The same fault on the next controller, once the cluster has recovered from the previous one."""
         self._tell("waiting until the cluster is healthy before the next node")
         converged = await converge(self._place, self._settings, work, healed_s,
                                    TURN_TIMEOUT_S * self._patience)
         if not converged.truth:
             return Sight(False, f"{name} was skipped: {converged.because}"), healed_s
-        return await self._striker.strike([await self._blow(name, self._fault, "in its turn")])
-
-    async def _blow(self, node: str, fault: Fault, which: str = "") -> Blow:
-        """The fault on that node. Raises ``DrillError`` if its unit is not running there."""
-        resolved = replace(fault, unit=await actions.resolve_unit(self._place, node, fault.unit))
-        deed = injection(resolved, self._place.cluster, node)
-        return Blow(fault, deed, await self._serving_unit(resolved, node), which)
-
-    async def _find_patiently(self, samples: Sampling, fault: Fault | None = None) -> tuple[str, ...]:
-        """Retry while the role has no single holder: it may be moving, or a sample may be late."""
-        for _ in range(AGAIN_LOOKS - 1):
-            found = await self._find(samples, fault)
-            if len(found) == 1 or (fault or self._fault).target.is_several:
-                return found
-            await asyncio.sleep(FRESH_S)
-        return await self._find(samples, fault)
-
-    async def _find(self, samples: Sampling, fault: Fault | None = None, *, hit: str = "") -> tuple[str, ...]:
-        """The current targets of ``fault``, or of the main fault. ``hit`` is a node to exclude."""
-        holders = samples.holders(self._address, time.monotonic() - FRESH_S)
-        candidates = [name for name in (fault or self._fault).candidates(self._place.cluster) if name != hit]
-        others = tuple(name for name in candidates if hit or name not in holders)
-        match (fault or self._fault).target:
-            case _ if self._named and fault is None:
-                return (self._named,)
-            case Target.VIP_HOLDER:
-                return holders
-            case Target.API if is_one(self._place.cluster, "api"):
-                return await self._place.find(Target.API, self._settings)
-            case Target.ONE | Target.API:
-                return draw(candidates, self._seed)
-            case Target.INSTANCE_HOST if self._settings.tenant is not None:
-                return await instance_hosts.hosts(self._computes, self._settings.tenant.server_id)
-            case Target.ARBITRATOR:
-                return tuple(node.name for node in self._place.cluster.arbitrators)
-            case Target.OTHER:
-                return draw(others, self._seed)
-            case Target.MINORITY | Target.MAJORITY | Target.ALL as several:
-                return draw(candidates, self._seed, several.how_many(len(candidates)))
-            case target:
-                return await self._place.find(target, self._settings)
-
-    def _checked(self, found: tuple[str, ...], at_first: Sequence[str], fault: Fault) -> tuple[str, ...]:
-        """The targets, if their number is right and they did not change during the baseline."""
-        if len(found) != 1 and not fault.target.is_several:
-            raise DrillError(f"{self._role.thing} is held by {' and '.join(found) or 'no node'}",
-                             hint="exactly one node must hold it: see 'fournines status'")
-        if found != tuple(at_first):
-            raise DrillError(f"{self._role.thing} moved from {' and '.join(at_first) or 'no node'} to "
-                             f"{found[0]} before the fault", hint="see 'fournines status'")
-        if missing := [name for name in found
-                       if actions.is_outside(fault.inject) and name not in self._place.machines]:
-            raise Refused(f"{missing[0]}, {self._role.which}: its power and links cannot be controlled")
-        return found
-
-    async def _serving_unit(self, fault: Fault, target: str) -> Running | None:
-        """The current state of the fault's unit. It must be running, or the effect could not be confirmed."""
-        if not fault.unit:
-            return None
-        seen = await actions.unit_now(self._place, target, fault.unit, fault.program)
-        if isinstance(seen, str) or not seen.serves:
-            state = seen if isinstance(seen, str) else f"{seen.active}, {len(seen.stopped)} processes stopped"
-            raise DrillError(f"{target}: {fault.unit} is not running ({state})",
-                             hint="see 'fournines verify'")
-        return seen
+        return await self._striker.strike([await finder.blow(name, self._fault, "in its turn")])
 
     async def _database_nodes(self) -> tuple[str, ...]:
         """All database members, or the active one of an active-passive database."""
