@@ -22,12 +22,11 @@ from fournines.api.planning import plan_with_diffs
 from fournines.blueprint.operation import Work
 from fournines.durable import make_private_directory, write_durably
 from fournines.engine.apply import ActionOutcome
-from fournines.engine.apply import apply as run_plan
 from fournines.engine.events import Event, OperationBegan, OperationEnded, StageBegan
 from fournines.engine.journal import Journal
 from fournines.engine.lock import only_one
 from fournines.engine.plan import Plan, PlannedStage, Preview
-from fournines.errors import FourninesError, Interrupted, PlanStale, Refused
+from fournines.errors import FourninesError, Interrupted, PlanStale
 
 _AGAIN = "run the same command to continue"
 
@@ -86,10 +85,6 @@ def _destroyed(stages: Sequence[Stage]) -> tuple[str, ...]:
                  for what in stage.work.destroys)
 
 
-def _work(context: Context, stage: Steps) -> Work:
-    return stage.work if isinstance(stage.work, Work) else stage.work(context)
-
-
 async def _plan(context: Context, stage: Stage, *, is_next: bool) -> Plan | None:
     """Only the first stage that has something to do can be planned from the nodes' present state."""
     if isinstance(stage, Apply) and is_next:
@@ -98,7 +93,7 @@ async def _plan(context: Context, stage: Stage, *, is_next: bool) -> Plan | None
                                      context.store.mask)
     if not isinstance(stage, Steps) or not (is_next or isinstance(stage.work, Work)):
         return None
-    work = _work(context, stage)
+    work = staging.work_of(context, stage)
     blueprint = staging.blueprint_of(context, stage, work)
     return (await staging.plan_now(context, blueprint, work) if is_next
             else staging.plan_ahead(context, blueprint))
@@ -202,16 +197,4 @@ class _Run:
                                           preflight=self.preflight, adapt=stage.adapt)
             is_incomplete = stage.every_node and ended.outcome == ActionOutcome.PARTIAL
             return ActionOutcome.FAILED if is_incomplete else ActionOutcome(ended.outcome)
-        work = _work(context, stage)
-        blueprint = staging.blueprint_of(context, stage, work)
-        plan = await staging.plan_now(context, blueprint, work)
-        for warning in plan.preflight:
-            context.notice(warning.as_lines())
-        if plan.blocking:
-            raise Refused("\n".join(": ".join(filter(None, (each.summary, each.detail)))
-                                    for each in plan.blocking), hint=plan.blocking[0].remedy)
-        self._expect(plan)
-        ended = await run_plan(plan, blueprint, context.nodes, self.tell, context.mask,
-                               stop=context.stop, comes_late_s=stage.healthy_within_s or 0.0,
-                               always_wait=True, without=stage.without, paced=context.paced)
-        return ActionOutcome(ended.outcome)
+        return await staging.run_steps(context, stage, self._expect, self.tell)

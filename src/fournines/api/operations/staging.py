@@ -1,20 +1,29 @@
-"""Turn the steps of a stage into an ordinary blueprint and plan."""
+"""Turn the steps of a stage into an ordinary blueprint and plan, and run it."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 
 from fournines.api.operations.operation import Context, Steps
 from fournines.blueprint.operation import Work
 from fournines.blueprint.snapshot import Snapshot
+from fournines.engine.apply import ActionOutcome, apply
 from fournines.engine.compile import Blueprint
+from fournines.engine.events import Event
 from fournines.engine.observe import consulted, consulted_by
 from fournines.engine.plan import Plan, Wave
 from fournines.engine.planner import make_plan
 from fournines.engine.steps.desired_state import FILES
 from fournines.engine.steps.step_order import refuse_twice
 from fournines.engine.verify import verify_one
+from fournines.errors import Refused
 from fournines.findings import Severity
+
+
+def work_of(context: Context, stage: Steps) -> Work:
+    """Some stages compute their work from the results of earlier ones."""
+    return stage.work if isinstance(stage.work, Work) else stage.work(context)
 
 
 def blueprint_of(context: Context, stage: Steps, work: Work) -> Blueprint:
@@ -54,3 +63,21 @@ def plan_ahead(context: Context, blueprint: Blueprint) -> Plan:
         Wave(tuple(replace(step, actions=tuple(
             replace(action, reason="if it is needed then", guard=guards[step.name], changes=())
             for action in step.actions)) for step in wave.steps)) for wave in plan.waves))
+
+
+async def run_steps(context: Context, stage: Steps, on_plan: Callable[[Plan], None],
+                    on_event: Callable[[Event], None]) -> ActionOutcome:
+    """Plan the stage and run it. Raises ``Refused`` if its plan is blocked."""
+    work = work_of(context, stage)
+    blueprint = blueprint_of(context, stage, work)
+    plan = await plan_now(context, blueprint, work)
+    for warning in plan.preflight:
+        context.notice(warning.as_lines())
+    if plan.blocking:
+        raise Refused("\n".join(": ".join(filter(None, (each.summary, each.detail)))
+                                for each in plan.blocking), hint=plan.blocking[0].remedy)
+    on_plan(plan)
+    ended = await apply(plan, blueprint, context.nodes, on_event, context.mask, stop=context.stop,
+                        comes_late_s=stage.healthy_within_s or 0.0, always_wait=True, without=stage.without,
+                        paced=context.paced)
+    return ActionOutcome(ended.outcome)
