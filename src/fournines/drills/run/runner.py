@@ -155,12 +155,14 @@ class _Run:
                 hint="repair it first ('fournines verify'); a drill would be a second failure") from None
 
     async def _restart_instance(self, processors: Sequence[Reading]) -> float:
-        """The experiment for a fault of the instance's compute. RPC calls might come from that compute."""
+        """The experiment for a fault of the instance's compute. RPC calls might come from that compute, and
+        listings and uploads would only compete with the evacuation for the APIs."""
         tenant = self._settings.tenant
         if tenant is None or not tenant.server_id:
             raise Refused(f"{self._drill.name} needs an instance",
                           hint="keep the path floating-ip or volume; on real hosts, give --image or --server")
-        self._settings = replace(self._settings, tenant=replace(tenant, restarts=True))
+        self._settings = replace(self._settings, glance_url="", swift_url="", listings={}, dashboard="",
+                                 tenant=replace(tenant, restarts=True, transfer=False))
         self._place = replace(self._place, rpc=None)
         async with instance_hosts.watching(computes(self._place), tenant.server_id, self._sightings):
             return await self._experiment(processors)

@@ -30,6 +30,7 @@ KEY_FILE = "drills_ssh_key"
 NOVA_COMPUTE_CONFIG = "/etc/nova/nova-compute.conf"
 CONVERGE_S = 900.0
 LAB_BASELINE_S, LAB_SLOW_S = 60.0, 3.0   # room for five uploads at the lab's low request rates
+LAB_BASELINE_WITHOUT_UPLOADS_S = 20.0
 _ON_INSTANCE = frozenset({TenantPath.FLOATING_IP, TenantPath.VOLUME})
 
 
@@ -44,7 +45,8 @@ def adapted(drill: Drill, cluster: Cluster, *, in_lab: bool, keep_watch: bool) -
     if not keep_watch and not drill.rolling:
         drill = replace(drill, observe_s=max(drill.observe_s, 2 * cluster.recovery.recover_within_s,
                                              drill.instance_within_s))
-    return replace(drill, baseline_s=LAB_BASELINE_S, slow_s=LAB_SLOW_S) if in_lab else drill
+    baseline_s = LAB_BASELINE_WITHOUT_UPLOADS_S if drill.instance_within_s else LAB_BASELINE_S
+    return replace(drill, baseline_s=baseline_s, slow_s=LAB_SLOW_S) if in_lab else drill
 
 
 def chosen_paths(options: TenantOptions, cluster: Cluster, *, in_lab: bool,
