@@ -10,6 +10,7 @@ import pytest
 from fournines.blueprint.requests import Failed
 from fournines.drills.observe.pacemaker_log import (
     ACTIONS,
+    STEPS,
     Entry,
     TakeoverStep,
     actions,
@@ -54,6 +55,15 @@ def test_pacemaker_3_reports_success_in_capitals() -> None:
                 for word in (": ok", ": OK"))
     assert breakdown({"node2": new}, 0.0, 100.0) == breakdown({"node2": old}, 0.0, 100.0)
     assert actions(new) == actions(old) != ()
+
+
+def test_a_remote_node_is_lost_only_when_its_connection_is() -> None:
+    told = [Entry(17.0, " error: Lost connection to Pacemaker Remote node cmp2"),
+            Entry(18.0, " notice: Peer cmp2 was terminated (reboot) by ctl3 on behalf of ctl1: OK"),
+            Entry(90.0, " notice: Node cmp1 state is now lost")]
+    assert all(re.search(STEPS, entry.text) for entry in told)
+    assert breakdown({"ctl1": told}, 0.0, 100.0, {"cmp1", "cmp2"}) == (
+        TakeoverStep("detection", "cmp2", 0.0, 17.0), TakeoverStep("fencing", "cmp2", 17.0, 18.0))
 
 
 def test_entries_outside_the_run_are_ignored() -> None:

@@ -46,4 +46,5 @@ async def told_by_pacemaker(nodes: Mapping[str, Node], samples: Sampling, timeli
                 journals[name] = entries(of_steps, sessions[0].offset)
                 if lines_of(of_actions) is not None:
                     done[name] = actions(entries(of_actions, sessions[0].offset))
-    return Told(breakdown(journals, timeline.injected_s, timeline.ended_s), done)
+    remote = nodes.keys() - samples.sessions.keys()
+    return Told(breakdown(journals, timeline.injected_s, timeline.ended_s, remote), done)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
 
 from fournines.blueprint.requests import Failed, Reply, Run
@@ -19,12 +19,14 @@ from fournines.drills.observe.sampling import Offset
 FENCING = "fencing"   # the step that ends when the fence device confirms
 _TELLING = ("corosync", "pacemaker-controld", "pacemaker-fenced", "pacemaker-attrd")
 _LOST = re.compile(r"Node (\S+) state is now lost")
+_REMOTE_LOST = re.compile(r"Lost connection to Pacemaker Remote node (\S+)")
 _FENCED = re.compile(r"Peer (\S+) was terminated \(\w+\) by .*: OK")
 _BEGUN = re.compile(r"Initiating (promote|start) operation (\S+)_(?:promote|start)_0 (?:locally )?on (\S+)")
 _SUCCESS = (" ok", " OK")   # of Pacemaker 2 and 3
 _DONE = re.compile(rf"Result of (promote|start) operation for (\S+) on (\S+):(?:{'|'.join(_SUCCESS)})")
 # Filters for journalctl. Two minutes of unfiltered output may exceed the size of a reply.
-STEPS = r"state is now lost|was terminated \(|(Initiating|Result of) (promote|start) operation"
+STEPS = (r"state is now lost|Lost connection to Pacemaker Remote|was terminated \("
+         r"|(Initiating|Result of) (promote|start) operation")
 ACTIONS = r"(Requesting local execution|Result) of (start|stop|promote|demote) operation for (\S+) on \S+"
 _WORDS = (("p_drbd_", "promote"), ("p_ip_", "address"), ("p_fs_", "mount"))
 MOST_S = 1e6   # far more than any drill
@@ -90,11 +92,12 @@ def entries(reply: Reply, clock: Offset) -> tuple[Entry, ...]:
     return tuple(found)
 
 
-def breakdown(journals: Mapping[str, Sequence[Entry]], injected_s: float,
-              ended_s: float) -> tuple[TakeoverStep, ...]:
+def breakdown(journals: Mapping[str, Sequence[Entry]], injected_s: float, ended_s: float,
+              remote: Collection[str] = ()) -> tuple[TakeoverStep, ...]:
     """The steps between the fault and ``ended_s``, ordered by their end.
 
-    If several nodes log a step, the first counts.
+    If several nodes log a step, the first counts. ``remote`` names the Pacemaker Remote nodes. After an
+    election, Pacemaker 3.0 logs them as lost although they are connected.
     """
     told = sorted((entry for of_node in journals.values() for entry in of_node
                    if injected_s <= entry.at_s <= ended_s), key=lambda entry: entry.at_s)
@@ -102,7 +105,8 @@ def breakdown(journals: Mapping[str, Sequence[Entry]], injected_s: float,
     found: dict[tuple[str, str], TakeoverStep] = {}
     for entry in told:
         at_s = entry.at_s - injected_s
-        if lost := _LOST.search(entry.text):
+        lost = _LOST.search(entry.text)
+        if lost := (lost if lost and lost[1] not in remote else _REMOTE_LOST.search(entry.text)):
             found.setdefault(("detection", lost[1]), TakeoverStep("detection", lost[1], 0.0, at_s))
         elif fenced := _FENCED.search(entry.text):
             seen = found.get(("detection", fenced[1]))

@@ -25,6 +25,8 @@ _SOURCES = (
     ("--unit=keepalived*",),
     ("--unit=memcached*", "--unit=gluster*", "--unit=multipathd*"),
     ("--unit=fournines-*",),
+    ("--unit=masakari-engine*",),
+    ("--unit=nova-compute*", "--grep= (INFO|WARNING|ERROR) "),   # each fork prints a harmless traceback
 )
 
 
