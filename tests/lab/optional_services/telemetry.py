@@ -9,7 +9,7 @@ from fournines.layers.api.services.telemetry.ceilometer_agents import GROUP
 from fournines.layers.etcd.artifacts import IDENTITY
 from lab.conftest import on
 from lab.controlplane import ControlPlane
-from lab.optional_services.client import eventually, openstack, shown
+from lab.optional_services.client import CONTROLLERS, eventually, openstack, shown
 
 ALARMS = 3
 
@@ -37,6 +37,13 @@ def use(plane: ControlPlane, name: str) -> None:
               for number in range(ALARMS)}
     eventually(lambda: alarms <= {each["alarm_id"] for each in shown(plane, "alarm list")
                                   if each["state"] == "alarm"}, "not every alarm fired", 30.0)
+
+
+def aodh_replaces_dead_connections(plane: ControlPlane) -> None:
+    for _ in range(6):
+        shown(plane, "alarm list")
+        for node in CONTROLLERS:
+            on(plane.lab, node, "mariadb", "--execute", "KILL USER aodh")
 
 
 def volumes_are_polled(plane: ControlPlane) -> None:

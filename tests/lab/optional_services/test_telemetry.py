@@ -32,6 +32,10 @@ def test_samples_arrive_and_alarms_fire(plane: ControlPlane) -> None:
     telemetry.use(plane, "healthy")
 
 
+def test_aodh_replaces_dead_connections(plane: ControlPlane) -> None:
+    telemetry.aodh_replaces_dead_connections(plane)
+
+
 def test_central_agents_rejoin_their_group(plane: ControlPlane) -> None:
     telemetry.central_agents_rejoin(plane)
 

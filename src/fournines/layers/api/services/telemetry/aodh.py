@@ -21,6 +21,9 @@ IDENTITY_SECRET = oslo.identity_secret("aodh")
 AODH_WSGI = uwsgi.Application("aodh", "aodh-api", "/usr/share/aodh-common/app.wsgi", PORT, threads=4)
 _DAEMONS = ("evaluator", "listener", "notifier")
 _ALARMS = "/v2/alarms?limit=1"
+# Aodh always installs OSProfiler's error handler, which crashes when SQLAlchemy's pre-ping finds a dead
+# connection. After a failover, each pooled connection would fail a request, so none is kept for long.
+_RECYCLE_S = 1
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
@@ -43,7 +46,7 @@ def _config(site: Site) -> ini.Document:
                     # oslo.db warns about the sort keys of every list of alarms.
                     "default_log_levels": settings.quiet("futurist") + ",oslo_db.sqlalchemy.utils=ERROR"},
         "coordination": {"backend_url": settings.coordination_url(site, "aodh")},
-        **SERVICE.database_sections(site),
+        "database": {**SERVICE.database_sections(site)["database"], "connection_recycle_time": _RECYCLE_S},
         "keystone_authtoken": settings.authtoken(site, "aodh", IDENTITY_SECRET),
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         "service_credentials": oslo.service_credentials(site, "aodh"),
