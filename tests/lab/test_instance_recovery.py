@@ -45,13 +45,6 @@ def test_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:
     plane.assert_no_plan()
 
 
-def test_a_planned_reboot_is_not_fenced(plane: ControlPlane, address: str) -> None:  # noqa: F811
-    boot, source = in_guest(plane, address, BOOT_ID), host_of(plane)
-    succeeds(plane, "reboot", "--node", source, "--yes")
-    assert source not in on(plane.lab, "ctl1", "stonith_admin", "--history", "*")
-    assert in_guest(plane, address, BOOT_ID) == boot
-
-
 def test_nothing_is_evacuated_until_the_bmc_answers(plane: ControlPlane, address: str) -> None:  # noqa: F811
     in_guest(plane, address, f"echo {MARK} | sudo dd of=/dev/vdb conv=fsync")
     source = host_of(plane)
@@ -72,6 +65,14 @@ def test_nothing_is_evacuated_until_the_bmc_answers(plane: ControlPlane, address
     succeeds(plane, "node", "resume", source, str(plane.file))
     service = ("compute", "service", "list", "--host", source, "-fvalue", "-cStatus", "-cState")
     assert openstack(plane, *service).split() == ["enabled", "up"]
+
+
+def test_a_planned_reboot_is_not_fenced(plane: ControlPlane, address: str) -> None:  # noqa: F811
+    """The instance migrates back to the compute that it was evacuated from."""
+    boot, source = in_guest(plane, address, BOOT_ID), host_of(plane)
+    succeeds(plane, "reboot", "--node", source, "--yes")
+    assert source not in on(plane.lab, "ctl1", "stonith_admin", "--history", "*")
+    assert in_guest(plane, address, BOOT_ID) == boot
 
 
 def test_a_fenced_compute_can_be_replaced(plane: ControlPlane, address: str) -> None:  # noqa: F811

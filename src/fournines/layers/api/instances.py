@@ -105,6 +105,9 @@ def drain(site: Site, node: str) -> Work:
                        why="an instance that is being built or changed cannot be migrated"),)),
         _step(site, node, "migrate", "live-migrate the instances", "they keep running on other computes",
               unless=empty, until=Gate(idle, _MIGRATED_S)),
+        _step(site, node, "migrate", "retry the migrations that failed",
+              "an evacuation leaves a directory on the old host, which fails the first migration back to it",
+              unless=empty, until=Gate(idle, _MIGRATED_S)),
         Work((precondition("compute: check that no instance is left", (node,), empty,
                            why="Nova leaves an instance where it is if its migration fails",
                            refusal="openstack server event list ID shows why. Move or stop it, then run the "
