@@ -69,9 +69,12 @@ def test_nothing_is_evacuated_until_the_bmc_answers(plane: ControlPlane, address
 
 def test_a_planned_reboot_is_not_fenced(plane: ControlPlane, address: str) -> None:  # noqa: F811
     """The instance migrates back to the compute that it was evacuated from."""
-    boot, source = in_guest(plane, address, BOOT_ID), host_of(plane)
+    def fenced() -> str:
+        return on(plane.lab, "ctl1", "journalctl", "--unit=pacemaker", "--grep=was terminated", "--quiet")
+
+    boot, source, before = in_guest(plane, address, BOOT_ID), host_of(plane), fenced()
     succeeds(plane, "reboot", "--node", source, "--yes")
-    assert source not in on(plane.lab, "ctl1", "stonith_admin", "--history", "*")
+    assert fenced() == before
     assert in_guest(plane, address, BOOT_ID) == boot
 
 
