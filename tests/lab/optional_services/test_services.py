@@ -72,7 +72,8 @@ def test_tempest_passes(plane: ControlPlane, regex: str) -> None:
 
 class TestWithAControllerOff:
     @pytest.fixture(scope="class", autouse=True)
-    def outage(self, plane: ControlPlane, window: Browser) -> Iterator[Outage]:
+    @classmethod
+    def outage(cls, plane: ControlPlane, window: Browser) -> Iterator[Outage]:
         node = web.vip_holder(plane)
         web.log_in_at_the_vip_holder(plane, window)
         outage = Outage(node, window.session_id(), heat.start_slow_stack(plane, node))
