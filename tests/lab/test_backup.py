@@ -58,7 +58,8 @@ class TestOneRelease:
     """One lab serves these tests, in this order."""
 
     @pytest.fixture(scope="class")
-    def plane(self, can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
+    @classmethod
+    def plane(cls, can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
         with up_and_applied(tmp_path_factory.mktemp("backup"), EXAMPLE,
                             {"cluster: demo": "cluster: backups", "  cache:": SCHEDULE}) as made:
             populate(made)

@@ -2,12 +2,14 @@ from __future__ import annotations
 
 import asyncio
 import socket
+import struct
 from ipaddress import IPv4Address
 
 import pytest
 
 from fournines.errors import LabError
 from fournines.lab.lab import Lab
+from fournines.lab.network.bridges import fabric_socket
 from fournines.lab.network.forward import Target, forwarded
 
 pytestmark = pytest.mark.quick
@@ -37,6 +39,24 @@ async def test_a_port_of_the_lab_is_reached_from_the_loopback(lab: Lab) -> None:
 async def test_a_connection_to_a_closed_port_ends_without_data(lab: Lab) -> None:
     async with forwarded(lab.fabric.path, Target(SSH.address, 9)) as port:
         assert await banner(port) == b""
+
+
+async def test_a_reset_in_the_lab_ends_the_client_s_connection(lab: Lab) -> None:
+    with fabric_socket(lab.fabric.path) as server:
+        server.bind(("192.168.42.254", 0))
+        server.listen()
+        server.settimeout(60.0)
+        address, server_port = server.getsockname()
+        async with forwarded(lab.fabric.path, Target(IPv4Address(address), server_port)) as port:
+            reader, writer = await asyncio.open_connection("127.0.0.1", port)
+            writer.write(b"?")
+            with (await asyncio.to_thread(server.accept))[0] as accepted:
+                await asyncio.to_thread(accepted.recv, 1)
+                accepted.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            async with asyncio.timeout(60.0):
+                assert await reader.read() == b""
+            writer.close()
+            await writer.wait_closed()
 
 
 async def test_a_taken_local_port_is_refused(lab: Lab) -> None:

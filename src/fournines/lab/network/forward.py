@@ -81,13 +81,16 @@ async def _dial(fabric: Path, target: Target) -> tuple[asyncio.StreamReader, asy
 
 
 async def _pump(source: asyncio.StreamReader, sink: asyncio.StreamWriter) -> None:
-    """Copy until end of file, and pass that on. The other direction continues."""
-    with contextlib.suppress(ConnectionError):
+    """Copy until end of file, and pass that on. The other direction continues. An error, such as the reset
+    from a VIP's new holder, ends both directions."""
+    try:
         while chunk := await source.read(CHUNK):
             sink.write(chunk)
             await sink.drain()
         if sink.can_write_eof():
             sink.write_eof()
+    except OSError:
+        sink.close()
 
 
 @contextlib.asynccontextmanager
