@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import os
+import socket
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
 from ipaddress import IPv4Address
@@ -15,6 +16,7 @@ from fournines.lab.network.bridges import fabric_socket
 
 LOOPBACK = "127.0.0.1"
 CONNECT_TIMEOUT_S = 10.0
+KEEPALIVE_S = 10   # the client's own probes end at the relay, so they would not find a lost node
 CHUNK = 1 << 16
 
 
@@ -72,6 +74,9 @@ async def _dial(fabric: Path, target: Target) -> tuple[asyncio.StreamReader, asy
     link = fabric_socket(fabric)
     try:
         link.setblocking(False)
+        link.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+        for option in (socket.TCP_KEEPIDLE, socket.TCP_KEEPINTVL):
+            link.setsockopt(socket.IPPROTO_TCP, option, KEEPALIVE_S)
         async with asyncio.timeout(CONNECT_TIMEOUT_S):
             await asyncio.get_running_loop().sock_connect(link, (str(target.address), target.port))
     except BaseException:
