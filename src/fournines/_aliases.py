@@ -250,6 +250,8 @@ NAMES = {
     "drills.faults.unreach_fencing": "drills.faults.kinds.unreach_fencing",
     "drills.faults.wrong_fencing_password": "drills.faults.kinds.wrong_fencing_password",
     "drills.observe.pacemaker_log.Step": "drills.observe.pacemaker_log.TakeoverStep",
+    "drills.run.runner.AGAIN_LOOKS": "drills.run.targets.ATTEMPTS",
+    "drills.run.runner.FRESH_S": "drills.run.targets.FRESH_S",
     "drills.run.convergence.Redundancy": "drills.model.redundancy.Redundancy",
     "drills.run.convergence.redundancy_from_data": "drills.model.redundancy.redundancy_from_data",
     # engine
