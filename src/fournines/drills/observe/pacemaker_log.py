@@ -105,8 +105,9 @@ def breakdown(journals: Mapping[str, Sequence[Entry]], injected_s: float, ended_
     found: dict[tuple[str, str], TakeoverStep] = {}
     for entry in told:
         at_s = entry.at_s - injected_s
-        lost = _LOST.search(entry.text)
-        if lost := (lost if lost and lost[1] not in remote else _REMOTE_LOST.search(entry.text)):
+        if (lost := _LOST.search(entry.text)) and lost[1] in remote:
+            continue
+        if lost := lost or _REMOTE_LOST.search(entry.text):
             found.setdefault(("detection", lost[1]), TakeoverStep("detection", lost[1], 0.0, at_s))
         elif fenced := _FENCED.search(entry.text):
             seen = found.get(("detection", fenced[1]))
