@@ -330,3 +330,17 @@ def first_known(predicate: Predicate, snapshot: Snapshot, nodes: tuple[str, ...]
     """The judgement of the first node on which it is known, else that of the first node."""
     judged = [predicate.judge(snapshot, each) for each in nodes]
     return next((each for each in judged if each.truth is not None), judged[0])
+
+
+@dataclass(frozen=True, slots=True)
+class FirstKnown:
+    """A fact about the whole cluster, from the first of the nodes that knows it."""
+
+    nodes: tuple[str, ...]
+    part: Predicate
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        return first_known(self.part, snapshot, self.nodes)
+
+    def __str__(self) -> str:
+        return str(self.part)

@@ -9,9 +9,9 @@ from dataclasses import dataclass
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.operation import Work, wait_for
 from fournines.blueprint.preconditions import precondition
-from fournines.blueprint.predicate import Answers, Either, Fact, Judgement, Predicate, Test, first_known
+from fournines.blueprint.predicate import Answers, Either, Fact, FirstKnown, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.cluster.topology import COMPUTE
 from fournines.layers.api import records
@@ -48,20 +48,6 @@ def parse_host(reply: JsonValue) -> NovaHost:
         raise Unreadable(f"not the state of a compute: {problem}") from None
 
 
-@dataclass(frozen=True, slots=True)
-class InNova:
-    """A fact about the compute, from the first controller whose Nova answers."""
-
-    controllers: tuple[str, ...]
-    part: Predicate
-
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        return first_known(self.part, snapshot, self.controllers)
-
-    def __str__(self) -> str:
-        return str(self.part)
-
-
 def _requests(site: Site, command: str, node: str) -> Mapping[str, Run]:
     source = script("api", "nova_host.py").content.decode()
     login = {"user": records.ADMIN, "project": records.ADMIN_PROJECT,
@@ -82,7 +68,7 @@ def _step(site: Site, node: str, command: str, name: str, why: str, *, unless: P
 
 
 def _has(site: Site, field: str, wanted: object) -> Predicate:
-    return InNova(site.controllers, Fact(HOST, field, wanted=wanted))
+    return FirstKnown(site.controllers, Fact(HOST, field, wanted=wanted))
 
 
 def _probes(site: Site, node: str) -> tuple[Probe, ...]:
@@ -95,7 +81,7 @@ def drain(site: Site, node: str) -> Work:
         return Work()
     empty, idle = _has(site, "instances", ()), _has(site, "busy", ())
     room = Invariant(f"another compute can take the instances of {node}",
-                     Either((empty, InNova(site.controllers, Fact(HOST, "targets", Test.GE, 1)))),
+                     Either((empty, FirstKnown(site.controllers, Fact(HOST, "targets", Test.GE, 1)))),
                      "resume or enable another compute: openstack compute service list")
     work = Work(probes=_probes(site, node), requires=(room,))
     for part in (

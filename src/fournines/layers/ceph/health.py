@@ -13,11 +13,11 @@ from fournines.blueprint.predicate import (
     Answers,
     Either,
     Fact,
+    FirstKnown,
     Judgement,
     OnEvery,
     Predicate,
     Test,
-    first_known,
 )
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, UnixAsk
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
@@ -187,20 +187,6 @@ MANAGER_ACTIVE = Fact(CLUSTER, "manager_active")
 MAY_STOP_OSDS = Either((Fact(OSDS, "active", Test.EQ, 0), Fact(STOP, "ok", reason="reason")))
 
 
-@dataclass(frozen=True, slots=True)
-class Reported:
-    """A fact about the whole cluster, from the first monitor node that can tell."""
-
-    monitors: tuple[str, ...]
-    part: Predicate
-
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        return first_known(self.part, snapshot, self.monitors)
-
-    def __str__(self) -> str:
-        return str(self.part)
-
-
 def pool_ready(ceph: Topology, pool: str) -> Fact:
     """The pool exists, is initialised for RBD, and is replicated as it should be."""
     return Fact(CLUSTER, f"pools.{pool}", Test.EQ, f"size {REPLICAS}, min_size {MIN_SIZE}, rule {ceph.rule}")
@@ -231,8 +217,8 @@ class HasUsers:
 
 def invariants(ceph: Topology, pools: Iterable[str], has_users: HasUsers) -> tuple[Invariant, ...]:
     """What ``verify`` checks."""
-    def reported(*parts: Predicate) -> Reported:
-        return Reported(ceph.monitors, All(parts))
+    def reported(*parts: Predicate) -> FirstKnown:
+        return FirstKnown(ceph.monitors, All(parts))
 
     logs = "see `ceph health detail` on a controller, and /var/log/ceph on the node"
     members = ", ".join(sorted(ceph.monitors))

@@ -10,7 +10,7 @@ import json
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from fournines.blueprint.predicate import All, Fact, OnEvery, Predicate
+from fournines.blueprint.predicate import All, Fact, FirstKnown, OnEvery, Predicate
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, On, Step
@@ -76,7 +76,7 @@ def inactive_probe(monitors: tuple[str, ...]) -> Probe:
 
 def all_active(monitors: tuple[str, ...]) -> Predicate:
     """The running OSDs have every object."""
-    return health.Reported(monitors, Fact(INACTIVE, wanted=()))
+    return FirstKnown(monitors, Fact(INACTIVE, wanted=()))
 
 
 def probes(ceph: Topology, joining: tuple[str, ...]) -> tuple[Probe, ...]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.operation import Work, wait_for
-from fournines.blueprint.predicate import Fact, Not, OnAny, Predicate, Test
+from fournines.blueprint.predicate import Fact, FirstKnown, Not, OnAny, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import On, Step
@@ -38,7 +38,7 @@ def _parse_noout(reply: JsonValue) -> tuple[str, ...]:
 def _flag(site: Site, node: str, name: str, verb: str, why: str, done: Predicate) -> Work:
     monitors = topology.monitors(site.cluster)
     step = Step(name, On.FIRST, dict.fromkeys(monitors, (Run((*_CEPH, "osd", verb, "noout", node)),)), why,
-                unless=health.Reported(monitors, done), only_if=health.IN_QUORUM,
+                unless=FirstKnown(monitors, done), only_if=health.IN_QUORUM,
                 refusal="the monitors have no quorum; see fournines verify")
     return Work((step,), (Probe(NOOUT, dict.fromkeys(monitors, _DUMP), _parse_noout),))
 
