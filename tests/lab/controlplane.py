@@ -151,12 +151,16 @@ class ControlPlane:
 def up_and_applied(folder: Path, example: Path, changes: Mapping[str, str],
                    before: Callable[[Lab], None] | None = None) -> Iterator[ControlPlane]:
     """Boot and apply the example with ``changes``, which must include its name, and remove it afterwards.
-    ``before`` runs on the booted nodes before the first apply."""
+    ``before`` runs on the booted nodes before the first apply.
+
+    With $KEEP_LAB, that folder is used instead, and the lab stays up for the next run.
+    """
+    kept = os.environ.get("KEEP_LAB")
     text = example.read_text()
     for old, new in changes.items():
         assert old in text
         text = text.replace(old, new)
-    file = folder / "cluster.yaml"
+    file = Path(kept or folder).resolve() / "cluster.yaml"
     file.write_text(text)
     made = ControlPlane(file)
     try:
@@ -168,7 +172,7 @@ def up_and_applied(folder: Path, example: Path, changes: Mapping[str, str],
         assert up.code == 0, up.out + up.err
         yield made
     finally:
-        assert made.run("lab", "down", file).code == 0
+        assert kept or made.run("lab", "down", file).code == 0
 
 
 def one_at_a_time(events: list[Event], step: str) -> bool:

@@ -4,15 +4,14 @@ from __future__ import annotations
 
 import json
 import re
-import subprocess
-import time
 from collections.abc import Iterator
 
 import pytest
 
 from lab.capture import FRAMES, captured
+from lab.cloud import THIRD_COMPUTE, cloud_up, create_instance, host_of, in_guest, openstack
 from lab.conftest import on
-from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
+from lab.controlplane import ControlPlane
 
 COMPUTES = {"cmp1", "cmp2"}
 MARK = "written-before-the-outage"
@@ -28,57 +27,13 @@ PLAIN_TEXT = {
 
 @pytest.fixture(scope="module")
 def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    with up_and_applied(tmp_path_factory.mktemp("cloud"), EXAMPLE.with_name("cloud.yaml"),
-                        {"cluster: cloud": "cluster: cloudtest"}) as made:
+    with cloud_up(tmp_path_factory.mktemp("cloud")) as made:
         yield made
-
-
-def openstack(plane: ControlPlane, *words: str) -> str:
-    said = plane.run("lab", "run", "--cluster", plane.file, "--", "openstack", *words)
-    assert said.code == 0, said.out + said.err
-    return said.out
-
-
-def in_guest(plane: ControlPlane, address: str, command: str) -> str:
-    """Run a command over SSH, waiting for the guest to boot."""
-    ssh = ("ssh", "-F/dev/null", f"-i{plane.file.parent}/key", "-oBatchMode=yes", "-oConnectTimeout=30",
-           "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null", f"guest@{address}", command)
-    deadline = time.monotonic() + 600
-    while (said := plane.run("lab", "run", "--cluster", plane.file, "--", *ssh)).code:
-        assert time.monotonic() < deadline, said.err
-        time.sleep(5)
-    return said.out.strip()
-
-
-def host_of(plane: ControlPlane) -> str:
-    return openstack(plane, "server", "show", "test", "-fvalue", "-cOS-EXT-SRV-ATTR:host").strip()
 
 
 @pytest.fixture(scope="module")
 def address(plane: ControlPlane) -> str:
-    """The floating IP of an instance with a volume."""
-    key = plane.file.parent / "key"
-    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
-    image = plane.run("lab", "guest-image").out.strip()
-    for command in (
-        f"image create --disk-format raw --file {image} test",
-        "flavor create --ram 128 --vcpus 1 --disk 1 test",
-        f"keypair create --public-key {key}.pub test",
-        "network create test",
-        "subnet create --network test --subnet-range 10.20.0.0/24 test",
-        "router create --external-gateway public test",
-        "router add subnet test test",
-        "security group create test",
-        "security group rule create --protocol tcp --dst-port 22 test",
-        "volume create --size 1 test",
-        "port create --network test --security-group test test",
-        "server create --image test --flavor test --port test --key-name test --wait test",
-    ):
-        openstack(plane, *command.split())
-    floating = json.loads(openstack(plane, "floating", "ip", "create", "--port", "test", "public", "-fjson"))
-    in_guest(plane, floating["floating_ip_address"], "true")
-    openstack(plane, "server", "add", "volume", "test", "test")
-    return floating["floating_ip_address"]
+    return create_instance(plane)
 
 
 def test_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:
@@ -201,8 +156,7 @@ def test_a_compute_is_added_and_removed_with_its_records(plane: ControlPlane, ad
             "cmp3" in on(plane.lab, "ctl1", "mariadb", "-e", "SELECT name FROM placement.resource_providers")]
 
     without = plane.file.read_text()
-    plane.change("\nlayers:", "\n  - {name: cmp3, roles: [compute], rack: r3, management: 192.168.52.23, "
-                              "tunnel: 10.0.53.23}\nlayers:")
+    plane.change(*THIRD_COMPUTE)
     added = plane.run("apply")
     assert added.code == 0, added.out + added.err
     assert all(records())

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Iterator
 from functools import partial
 
@@ -10,16 +9,15 @@ from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Fact, OnAny
-from fournines.blueprint.requests import JsonValue, Request
+from fournines.blueprint.requests import JsonValue
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import COMPUTE
-from fournines.layers.api import cloud, health
+from fournines.layers.api import cloud, health, host_records
 from fournines.layers.api.services import chosen, keystone
 from fournines.layers.api.services.service import ApiService, Registry
 from fournines.layers.departure import Departure
 from fournines.layers.layer import Site
-from fournines.layers.shipped_library import run_once
 
 # For each service: the path, key and host field of the list that records hosts.
 _RECORDS = {"nova": ("/v2.1/os-services", "services", "host"),
@@ -54,8 +52,8 @@ def prepare(site: Site, departure: Departure) -> Work:
     empty = OnAny(controllers.staying, All(tuple(Fact(each.probe, wanted=()) for each in servers)))
     disable = controllers.step(
         f"api: disable {name_list(computes)} in Nova", "the scheduler must place no more instances there",
-        partial(_run, site, computes, "disable"), done=Fact(_ENABLED.probe, wanted=()),
-        well=health.well(keystone.SERVICE))
+        partial(host_records.requests, site, "disable", hosts=computes),
+        done=Fact(_ENABLED.probe, wanted=()), well=health.well(keystone.SERVICE))
     again = Step(f"api: check again for instances on {name_list(computes)}", On.FIRST,
                  dict.fromkeys(controllers.staying, ()), "one may just have been scheduled", only_if=empty,
                  refusal=_MOVE, needs=(disable.name,))
@@ -76,7 +74,7 @@ def forget(site: Site, departure: Departure) -> Work:
     step = controllers.step(
         f"api: delete the records of {name_list(departure.names)}",
         "its services, agents and resource providers would be listed as down",
-        partial(_run, site, departure.names, "delete"),
+        partial(host_records.requests, site, "delete", hosts=departure.names),
         done=All(tuple(Fact(probe.name, wanted=()) for probe in probes)), well=health.well(keystone.SERVICE))
     return Work((step,), probes)
 
@@ -96,10 +94,3 @@ def _probe(site: Site, nodes: tuple[str, ...], service: str, registry: Registry,
     api = _services(site)[service]
     return Probe(registry.probe, {name: cloud.list_request(site, site.cluster.node(name), api, registry)
                                   for name in nodes}, parse)
-
-
-def _run(site: Site, hosts: tuple[str, ...], command: str, controller: str) -> tuple[Request, ...]:
-    node = site.cluster.node(controller)
-    urls = {name: service.member_url(site, node) for name, service in _services(site).items()}
-    return run_once("api", "host_records.py", command, timeout_s=900.0,
-                    stdin=json.dumps({"login": cloud.login(site, node), "urls": urls, "hosts": hosts}))

@@ -11,6 +11,9 @@ from fournines.layers.database.artifacts import DATADIR, SOCKET
 _SYSTEM = ("mysql", "sys", "performance_schema", "information_schema", "lost+found", "#mysql50#lost+found")
 _CONNECTION = ("--no-defaults", f"--socket={SOCKET}", "--user=root", "--max-allowed-packet=1G",
                "--default-character-set=utf8mb4")
+CLIENT = ("mariadb", *_CONNECTION, "--batch", "--raw", "--skip-column-names")
+"""Runs the SQL on its standard input, and prints each row as a line."""
+DATASET = "databases.sql.gz"
 _DUMP = (
     "mariadb-dump", *_CONNECTION, "--all-databases", *(f"--ignore-database={name}" for name in _SYSTEM),
     "--single-transaction", "--quick", "--hex-blob", "--routines", "--events", "--add-drop-database",
@@ -21,13 +24,13 @@ _ONE_TABLE = ("SELECT CONCAT('it has the table ', table_schema, '.', table_name)
 
 
 def _query(sql: str) -> tuple[str, ...]:
-    return ("mariadb", *_CONNECTION, "--batch", "--skip-column-names", f"--execute={sql}")
+    return (*CLIENT, f"--execute={sql}")
 
 
 def datasets(cluster: Cluster, requests: Exchange) -> tuple[Dataset, ...]:
     """The writer starts on the last controller, so the first is preferred."""
     return (Dataset(
-        "databases.sql.gz", "the databases", tuple(node.name for node in cluster.controllers),
+        DATASET, "the databases", tuple(node.name for node in cluster.controllers),
         # A Galera member refuses to read a table unless it is in the Primary Component.
         ready=_query("SELECT COUNT(*) FROM mysql.db"),
         dump=pipeline('"$@" | nice gzip --fast', *_DUMP),

@@ -39,11 +39,13 @@ class Progress:
     begun: tuple[str, ...] = ()
     """The loads that found no other data, and may therefore overwrite what is there."""
     loaded: tuple[str, ...] = ()
+    unchecked: tuple[str, ...] = ()
+    """The computes whose domains have not been compared with Nova's records."""
 
     @property
-    def rank(self) -> tuple[int, int, int]:
+    def rank(self) -> tuple[int, ...]:
         """Grows as the restore goes on."""
-        return list(Phase).index(self.phase), len(self.loaded), len(self.begun)
+        return list(Phase).index(self.phase), len(self.loaded), len(self.begun), -len(self.unchecked)
 
     def request(self) -> WriteFile:
         """Writes the record."""
@@ -61,7 +63,7 @@ def _parse(reply: JsonValue) -> Progress:
     try:
         data = json.loads(base64.b64decode(str(reply["content"])))
         return Progress(data["archive"], data["name"], Phase(data["phase"]), tuple(data["begun"]),
-                        tuple(data["loaded"]))
+                        tuple(data["loaded"]), tuple(data.get("unchecked", ())))
     except (KeyError, TypeError, ValueError):
         raise Unreadable(f"{RECORD} is damaged") from None
 

@@ -12,10 +12,12 @@ from pathlib import Path
 from fournines.api.connection import Via
 from fournines.api.operations.backup import ceph_monitors, progress, refusals
 from fournines.api.operations.backup.archive import Archive
+from fournines.api.operations.backup.instances import Instances
 from fournines.api.operations.backup.progress import Phase, Progress
 from fournines.api.operations.backup.streams import ready_node, size_text, streams
 from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage, Steps
 from fournines.blueprint.datasets import ONE_LOAD, Dataset
+from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Fact, Test
 from fournines.blueprint.requests import Failed, Run
@@ -75,6 +77,7 @@ class _Restore:
     via: Via
     ssh_config: Path | None
     progress: Progress = field(default_factory=Progress)
+    instances: Instances = field(default_factory=Instances)
 
     async def stages(self, context: Context) -> list[Stage]:
         header = self.archive.header
@@ -82,26 +85,41 @@ class _Restore:
         datasets = refusals.datasets_to_load(header, context.site)
         self.progress = await refusals.progress_or_blank(context, self.archive)
         context.result.update(self.archive.summary())
+        has_instances = "compute" in context.site.cluster.layers and "nova" in header.services
+        self.instances = Instances(self.progress.phase is Phase.FINISHED, self.progress.unchecked)
         if self.progress.phase is Phase.FINISHED:
             context.notice("this backup has already been restored on these nodes")
-            return []
+            return self._late_computes(context) if self.progress.unchecked else []
         for what in header.left_out:
             context.notice(f"not in the backup: {what}")
-        loading = await self._loading(context, datasets) if self.progress.phase is Phase.LOADING else []
+        loading = [*await self._loading(context, datasets),
+                   *(self.instances.before_nova() if has_instances else ())
+                   ] if self.progress.phase is Phase.LOADING else []
         upgrade = "" if header.release == context.site.distro.release else (
             f"migrate the schemas from {header.release} to {context.site.distro.release}, and ")
         last = context.of_layers(_AFTER_RESTORE)
         return [*loading, Local("record that all data are loaded", partial(self._enter, Phase.LOADED)),
                 Apply(f"{upgrade}start the services", adapt=_with_bootstrap),
                 *([Steps("load what needs the running services", last)] if last.steps else []),
+                *(self.instances.after_nova() if has_instances else ()),
                 Local("record the restore as finished", partial(self._enter, Phase.FINISHED))]
+
+    def _late_computes(self, context: Context) -> list[Stage]:
+        """What an earlier run could not do, because these computes did not answer."""
+        late, work = self.progress.unchecked, context.of_layers(_BEFORE_RESTORE)
+        steps = tuple(replace(step, do={node: each for node, each in step.do.items() if node in late})
+                      for step in work.steps)
+        return [Steps(f"prepare {name_list(late)} for the restored controllers", replace(work, steps=steps),
+                      batched=True),
+                *self.instances.before_nova(), Apply(), *self.instances.after_nova(),
+                Local("record the computes that were compared", partial(self._enter, Phase.FINISHED))]
 
     async def _loading(self, context: Context, datasets: Sequence[Dataset]) -> list[Stage]:
         site = context.site
         rebuild = await ceph_monitors.stages(context, self.empty_ceph, self.via, self.ssh_config)
         return [
             Steps("reserve the controllers for this restore",
-                  self._reserve(site.controllers).then(context.of_layers(_BEFORE_RESTORE))),
+                  self._reserve(site.controllers).then(context.of_layers(_BEFORE_RESTORE)), batched=True),
             Apply("install, and start what holds the data", adapt=partial(up_to, held_back(site))),
             *(Local(f"load {each.title}, {size_text(self.archive.sizes[each.name])}",
                     partial(self._load, each)) for each in datasets if each.name not in self.progress.loaded),
@@ -130,7 +148,7 @@ class _Restore:
         await self._record(context, replace(self.progress, loaded=(*self.progress.loaded, dataset.name)))
 
     async def _enter(self, phase: Phase, context: Context) -> None:
-        await self._record(context, replace(self.progress, phase=phase))
+        await self._record(context, replace(self.progress, phase=phase, unchecked=self.instances.unchecked))
 
     async def _record(self, context: Context, now: Progress) -> None:
         names = context.site.controllers

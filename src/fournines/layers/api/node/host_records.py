@@ -1,10 +1,11 @@
 #!/usr/bin/python3
-"""Change the records that Nova, Placement, Neutron and Cinder keep of removed hosts.
+"""Change the records that Nova, Placement, Neutron and Cinder keep of hosts.
 
     host_records.py disable   schedule no more instances to them
     host_records.py delete    delete their services, agents and resource providers
+    host_records.py rebind    move the ports and allocations of instances to the hosts that Nova names
 
-The arguments are JSON on standard input, because they include the password. Both commands may be repeated.
+The arguments are JSON on standard input, because they include the password. Every command may be repeated.
 """
 
 from __future__ import annotations
@@ -19,6 +20,8 @@ from fournines.layers.node.openstack_rest import Json, Refusal, ask, cached_logi
 
 TOKEN_CACHE = Path("/run/fournines/admin.token")
 WRITE_S = 240.0
+HEAL = ("runuser", "-u", "nova", "--", "nova-manage", "placement", "heal_allocations")
+NOTHING_TO_HEAL = 4
 MICROVERSIONS = {"nova": "compute 2.53", "placement": "placement 1.28"}
 
 
@@ -72,14 +75,38 @@ def delete_provider(cloud: Cloud, provider: str) -> None:
     cloud.ask("DELETE", "placement", path)
 
 
+def rebind(cloud: Cloud, hosts: dict[str, str]) -> None:
+    """All old allocations go first, because instances may have changed places between full computes."""
+    for instance, host in hosts.items():
+        rebind_ports(cloud, instance, host)
+        if cloud.ask("GET", "placement", f"/allocations/{instance}")["allocations"]:
+            cloud.ask("DELETE", "placement", f"/allocations/{instance}")
+    for instance in hosts:
+        healed = subprocess.run([*HEAL, "--instance", instance], check=False, stdout=sys.stderr)
+        if healed.returncode != NOTHING_TO_HEAL:
+            healed.check_returncode()
+
+
+def rebind_ports(cloud: Cloud, instance: str, host: str) -> None:
+    for port in cloud.ask("GET", "neutron", f"/v2.0/ports?device_id={instance}")["ports"]:
+        path = f"/v2.0/ports/{port['id']}"
+        for each in cloud.ask("GET", "neutron", f"{path}/bindings")["bindings"]:
+            if each["status"] == "INACTIVE":   # the backup was taken during a migration
+                cloud.ask("DELETE", "neutron", f"{path}/bindings/{each['host']}")
+        profile = {key: value for key, value in port["binding:profile"].items() if key != "migrating_to"}
+        cloud.ask("PUT", "neutron", path, {"port": {"binding:host_id": host, "binding:profile": profile}})
+
+
 def main(command: str) -> None:
     """A failure is one line on standard error."""
     arguments = json.load(sys.stdin)
     try:
         token, described = cached_login(arguments["login"], TOKEN_CACHE)
-        cloud = Cloud(arguments["urls"], token, arguments["hosts"])
+        cloud = Cloud(arguments["urls"], token, arguments.get("hosts", []))
         if command == "disable":
             disable(cloud)
+        elif command == "rebind":
+            rebind(cloud, arguments["instances"])
         else:
             delete(cloud, described["project"]["id"])
     except (Refusal, OSError, subprocess.CalledProcessError) as error:

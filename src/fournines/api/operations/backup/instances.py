@@ -1,0 +1,143 @@
+"""The stages of a restore that make Nova's records agree with the computes.
+
+The records are corrected before any Nova service starts. Ports and allocations follow once the APIs answer.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass, field
+
+from fournines.api.operations.backup.streams import ready_node
+from fournines.api.operations.operation import Context, Local, Stage, Steps
+from fournines.blueprint.datasets import pipeline
+from fournines.blueprint.node_names import name_list
+from fournines.blueprint.operation import Work
+from fournines.blueprint.requests import Failed, ReadFile, RemoveFile, Run
+from fournines.blueprint.steps import On, Step
+from fournines.cluster.topology import COMPUTE
+from fournines.errors import RequestFailed, Unreachable
+from fournines.layers import backends
+from fournines.layers.api import host_records
+from fournines.layers.compute.restore import domains, nova_database, reconcile
+from fournines.layers.compute.restore.domains import Domain
+from fournines.layers.compute.restore.reconcile import Correction
+from fournines.layers.database import backup as database
+
+_OUTPUT = "/run/fournines-restore.out"   # a command's reply has only its last 64 KiB
+_COMMAND_S, _MOST_BYTES = 600.0, 256 << 20
+_VOLUMES = "SELECT COALESCE(_name_id, id) FROM cinder.volumes;"
+
+
+@dataclass(slots=True)
+class Instances:
+    """What one run has found."""
+
+    only_held: bool = False
+    """The cloud is in use again, so only the instances that an earlier run has locked may change."""
+    unchecked: tuple[str, ...] = ()
+    """The computes whose domains could not be read."""
+    _database: str = ""
+    _domains: list[Domain] = field(default_factory=list)
+    _corrections: Sequence[Correction] = ()
+    _moved: dict[str, str] = field(default_factory=dict)
+
+    def before_nova(self) -> list[Stage]:
+        """They need the loaded databases."""
+        return [Local("compare Nova's records with the domains on the computes", self._compare),
+                Steps("correct Nova's records", self._correct)]
+
+    def after_nova(self) -> list[Stage]:
+        """They need the running APIs."""
+        return [Local("find the moved instances, and the volumes that Cinder does not know", self._survey),
+                Steps("move the ports and allocations of the moved instances", self._rebind)]
+
+    async def _compare(self, context: Context) -> None:
+        computes = [node.name for node in context.site.cluster.with_role(COMPUTE)]
+        found = await asyncio.gather(*(_domains_of(context, name) for name in computes))
+        self.unchecked = tuple(name for name, each in zip(computes, found, strict=True) if each is None)
+        self._domains = [domain for each in found for domain in each or ()]
+        records = nova_database.parse_records(await self._query(context, nova_database.RECORDS))
+        changeable = [each for each in records if not self.only_held or (each.held and not each.task_state)]
+        self._corrections = reconcile.corrections(changeable, self._domains, self.unchecked)
+        unknown = reconcile.unknown_domains(records, self._domains)
+        attached = reconcile.unrecorded_attachments(records, self._domains)
+        _report(context, "Nova's records that change", [str(each) for each in self._corrections])
+        _report(context, "instances that Nova does not know; remove each with virsh on its compute",
+                [f"{each.uuid} {each.title!r}: {each.state} on {each.host}" for each in unknown])
+        _report(context, "volumes in use that Nova does not know as attached; attach them to no other server",
+                [f"{volume}: used by {instance}" for volume, instance in attached.items()])
+        context.result.update(
+            corrected_instances=[{"id": each.new.uuid, "name": each.new.title, "host": each.new.host,
+                                  "state": each.new.vm_state, "former_host": each.old.host,
+                                  "former_state": each.old.vm_state, "locked_because": each.hold}
+                                 for each in self._corrections],
+            unknown_instances=[{"id": each.uuid, "name": each.title, "host": each.host, "state": each.state}
+                               for each in unknown],
+            unknown_attachments=attached, unchecked_computes=list(self.unchecked))
+
+    def _correct(self, context: Context) -> Work:
+        sql = nova_database.correct(self._corrections, self._domains, self.unchecked)
+        return Work((Step("compute: record the hosts and states of the domains", On.EACH,
+                          {self._database: (Run(database.CLIENT, stdin=sql, timeout_s=_COMMAND_S),)},
+                          why="nova-compute would start a second copy of an instance that has moved"),))
+
+    async def _survey(self, context: Context) -> None:
+        rows = await self._query(context, nova_database.MOVED)
+        self._moved = {uuid: host for uuid, host in map(str.split, rows.splitlines())}
+        if "cinder" in getattr(context.site.cluster.layers["api"], "services", ()):
+            images = await _output(context, self._database, "list the volumes in Ceph",
+                                   ("rbd", "--id", "cinder", "ls", backends.VOLUMES_POOL))
+            known = {f"volume-{uuid}" for uuid in (await self._query(context, _VOLUMES)).split()}
+            context.result["unknown_volumes"] = unknown = list(_unknown_volumes(images.split(), known))
+            _report(context, "volumes that Cinder does not know; cinder manage takes one over", unknown)
+        if self.unchecked:
+            context.notice(f"{name_list(self.unchecked)} could not be compared, so the instances that may "
+                           "run there stay locked. Run this restore again when each is back, replaced or "
+                           "removed")
+
+    def _rebind(self, context: Context) -> Work:
+        if not self._moved:
+            return Work()
+        rebind = host_records.rebind(context.site, self._database, self._moved)
+        finish = Step("compute: record the moves as finished", On.EACH,
+                      {self._database: (Run(database.CLIENT, stdin=nova_database.FINISH_MOVES),)},
+                      why="a later run of the restore leaves these instances alone")
+        return rebind.then(Work((finish,)))
+
+    async def _query(self, context: Context, sql: str) -> str:
+        if not self._database:
+            [dataset] = (each for each in context.site.exchange.datasets if each.name == database.DATASET)
+            self._database = await ready_node(context, dataset, dataset.nodes)
+        return await _output(context, self._database, "read the databases", database.CLIENT, sql)
+
+
+async def _domains_of(context: Context, compute: str) -> tuple[Domain, ...] | None:
+    try:
+        return domains.parse(compute, await _output(context, compute, "list its domains", domains.COMMAND,
+                                                    domains.source()))
+    except (Unreachable, RequestFailed) as problem:
+        context.notice(context.mask(problem.message))
+        return None
+
+
+async def _output(context: Context, node: str, purpose: str, argv: Sequence[str], stdin: str = "") -> str:
+    run = Run(pipeline('umask 077; out=$1; shift; "$@" >"$out"', _OUTPUT, *argv), stdin, timeout_s=_COMMAND_S)
+    replies = await context.nodes[node].ask([run, ReadFile(_OUTPUT, _MOST_BYTES), RemoveFile(_OUTPUT)])
+    if isinstance(read := replies[1], dict) and not isinstance(replies[0], Failed):
+        return base64.b64decode(str(read["content"])).decode(errors="replace")
+    reason = next((each.reason for each in replies if isinstance(each, Failed)), "its output is gone")
+    raise RequestFailed(node, f"cannot {purpose}: {context.mask(reason)}",
+                        hint="fix the cause, then run the same command again")
+
+
+def _unknown_volumes(images: Sequence[str], known: Collection[str]) -> Iterator[str]:
+    """Cinder renames a deleted volume that still has clones."""
+    return (name for name in images if name not in known and not name.endswith(".deleted"))
+
+
+def _report(context: Context, title: str, lines: Sequence[str]) -> None:
+    if lines:
+        context.notice("\n  ".join((f"{title}:", *lines)))

@@ -1,0 +1,34 @@
+"""The requests that run ``node/host_records.py`` on a controller."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+
+from fournines.blueprint.operation import Work
+from fournines.blueprint.requests import Request
+from fournines.blueprint.steps import On, Step
+from fournines.layers.api import cloud
+from fournines.layers.api.services import chosen
+from fournines.layers.layer import Site
+from fournines.layers.shipped_library import run_once
+
+_SERVICES = ("nova", "placement", "neutron", "cinder")
+_COMMAND_S, _PER_INSTANCE_S = 900.0, 60.0
+
+
+def requests(site: Site, command: str, controller: str, *, timeout_s: float = _COMMAND_S,
+             **arguments: object) -> tuple[Request, ...]:
+    """The script uses the controller's own APIs."""
+    node = site.cluster.node(controller)
+    urls = {each.name: each.member_url(site, node) for each in chosen(site.cluster) if each.name in _SERVICES}
+    return run_once("api", "host_records.py", command, timeout_s=timeout_s,
+                    stdin=json.dumps({"login": cloud.login(site, node), "urls": urls, **arguments}))
+
+
+def rebind(site: Site, controller: str, hosts: Mapping[str, str]) -> Work:
+    """Tell Neutron and Placement the compute of each instance."""
+    run = requests(site, "rebind", controller, instances=hosts,
+                   timeout_s=_COMMAND_S + _PER_INSTANCE_S * len(hosts))
+    return Work((Step("api: move the instances' ports and allocations", On.EACH, {controller: run},
+                      why="OVN connects a port only on the compute that it is bound to"),))

@@ -1,0 +1,67 @@
+"""examples/cloud.yaml in a lab, as its tenants use it."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import time
+from contextlib import AbstractContextManager
+from pathlib import Path
+
+from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
+
+THIRD_COMPUTE = ("\nlayers:", "\n  - {name: cmp3, roles: [compute], rack: r3, management: 192.168.52.23, "
+                              "tunnel: 10.0.53.23}\nlayers:")
+
+
+def cloud_up(folder: Path) -> AbstractContextManager[ControlPlane]:
+    return up_and_applied(folder, EXAMPLE.with_name("cloud.yaml"), {"cluster: cloud": "cluster: cloudtest"})
+
+
+def openstack(plane: ControlPlane, *words: str) -> str:
+    said = plane.run("lab", "run", "--cluster", plane.file, "--", "openstack", *words)
+    assert said.code == 0, said.out + said.err
+    return said.out
+
+
+def in_guest(plane: ControlPlane, address: str, command: str) -> str:
+    """Run a command over SSH, waiting for the guest to boot."""
+    ssh = ("ssh", "-F/dev/null", f"-i{plane.file.parent}/key", "-oBatchMode=yes", "-oConnectTimeout=30",
+           "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null", f"guest@{address}", command)
+    deadline = time.monotonic() + 600
+    while (said := plane.run("lab", "run", "--cluster", plane.file, "--", *ssh)).code:
+        assert time.monotonic() < deadline, said.err
+        time.sleep(5)
+    return said.out.strip()
+
+
+def host_of(plane: ControlPlane, server: str = "test") -> str:
+    return openstack(plane, "server", "show", server, "-fvalue", "-cOS-EXT-SRV-ATTR:host").strip()
+
+
+def create_instance(plane: ControlPlane) -> str:
+    """Create the instance test with a volume, unless a kept lab has it. Returns its floating IP."""
+    if known := openstack(plane, "floating", "ip", "list", "-fvalue", "-cFloating IP Address").split():
+        return known[0]
+    key = plane.file.parent / "key"
+    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
+    image = plane.run("lab", "guest-image").out.strip()
+    for command in (
+        f"image create --disk-format raw --file {image} test",
+        "flavor create --ram 128 --vcpus 1 --disk 1 test",
+        f"keypair create --public-key {key}.pub test",
+        "network create test",
+        "subnet create --network test --subnet-range 10.20.0.0/24 test",
+        "router create --external-gateway public test",
+        "router add subnet test test",
+        "security group create test",
+        "security group rule create --protocol tcp --dst-port 22 test",
+        "volume create --size 1 test",
+        "port create --network test --security-group test test",
+        "server create --image test --flavor test --port test --key-name test --wait test",
+    ):
+        openstack(plane, *command.split())
+    floating = json.loads(openstack(plane, "floating", "ip", "create", "--port", "test", "public", "-fjson"))
+    in_guest(plane, floating["floating_ip_address"], "true")
+    openstack(plane, "server", "add", "volume", "test", "test")
+    return floating["floating_ip_address"]
