@@ -9,9 +9,10 @@ import pytest
 
 from fournines.drills.analysis.evaluate import WHOLE_AGAIN
 from fournines.drills.checkers.instances import MOVES, RUNS_ONCE
+from lab.cloud import host_of, in_guest, openstack
 from lab.conftest import on
 from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
-from lab.test_cloud import COMPUTES, address, host_of, in_guest, openstack  # noqa: F401 - address is a fixture
+from lab.test_cloud import COMPUTES, address  # noqa: F401 - address is a fixture
 
 MARK, BOOT_ID = "written-before-the-failure", "cat /proc/sys/kernel/random/boot_id"
 

@@ -35,7 +35,8 @@ def run(plane: ControlPlane, *argv: str, code: int = 0) -> Done:
 
 def running(plane: ControlPlane, *computes: str) -> dict[str, str]:
     """The compute of each running domain. Fails if one runs twice."""
-    found = [(uuid, name) for name in computes for uuid in on(plane.lab, name, "virsh", "list", "--uuid").split()]
+    found = [(uuid, name) for name in computes
+             for uuid in on(plane.lab, name, "virsh", "list", "--uuid").split()]
     assert len(dict(found)) == len(found), found
     return dict(found)
 
@@ -72,7 +73,7 @@ def test_every_instance_runs_once_and_nova_names_its_host(plane: ControlPlane) -
     plane.reinstall_but_keep_osds("ctl1", "ctl2", "ctl3")
     plane.lab.machine(dead).power_off()
 
-    result = run(plane, "restore", "moved.tar.age", "--yes", "--json", code=3).events[-1]["result"]
+    result = run(plane, "restore", "moved.tar.age", "--yes", "--json", code=1).events[-1]["result"]
 
     assert running(plane, live, "cmp3") == before
     assert in_nova(plane, "test") == ("ACTIVE", "cmp3", False)

@@ -9,9 +9,9 @@ from collections.abc import Iterator
 
 import pytest
 
+from lab.cloud import openstack
 from lab.conftest import on
 from lab.controlplane import ControlPlane, up_and_applied
-from lab.test_cloud import openstack
 
 FILE = """
 cluster: swifttest

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from lab.cloud import in_guest
 from lab.controlplane import ControlPlane
 from lab.optional_services.client import openstack, shown
-from lab.test_cloud import in_guest
 
 
 def use(plane: ControlPlane, name: str) -> None:
