@@ -97,10 +97,15 @@ def _without_domain(record: Record, may_exist: bool) -> Record:
     """Nova neither starts nor stops an instance in the state error, wherever its domain turns up."""
     if not record.host or _has_state(record, _WITHOUT_DOMAIN):
         # Nova gives up an unfinished build by itself.
-        return record if record.vm_state == "building" else replace(record, task_state="")
+        return record if record.vm_state == "building" else replace(record, task_state="",
+                                                                    power_state=_inactive(record))
     if may_exist:
         return replace(record, vm_state="error", power_state=_UNKNOWN_POWER, task_state="")
     return replace(record, vm_state="stopped", power_state=POWER["stopped"], task_state="")
+
+
+def _inactive(record: Record) -> int:
+    return _UNKNOWN_POWER if record.power_state == POWER["active"] else record.power_state
 
 
 def _has_state(record: Record, states: Collection[str]) -> bool:
