@@ -8,7 +8,7 @@ import shutil
 import signal
 from contextlib import ExitStack
 from dataclasses import replace
-from ipaddress import IPv4Network
+from ipaddress import IPv4Address, IPv4Network
 
 import pytest
 from real_keepalived import Namespaces, Router, until
@@ -46,7 +46,10 @@ def test_only_public_listeners_are_bound_on_it(public_site):
 @pytest.mark.parametrize(("held", "truth"), [
     ((("internal", "public"), (), ()), True), ((("internal",), ("public",), ()), False),
     ((("internal",), (), ()), False)])
-def test_verify_wants_both_vips_on_one_node(public_site, held, truth):
+def test_verify_wants_two_vips_of_one_network_on_one_node(public_site, held, truth):
+    assert not [each for each in LAYER.contribute(public_site).invariants if "same node" in each.name]
+    vips = {**public_site.cluster.vips, "public": Vip("public", IPv4Address("192.168.42.102"), "management")}
+    public_site = replace(public_site, cluster=replace(public_site.cluster, vips=vips))
     snapshot = Snapshot({name: {health.VIPS: vips}
                          for name, vips in zip(public_site.controllers, held, strict=True)}, {})
     (together,) = [each for each in LAYER.contribute(public_site).invariants if "same node" in each.name]
@@ -55,22 +58,32 @@ def test_verify_wants_both_vips_on_one_node(public_site, held, truth):
 
 @pytest.mark.skipif(not shutil.which("keepalived") or os.getuid() != 0,
                     reason="needs keepalived, and root for namespaces")
-def test_both_vips_move_when_the_public_link_fails_or_keepalived_hangs(public_site, tmp_path):
+def test_the_public_network_takes_only_the_public_vip_with_it(public_site, tmp_path):
     with ExitStack() as stack:
         switch = Namespaces(stack, tmp_path / "switch")
         switch.run("ip link add br0 up type bridge")
         routers = [Router(stack, switch, public_site, node) for node in public_site.cluster.controllers]
 
+        def public():
+            return [each for each in routers if each.interface_with(PUBLIC) == "eth1"]
+
         def only_holder(candidates):
-            until(lambda: sum(each.holds() for each in candidates), 1)
-            holder = max(candidates, key=Router.holds)
-            until(lambda: [(each.holds(), each.interface_with(PUBLIC)) for each in routers],
-                  [(True, "eth1") if each is holder else (False, None) for each in routers])
-            return holder
+            until(lambda: [each in candidates for each in public()], [True])
+            return public()[0]
+
+        def links(state, *of):
+            for each in of:
+                switch.run(f"ip link set {each.node.name}-out {state}")
 
         until(lambda: [each.note("unheard") for each in routers], [""] * 3)
-        first = only_holder(routers)
-        switch.run(f"ip link set {first.node.name}-out down")
-        second = only_holder([each for each in routers if each is not first])
-        os.killpg(second.keepalived, signal.SIGSTOP)
-        only_holder([each for each in routers if each not in (first, second)])
+        until(lambda: sum(each.holds() for each in routers), 1)
+        internal, first = [each.holds() for each in routers], only_holder(routers)
+        links("down", first)
+        only_holder([each for each in routers if each is not first])
+        links("down", *routers)
+        until(public, [])
+        assert [each.holds() for each in routers] == internal
+        links("up", *routers)
+        hung = only_holder(routers)
+        os.killpg(hung.keepalived, signal.SIGSTOP)
+        only_holder([each for each in routers if each is not hung])

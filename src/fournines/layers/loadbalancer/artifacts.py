@@ -64,7 +64,7 @@ def prepare_command(site: Site, node: Node) -> tuple[str, ...]:
 
 def _all_vips(site: Site, node: Node) -> tuple[Vip, ...]:
     return tuple(each for vip in keepalived_config.vips_of(site, node)
-                 for each in (vip, *keepalived_config.followers(site, vip)))
+                 for each in (site.free_vips[vip.name], *keepalived_config.followers(site, vip)))
 
 
 def try_keepalived_command(path: str) -> tuple[str, ...]:

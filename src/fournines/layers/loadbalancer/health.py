@@ -275,7 +275,8 @@ def _together(site: Site) -> tuple[Invariant, ...]:
     return (Invariant(
         f"the VIPs {public.name} and {service.name} are on the same node",
         OnExactly(1, site.controllers, All((holds(public.name), holds(service.name)))),
-        "restart keepalived on the nodes that hold one of them"),) if public else ()
+        "restart keepalived on the nodes that hold one of them"),
+    ) if public in keepalived_config.followers(site, service) and public else ()
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
@@ -289,7 +290,8 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
     ready = (Invariant(
         f"every controller is ready to take over the address {name}",
         OnEvery(holders(site, name), UnlessDrained(takes_part(site, (name,)))),
-        "Keepalived is not running there, or HAProxy does not respond: systemctl status keepalived haproxy")
+        "Keepalived is not running there, HAProxy does not respond, or the link to the VIP's network is down: "
+        "see systemctl status keepalived haproxy")
         for name in instance_vips(site))
     agreed = (Invariant(
         f"all HAProxies send {each.name} to the same member", Agree(names, HAPROXY, f"active.{each.name}"),

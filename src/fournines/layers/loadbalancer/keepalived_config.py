@@ -1,7 +1,8 @@
 """keepalived.conf of a controller: unicast VRRPv3, one instance for each VIP, no preemption.
 
-The public VIP has no instance of its own. It moves with the service VIP, because a controller that is cut off
-from the management network could accept public requests but not serve them.
+The public VIP is always decided in the service VIP's network, because a controller that is cut off from there
+could accept public requests but not serve them. In a network of its own it has an instance of its own, so that
+the loss of that network does not take the service VIP down.
 
 No node starts as master or takes a VIP back, so a VIP moves only when its holder fails. Source:
 keepalived.conf(5) of 2.2.7.
@@ -10,6 +11,7 @@ keepalived.conf(5) of 2.2.7.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from fournines.artifacts import keepalived
 from fournines.artifacts.keepalived import Block, Item, Line, Parameter, block
@@ -47,14 +49,16 @@ def document(site: Site, node: Node) -> keepalived.Document:
 
 
 def instance_vips(site: Site) -> dict[str, Vip]:
-    """The VIPs that have a VRRP instance, by name."""
-    return {name: vip for name, vip in site.free_vips.items() if vip is not site.cluster.public_vip}
+    """The VIPs that have a VRRP instance, by name. Their ``network`` is the one that carries the adverts."""
+    cluster = site.cluster
+    return {name: replace(vip, network=cluster.service_vip.network) if vip is cluster.public_vip else vip
+            for name, vip in site.free_vips.items() if vip not in followers(site, cluster.service_vip)}
 
 
 def followers(site: Site, vip: Vip) -> tuple[Vip, ...]:
     """The VIPs that move with the instance of ``vip``."""
     public = site.cluster.public_vip
-    return (public,) if public and vip is site.cluster.service_vip else ()
+    return (public,) if public and vip is site.cluster.service_vip and public.network == vip.network else ()
 
 
 def vips_of(site: Site, node: Node) -> tuple[Vip, ...]:
@@ -106,18 +110,30 @@ def _instance(site: Site, node: Node, vip: Vip, router_id: int) -> Block:
         ("advert_int", site.timers.seconds("vrrp.advert_int")),
         ("unicast_src_ip", node.addresses[vip.network]),
         block("unicast_peer", "", peers),
-        block("virtual_ipaddress", "", [_address(site, vip)]),
+        *_own_address(site, vip),
         *(item for follower in followers(site, vip) for item in _follower(site, follower)),
         "promote_secondaries",                 # if it is the primary address, keep the others
         block("track_script", "", [_SCRIPT]), *aside,
         ("notify", STATE_SCRIPT, "root", "root")])
 
 
+def _own_address(site: Site, instance: Vip) -> tuple[Item, ...]:
+    vip = site.free_vips[instance.name]
+    if vip.network == instance.network:
+        return (block("virtual_ipaddress", "", [_address(site, vip)]),)
+    return _on_device(site, vip, "virtual_ipaddress")
+
+
 def _follower(site: Site, vip: Vip) -> tuple[Item, ...]:
     """Adverts do not list an excluded address, so peers accept each other's adverts while it is being added.
-    Keepalived tracks its interface: a controller that loses that link gives up both VIPs."""
+    """
+    return _on_device(site, vip, "virtual_ipaddress_excluded")
+
+
+def _on_device(site: Site, vip: Vip, keyword: str) -> tuple[Item, ...]:
+    """Keepalived tracks the address's interface: without that link, the instance is in the state FAULT."""
     address = Line((*_address(site, vip), "dev", Parameter("${DEVICE}")))
-    return Line(("include", device_file(vip.network))), block("virtual_ipaddress_excluded", "", [address])
+    return Line(("include", device_file(vip.network))), block(keyword, "", [address])
 
 
 def _address(site: Site, vip: Vip) -> tuple[str, str]:

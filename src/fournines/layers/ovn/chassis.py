@@ -9,7 +9,7 @@ from fournines.blueprint.files import NodeFile
 from fournines.cluster.topology import COMPUTE, GATEWAY, Cluster, Node
 from fournines.layers import backends
 from fournines.layers.layer import Site
-from fournines.layers.ovn.central import IDENTITY, drop_in
+from fournines.layers.ovn.central import IDENTITY, drop_in, drop_in_path
 from fournines.layers.ovn.spec import OvnSpec
 from fournines.layers.shipped_library import script
 
@@ -19,6 +19,9 @@ SYSTEM_ID = "/etc/openvswitch/system-id.conf"
 SETUP_FILES = ("/usr/lib/fournines/ovn_chassis.py", "/etc/fournines/ovn-chassis.json",
                f"/etc/systemd/system/{SETUP_UNIT}")
 AS_GATEWAY = "enable-chassis-as-gw"
+_DELETE_TUNNELS = (f"systemctl is-active --quiet {CONTROLLER_UNIT} || "
+                   "ovs-vsctl --bare --columns=name find Port 'external_ids:ovn-chassis-id!=none' | "
+                   "xargs -r -n 1 ovs-vsctl --no-wait del-port")
 _EXTERNAL_BRIDGE, _TUNNEL_BRIDGE = "br-ex", "br-geneve"
 
 
@@ -36,8 +39,17 @@ def files(site: Site, spec: OvnSpec, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(settings, (json.dumps(_settings(site.cluster, spec, node), indent=1) + "\n").encode()),
         NodeFile(unit, systemd.emit(_setup_unit(site.cluster, (program, settings))).encode()),
         drop_in(site, CONTROLLER_UNIT, after=SETUP_UNIT),
+        *((_without_old_tunnels(),) if node.has(GATEWAY) else ()),
         *(IDENTITY.files(site, node) if site.cluster.tls.backends else ()),
     )
+
+
+def _without_old_tunnels() -> NodeFile:
+    """Open vSwitch answers BFD on the tunnels in its database as soon as it starts, and the other chassis
+    then send to a gateway that has no flows yet. ovn-controller creates them again along with its flows."""
+    command = "-" + systemd.command(("/bin/sh", "-c", _DELETE_TUNNELS))
+    return NodeFile(drop_in_path("ovs-vswitchd.service"),
+                    systemd.emit(systemd.document({"Service": {"ExecStartPre": command}})).encode())
 
 
 def _settings(cluster: Cluster, spec: OvnSpec, node: Node) -> dict[str, object]:
