@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from cli.test_apply import file as file
+from fake_compute import add_compute
 from fournines import api, cli
 from fournines.api.operations.rotation import rotate_passwords
 from fournines.api.operations.running import operate
@@ -68,6 +69,18 @@ def test_each_service_restarts_once_and_no_output_has_a_password(opened, world, 
     assert not [each for each in (old, new) if each in out + err + journals]
     assert old not in opened.store().get(SECRET)
     assert cli.run(["plan"]) == 0
+
+
+def test_a_dead_compute_is_skipped_and_catches_up_with_the_next_apply(opened, world, monkeypatch, capsys):
+    compute = add_compute(opened.file, world, monkeypatch, lambda site: with_account(site).files["ctl1"][:1])
+    compute.unreachable = "powered off"
+    assert cli.run(["rotate", "passwords"]) == 1
+    assert "unreachable, and skipped: cmp1" in capsys.readouterr().err
+    assert text(world, "cmp1", LOGIN) != text(world, "ctl1", LOGIN) == text(world, "ctl1", ACCEPTED)
+    assert Rotation.from_json(opened.store().get(SECRET)).stage is None
+    compute.unreachable = ""
+    assert cli.run(["apply"]) == 0
+    assert text(world, "cmp1", LOGIN) == text(world, "ctl1", ACCEPTED)
 
 
 def test_a_dry_run_names_the_users_and_the_restarts(opened, world, capsys):

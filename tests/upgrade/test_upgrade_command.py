@@ -10,6 +10,7 @@ import pytest
 
 from cli.test_apply import file as file
 from cli.test_apply import run
+from fake_compute import add_compute
 from fournines import api
 from fournines.api.operations.operation import Context, Steps
 from fournines.api.operations.upgrade import _Turn, _turn
@@ -85,6 +86,16 @@ def test_servers_that_load_code_late_stop_before_the_installation(apt, world, mo
     assert world.events == [f"ctl2 stop {FRONT_UNIT}", f"ctl2 stop {STORE_UNIT}", f"ctl2 start {STORE_UNIT}",
                             f"ctl2 start {FRONT_UNIT}"]
     assert run("plan") == 0
+
+
+def test_a_dead_compute_is_skipped(apt, file, world, monkeypatch, capsys):
+    add_compute(file, world, monkeypatch).unreachable = "powered off"
+    apt.offer(STORE_UPDATE)
+    assert run("upgrade", "--yes", "--node", "cmp1") == 1
+    assert apt.installed == []
+    assert run("upgrade", "--yes") == 1
+    assert "unreachable, and skipped: cmp1" in capsys.readouterr().err
+    assert (apt.installed, apt.boots.marks()) == ([(node, [node]) for node in NODES], {})
 
 
 def test_the_plan_lists_packages_and_versions(apt, world, capsys):

@@ -12,7 +12,9 @@ from typing import TYPE_CHECKING, Concatenate, ParamSpec, TypeAlias, TypeVar, ca
 
 from fournines.api.connection import Via
 from fournines.api.context import Notify, Opened, ignore
+from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
+from fournines.engine import os_release
 from fournines.engine.compile import Blueprint
 from fournines.engine.observe import Asked, observe_twice
 from fournines.engine.verify import missing
@@ -49,6 +51,8 @@ class Context:
     ssh_config: Path | None = None
     closing: AsyncExitStack = field(default_factory=AsyncExitStack)
     """Closed when the preview or run ends."""
+    skipped: tuple[str, ...] = ()
+    """The compute-only nodes that the operation goes on without."""
 
     @cached_property
     def store(self) -> SecretStore:
@@ -99,9 +103,19 @@ class Context:
         pairs = [(node, probe.name) for probe in probes for node in probe.requests] if only is None else only
         return await observe_twice(self.nodes, probes, pairs)
 
+    async def skip_lost_computes(self, afterwards: str) -> None:
+        """Go on without the compute-only nodes that do not answer. ``afterwards`` says how they catch up."""
+        computes = sorted(self.blueprint.computes)
+        snapshot = await self.observe([os_release.probe(computes)])
+        self.skipped = tuple(name for name in computes if name in snapshot.gone)
+        if self.skipped:
+            self.result["skipped_nodes"] = list(self.skipped)
+            self.notice(f"unreachable, and skipped: {name_list(self.skipped)}. {afterwards}")
+
     async def require_healthy(self, without: Collection[str] = ()) -> None:
         """Raise ``Refused`` unless every required invariant holds, leaving out the nodes in ``without``."""
-        checked = await check(self.blueprint, self.nodes, 0.0, without=frozenset(without), paced=self.paced)
+        checked = await check(self.blueprint, self.nodes, 0.0, without={*without, *self.skipped},
+                              paced=self.paced)
         if problems := missing(checked):
             raise Refused(f"the cluster is not healthy: {problems[0]}",
                           hint="nothing was changed. See fournines verify")
@@ -137,7 +151,7 @@ class Apply:
     adapt: Callable[[Blueprint], Blueprint] | None = None
     """Changes the blueprint first, for example to leave out steps."""
     every_node: bool = False
-    """End the operation if a compute-only node was skipped, because later stages rely on it."""
+    """End the operation if it skips a node that is not in ``Context.skipped``: later stages rely on it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -59,6 +59,8 @@ async def _password_stages(kinds: Sequence[Accounts], is_choice: bool, on_lab: b
     site = context.site
     state, every = site.rotation, service_accounts(site)
     asked = {secret for kind in kinds for secret in every[kind]}
+    await context.skip_lost_computes("They get the new passwords with the next apply. Until then Nova cannot "
+                                     "reach them, and their instances stay as they are")
     if state.stage is None:
         if empty := [kind for kind in kinds if not every[kind] and (is_choice or not asked)]:
             raise Refused(f"no service of the cluster {opened.cluster.name} has a {empty[0]} account",
@@ -131,6 +133,7 @@ async def _corosync_stages(context: Context) -> Sequence[Stage]:
                       hint="only clusters with the layer membership have its key")
     install = Apply("write the key on every member, and reload Corosync")
     digest = hashlib.sha256(context.site.secret(KEY_SECRET).encode()).hexdigest()
+    await context.skip_lost_computes("They do not use this key")
     pending = await pending_changes(context)
     if context.remember("old key", digest) != digest and pending.exit_code:
         return [install]

@@ -16,11 +16,11 @@ async def pending_changes(context: Context) -> Plan:
 
 
 async def require_settled(context: Context, pending: Plan) -> None:
-    """Raise ``Refused`` unless every node is reachable, matches the cluster file and is healthy."""
+    """Raise ``Refused`` unless every node that takes part is reachable, matches the file and is healthy."""
     if pending.blocking:
         raise Refused(pending.blocking[0].summary, hint=pending.blocking[0].remedy)
-    if pending.skipped:
-        node, reason = pending.skipped[0]
+    if missing := [(node, reason) for node, reason in pending.skipped if node not in context.skipped]:
+        node, reason = missing[0]
         raise Refused(f"{node} is {reason}",
                       hint="every node must take part: bring it back, or remove it from the cluster")
     if pending.actions:

@@ -78,6 +78,6 @@ async def run_steps(context: Context, stage: Steps, on_plan: Callable[[Plan], No
                                 for each in plan.blocking), hint=plan.blocking[0].remedy)
     on_plan(plan)
     ended = await apply(plan, blueprint, context.nodes, on_event, context.mask, stop=context.stop,
-                        comes_late_s=stage.healthy_within_s or 0.0, always_wait=True, without=stage.without,
-                        paced=context.paced)
+                        comes_late_s=stage.healthy_within_s or 0.0, always_wait=True,
+                        without=(*stage.without, *context.skipped), paced=context.paced)
     return ActionOutcome(ended.outcome)

@@ -66,8 +66,12 @@ class _Upgrade:
         names = _in_order(site)
         if unknown := [name for name in self.only if name not in names]:
             raise Refused(f"the cluster has no node {unknown[0]}", hint=proposal(unknown[0], names))
+        await context.skip_lost_computes("They keep their packages until an upgrade reaches them")
+        if lost := [name for name in self.only if name in context.skipped]:
+            raise Refused(f"{lost[0]} is unreachable", hint="bring it back first")
+        names = [name for name in names if name not in context.skipped]
         parts = {layer.name: layer.contribute(site) for layer in chosen(site.cluster, LAYERS)}
-        if not self.found:
+        if not self.found.keys() >= set(names):
             self.found = await _survey(context, parts, refresh=self.refresh)
             _describe(context, {name: self.found[name] for name in self.only or names})
         pending = {name: self.found[name].packages for name in names
@@ -105,7 +109,8 @@ def _in_order(site: Site) -> list[str]:
 async def _survey(context: Context, parts: Mapping[str, Contribution], *,
                   refresh: bool) -> dict[str, Updates]:
     requests = {node: updates.listing({layer: part.packages.get(node, ()) for layer, part in parts.items()},
-                                      refresh=refresh) for node in context.nodes}
+                                      refresh=refresh)
+                for node in context.nodes if node not in context.skipped}
     snapshot = await context.observe([Probe(updates.PROBE, requests, updates.parse_updates)])
     found = {}
     for node in requests:
@@ -162,7 +167,7 @@ async def _node_stages(context: Context, parts: Mapping[str, Contribution],
         reboots = any(each.needs_reboot for each in packages)
         if reboots:   # a reboot before the installation does not count
             context.remembered.pop(f"boot id of {node}", None)
-        if stopped_at and node == first:
+        if stopped_at and node == first and node not in context.skipped:
             turn = stopped_at._replace(reboots=reboots or stopped_at.reboots)
             stages += await _turn(context, turn, install)
         elif used or reboots:

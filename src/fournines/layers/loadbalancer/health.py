@@ -290,7 +290,7 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
     ready = (Invariant(
         f"every controller is ready to take over the address {name}",
         OnEvery(holders(site, name), UnlessDrained(takes_part(site, (name,)))),
-        "Keepalived is not running there, HAProxy does not respond, or the link to the VIP's network is down: "
+        "Keepalived is not running there, HAProxy does not respond, or the VIP's link is down: "
         "see systemctl status keepalived haproxy")
         for name in instance_vips(site))
     agreed = (Invariant(

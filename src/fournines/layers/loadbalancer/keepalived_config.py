@@ -1,8 +1,8 @@
 """keepalived.conf of a controller: unicast VRRPv3, one instance for each VIP, no preemption.
 
 The public VIP is always decided in the service VIP's network, because a controller that is cut off from there
-could accept public requests but not serve them. In a network of its own it has an instance of its own, so that
-the loss of that network does not take the service VIP down.
+could accept public requests but not serve them. In a network of its own it has an instance of its own, so
+that the loss of that network does not take the service VIP down.
 
 No node starts as master or takes a VIP back, so a VIP moves only when its holder fails. Source:
 keepalived.conf(5) of 2.2.7.

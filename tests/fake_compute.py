@@ -1,0 +1,36 @@
+"""Adds a compute-only node to the fake store cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+
+import fournines.layers
+from cli.test_apply import run
+from fournines.blueprint.contribution import Contribution, Exchange
+from fournines.blueprint.files import NodeFile
+from fournines.layers.layer import Layer, Site
+from fournines.nodes.fake import FakeNode
+from store_cluster import FrontSpec, World
+
+
+@dataclass(frozen=True)
+class ComputeSpec(FrontSpec):
+    """No settings."""
+
+
+def add_compute(file: Path, world: World, monkeypatch: pytest.MonkeyPatch,
+                files: Callable[[Site], tuple[NodeFile, ...]] = lambda _: ()) -> FakeNode:
+    """Add the node cmp1 with these files, and apply."""
+    layer = Layer("compute", ComputeSpec, (), lambda cluster, timers: Exchange(),
+                  lambda site: Contribution(files={"cmp1": files(site)}))
+    monkeypatch.setattr("fournines.layers.LAYERS", (*fournines.layers.LAYERS, layer))
+    monkeypatch.setattr("fournines.layers.SPECS", {**fournines.layers.SPECS, "compute": ComputeSpec})
+    entry = "  - {name: cmp1, roles: [compute], management: 192.0.2.21}\nlayers:\n  compute: {}"
+    file.write_text(file.read_text().replace("layers:", entry).replace("release: zed", "release: 2025.1"))
+    world.nodes["cmp1"] = FakeNode("cmp1")
+    assert run("apply") == 0
+    return world.nodes["cmp1"]
