@@ -62,9 +62,9 @@ DEFINITIONS: tuple[Definition, ...] = (
           source=f"{_CACHE}, memcache_socket_timeout (default 1.0); whole seconds in keystonemiddleware",
           because="Longer than HAProxy needs to leave a hung memcached. A client that gives up sooner "
                   "recomputes everything, which adds load to a busy node."),
-    Fixed("oslo.cache.dead_retry", 1, source=f"{_CACHE}, memcache_dead_retry (default 300)",
-          because="The only cache address is the VIP, and HAProxy switches to another memcached. Skipping it "
-                  "for long would disable the cache."),
+    Fixed("oslo.cache.dead_retry", 0, least=0, source=f"{_CACHE}, memcache_dead_retry (default 300)",
+          because="After a failover every process finds its pooled connection closed. With any pause, each "
+                  "would then compute its next requests without the cache, which works again by then."),
     Share("oslo.cache.pool_connection_get_timeout", 1 / 5, at_least=1, at_most=10, grain=1,
           source=f"{_CACHE}, memcache_pool_connection_get_timeout (default 10, whole seconds)",
           because="When all cache connections are in use, continuing without the cache is faster."),

@@ -152,8 +152,7 @@ def messaging(site: Site, account: BrokerAccount) -> Mapping[str, Section]:
 
 
 def cache(site: Site) -> Section:
-    """``[cache]``: the active memcached, through the VIP. memcache_pool is used because it retries a dead
-    server at once if that is its only one."""
+    """``[cache]``: the active memcached, through the VIP."""
     if "cache" not in site.cluster.layers:
         return {"enabled": False}
     timers = site.timers

@@ -11,13 +11,18 @@ from fournines.layers.layer import Site
 from fournines.layers.loadbalancer.tls_config import NODE, Line
 
 _MUTUAL: Line = ("verify", "required", "ca-file", NODE.ca, "crt", NODE.certificate)
+_CACHE_HANDSHAKE_MS = 750
 
 
 def check_timeouts(timers: Timers, listener: Listener) -> Iterator[Line]:
     """``timeout connect`` includes the TLS handshake, for which a busy member needs longer than its kernel
-    needs to accept. HAProxy still limits it to the check's interval."""
+    needs to accept. HAProxy still limits it to the check's interval. A longer timeout also delays the
+    detection of a dead node, so memcached, whose handshake waits for no other work, gets only what it needs."""
     if listener.member_tls:
-        yield ("timeout", "connect", f"{timers.ms(f'haproxy.{listener.kind}.check')}ms")
+        timeout_ms = timers.ms(f"haproxy.{listener.kind}.check")
+        if listener.kind == "cache":
+            timeout_ms = min(timeout_ms, max(timers.ms("haproxy.connect"), _CACHE_HANDSHAKE_MS))
+        yield ("timeout", "connect", f"{timeout_ms}ms")
 
 
 def check_options(listener: Listener) -> Line:
