@@ -73,8 +73,10 @@ def test_every_instance_runs_once_and_nova_names_its_host(plane: ControlPlane) -
     plane.reinstall_but_keep_osds("ctl1", "ctl2", "ctl3")
     plane.lab.machine(dead).power_off()
 
-    result = run(plane, "restore", "moved.tar.age", "--yes", "--json", code=1).events[-1]["result"]
+    ended = run(plane, "restore", "moved.tar.age", "--yes", "--json", code=1).events[-1]
 
+    assert ended["outcome"] == "partial", ended
+    result = ended["result"]
     assert running(plane, live, "cmp3") == before
     assert in_nova(plane, "test") == ("ACTIVE", "cmp3", False)
     assert in_nova(plane, "started") == ("ACTIVE", live, False)

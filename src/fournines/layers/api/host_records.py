@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import Request
 from fournines.blueprint.steps import On, Step
+from fournines.layers import oslo
 from fournines.layers.api import cloud
 from fournines.layers.api.services import chosen
 from fournines.layers.layer import Site
@@ -19,7 +20,7 @@ _COMMAND_S, _PER_INSTANCE_S = 900.0, 60.0
 
 def requests(site: Site, command: str, controller: str, *, timeout_s: float = _COMMAND_S,
              **arguments: object) -> tuple[Request, ...]:
-    """The script uses the controller's own APIs."""
+    """The script uses the controller's own APIs, as the administrator unless ``login`` is given."""
     node = site.cluster.node(controller)
     urls = {each.name: each.member_url(site, node) for each in chosen(site.cluster) if each.name in _SERVICES}
     return run_once("api", "host_records.py", command, timeout_s=timeout_s,
@@ -27,8 +28,11 @@ def requests(site: Site, command: str, controller: str, *, timeout_s: float = _C
 
 
 def rebind(site: Site, controller: str, hosts: Mapping[str, str]) -> Work:
-    """Tell Neutron and Placement the compute of each instance."""
-    run = requests(site, "rebind", controller, instances=hosts,
+    """Tell Neutron and Placement the compute of each instance. Neutron lets only a service bind a port."""
+    nova = site.login("nova", oslo.identity_secret("nova"))
+    login = {**cloud.login(site, site.cluster.node(controller)), "user": nova.user,
+             "password": nova.password, "project": oslo.SERVICE_PROJECT}
+    run = requests(site, "rebind", controller, login=login, instances=hosts,
                    timeout_s=_COMMAND_S + _PER_INSTANCE_S * len(hosts))
     return Work((Step("api: move the instances' ports and allocations", On.EACH, {controller: run},
                       why="OVN connects a port only on the compute that it is bound to"),))

@@ -17,7 +17,7 @@ _CACHE_HANDSHAKE_MS = 750
 def check_timeouts(timers: Timers, listener: Listener) -> Iterator[Line]:
     """``timeout connect`` includes the TLS handshake, for which a busy member needs longer than its kernel
     needs to accept. HAProxy still limits it to the check's interval. A longer timeout also delays the
-    detection of a dead node, so memcached, whose handshake waits for no other work, gets only what it needs."""
+    detection of a dead node, so memcached, whose handshake waits for no other work, gets less."""
     if listener.member_tls:
         timeout_ms = timers.ms(f"haproxy.{listener.kind}.check")
         if listener.kind == "cache":

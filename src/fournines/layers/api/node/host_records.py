@@ -13,12 +13,10 @@ from __future__ import annotations
 import json
 import subprocess
 import sys
-from pathlib import Path
 
 sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
-from fournines.layers.node.openstack_rest import Json, Refusal, ask, cached_login
+from fournines.layers.node.openstack_rest import Json, Refusal, ask, token
 
-TOKEN_CACHE = Path("/run/fournines/admin.token")
 WRITE_S = 240.0
 HEAL = ("runuser", "-u", "nova", "--", "nova-manage", "placement", "heal_allocations")
 NOTHING_TO_HEAL = 4
@@ -101,8 +99,8 @@ def main(command: str) -> None:
     """A failure is one line on standard error."""
     arguments = json.load(sys.stdin)
     try:
-        token, described = cached_login(arguments["login"], TOKEN_CACHE)
-        cloud = Cloud(arguments["urls"], token, arguments.get("hosts", []))
+        issued, described = token(**arguments["login"])
+        cloud = Cloud(arguments["urls"], issued, arguments.get("hosts", []))
         if command == "disable":
             disable(cloud)
         elif command == "rebind":
