@@ -118,5 +118,5 @@ def _unlock(uuid: str) -> Iterator[str]:
     """A lock that the instance had in the backup stays, with its reason."""
     yield (f"UPDATE nova.instances i JOIN {_METADATA} m ON m.instance_uuid = i.uuid AND m.`key` = {_HELD} "
            f"SET i.locked_by = m.value, i.locked = m.value IS NOT NULL WHERE i.uuid = {uuid}")
-    yield (f"DELETE m FROM {_METADATA} m JOIN nova.instances i ON m.instance_uuid = i.uuid WHERE i.uuid = "
-           f"{uuid} AND (m.`key` = {_HELD} OR m.`key` = 'locked_reason' AND i.locked_by IS NULL)")
+    yield (f"DELETE FROM {_METADATA} WHERE instance_uuid = {uuid} AND (`key` = {_HELD} OR `key` = "
+           f"'locked_reason' AND (SELECT locked_by FROM nova.instances WHERE uuid = {uuid}) IS NULL)")
