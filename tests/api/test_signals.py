@@ -28,10 +28,11 @@ signals.run(work(), "")
 """
 
 
+DEFAULT = ("env", "--default-signal=HUP")   # the tests themselves may run under nohup
 IGNORING = ("env", "--ignore-signal=HUP")   # as nohup does, which would take the output away, too
 
 
-@pytest.mark.parametrize(("before", "patience_s", "end"), [((), 20.0, "told to stop"),
+@pytest.mark.parametrize(("before", "patience_s", "end"), [(DEFAULT, 20.0, "told to stop"),
                                                            (IGNORING, 1.0, "went on")])
 def test_a_closed_terminal_stops_gracefully(tmp_path: Path, before: tuple[str, ...],
                                                          patience_s: float, end: str) -> None:
