@@ -11,6 +11,10 @@ CLIENT_STAMP := $(VENV)/.installed-client
 # Many container images set this, and the hundreds of processes that tests start would each compile everything.
 unexport PYTHONDONTWRITEBYTECODE
 
+# The extra Debian packages that this run's goals need. The target `packages` installs all of them in one step.
+TESTING := $(filter test test-long test-packages python-packages,$(MAKECMDGOALS))
+EXTRA_PACKAGES := $(if $(filter-out python-packages,$(TESTING)),tests) $(if $(filter test-long,$(TESTING)),long)
+
 # Succeeds where lab tests can run. Otherwise it prints the reason.
 HAVE_LAB := { grep -qsx ID=debian /etc/os-release || ! echo "no lab here: this is not Debian"; } && $(BIN)/fournines lab check
 
@@ -49,14 +53,12 @@ tempest: packages $(RUN_STAMP)
 client: $(CLIENT_STAMP)
 
 # One lab at a time: on two cores, a second one makes health checks time out.
-test:
-	$(MAKE) --jobs 2 test-packages python-packages
-	$(MAKE) --jobs 2 unit lab-image
+test: python-packages
+	$(MAKE) --jobs 2 --assume-old=packages unit lab-image
 	@if $(HAVE_LAB); then $(BIN)/pytest -m "lab and not long" --durations 10; \
 	else echo "skipped: all tests in tests/lab"; fi
 
-test-long: test-packages python-packages
-	@scripts/install-packages tests long
+test-long: python-packages
 	$(BIN)/pytest -m long --area "$$AREA" --durations 10
 
 unit: check
@@ -82,10 +84,9 @@ bench-plan: packages $(DEV_STAMP)
 	$(BIN)/python benchmarks/plan/run.py
 
 packages:
-	@scripts/install-packages
+	@scripts/install-packages $(EXTRA_PACKAGES)
 
-test-packages: packages   # apt-get runs once at a time
-	@scripts/install-packages tests
+test-packages: packages
 
 $(BIN)/python: | packages
 	$(PYTHON) -m venv $(VENV)
@@ -99,12 +100,12 @@ $(DEV_STAMP): requirements-dev.lock $(RUN_STAMP)
 	$(BIN)/python -m pip install --quiet --require-hashes -r requirements-dev.lock
 	@touch $@
 
-$(CLIENT_STAMP): requirements-client.lock | $(RUN_STAMP)
+# After the other Python packages, because pip has no lock.
+$(CLIENT_STAMP): requirements-client.lock | $(RUN_STAMP) $(if $(TESTING),$(DEV_STAMP))
 	$(BIN)/python -m pip install --quiet --require-hashes -r requirements-client.lock
 	@touch $@
 
-python-packages: $(DEV_STAMP)   # pip runs once at a time
-	$(MAKE) client
+python-packages: $(DEV_STAMP) $(CLIENT_STAMP)
 
 lock: $(DEV_STAMP)
 	scripts/lock
