@@ -59,7 +59,9 @@ def file_system_id(site: Site, node: Node, device: Device) -> str:
 def swift_conf(site: Site) -> NodeFile:
     """The same on every node. Swift reads this one file with Python's plain interpolation."""
     hashes = {option: site.secret(name).replace("%", "%%") for option, name in HASH_SECRETS.items()}
-    document = ini.paste({"swift-hash": hashes, "storage-policy:0": {"name": "Policy-0", "default": True}})
+    document = ini.paste({"swift-hash": hashes, "storage-policy:0": {"name": "Policy-0", "default": True},
+                          # Access rules need the catalog, which keystonemiddleware puts into one header.
+                          "swift-constraints": {"max_header_size": 32768}})
     return NodeFile(SWIFT_CONF, ini.emit(document).encode(), 0o640, "root", "swift", secret=True)
 
 

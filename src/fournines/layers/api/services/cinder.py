@@ -46,7 +46,7 @@ def sections(site: Site, node: Node) -> dict[str, Section]:
             **messaging.get("DEFAULT", {}),
         },
         **SERVICE.database_sections(site),
-        "keystone_authtoken": settings.authtoken(site, "cinder", IDENTITY_SECRET),
+        "keystone_authtoken": SERVICE.authtoken(site),
         "oslo_concurrency": {"lock_path": "/run/lock/cinder"},
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         **{name: section for name, section in messaging.items() if name != "DEFAULT"},

@@ -68,7 +68,7 @@ def sections(site: Site, node: Node) -> dict[str, Section]:
         },
         **SERVICE.database_sections(site),
         "glance_store": {"default_backend": "local"},
-        "keystone_authtoken": settings.authtoken(site, "glance", IDENTITY_SECRET),
+        "keystone_authtoken": SERVICE.authtoken(site),
         **{store: {"filesystem_store_datadir": directory, "filesystem_store_chunk_size": _CHUNK_BYTES}
            for store, directory in _STORES.items()},
         "oslo_concurrency": {"lock_path": "/run/lock/glance"},

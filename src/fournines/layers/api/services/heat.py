@@ -30,6 +30,7 @@ KEY_SECRET = "api.heat.encryption-key"  # noqa: S105 - its name in the secret st
 STACK_DOMAIN = Domain("heat", "heat_domain_admin", "api.heat.domain-admin", roles=("heat_stack_user",))
 # Every request waits for an engine. If those are silent, health checks must still find a free thread.
 API_WSGI = uwsgi.Application("heat", "heat-api", "/usr/bin/heat-wsgi-api", PORT, threads=16)
+CFN_ENDPOINT = Endpoint("cloudformation", "OpenStack Orchestration, CloudFormation API", "/v1")
 CFN_WSGI = uwsgi.Application("heat", "heat-api-cfn", "/usr/bin/heat-wsgi-api-cfn", CFN_PORT, threads=16,
                              options={"pythonpath": CFN_FILTERS,
                                       "env": f"OS_PASTE_DEPLOY__API_PASTE_CONFIG={CFN_PASTE}"})
@@ -84,7 +85,7 @@ def _config(site: Site, node: Node) -> ini.Document:
         "clients_heat": {"endpoint_type": "publicURL"},   # the URLs that instances get
         "clients_keystone": {"auth_uri": settings.identity_url(site)},
         **SERVICE.database_sections(site),
-        "keystone_authtoken": settings.authtoken(site, "heat", IDENTITY_SECRET),
+        "keystone_authtoken": SERVICE.authtoken(site),
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         "trustee": trustee,
         **{name: section for name, section in messaging.items() if name != "DEFAULT"},
@@ -102,6 +103,7 @@ def _cfn_pipeline() -> ini.Document:
         "pipeline:api-cfn": {"pipeline": " ".join((*filters, "apicfnv1app"))},
         **{f"app:{name}": {"use": f"{packaged}#{name}"} for name in ("apicfnv1app", "healthcheck")},
         **{f"filter:{name}": {"use": f"{packaged}#{name}"} for name in filters},
+        "filter:authtoken": {"use": f"{packaged}#authtoken", "service_type": CFN_ENDPOINT.type},
         "filter:ec2authtoken": {"paste.filter_factory": "heat_ec2token:filter_factory"},
     })
 
@@ -122,8 +124,7 @@ SERVICE = ApiService(
     companions=(ENGINE_UNIT, CFN_UNIT, GUARD_UNIT),
     endpoint=Endpoint("orchestration", "OpenStack Orchestration", "/v1/%(project_id)s"),
     frontends=(Frontend("heat-cfn", CFN_UNIT, CFN_PORT, "/healthcheck", public=True, wsgi=CFN_WSGI,
-                        endpoint=Endpoint("cloudformation", "OpenStack Orchestration, CloudFormation API",
-                                          "/v1")),),
+                        endpoint=CFN_ENDPOINT),),
     databases=(Database("heat", (Run(("heat-manage", "db_sync"), user="heat", timeout_s=600.0),),
                         "db/migrations/versions"),),
     identity_secret=IDENTITY_SECRET, keeps_user=True, domain=STACK_DOMAIN,

@@ -68,7 +68,7 @@ def _config(site: Site, node: Node) -> ini.Document:
         },
         **SERVICE.database_sections(site),
         "host_failure": {"service_disable_reason": backends.FENCED_REASON},
-        "keystone_authtoken": settings.authtoken(site, "masakari", IDENTITY_SECRET),
+        "keystone_authtoken": SERVICE.authtoken(site),
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         **{name: section for name, section in messaging.items() if name != "DEFAULT"},
     })

@@ -60,7 +60,7 @@ def _config(site: Site, node: Node) -> ini.Document:
         },
         **SERVICE.database_sections(site),
         "experimental": {"linuxbridge": True},
-        "keystone_authtoken": settings.authtoken(site, "neutron", IDENTITY_SECRET),
+        "keystone_authtoken": SERVICE.authtoken(site),
         "oslo_concurrency": {"lock_path": "/run/lock/neutron"},
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         "oslo_policy": {"policy_dirs": "/etc/neutron/policy.d"},

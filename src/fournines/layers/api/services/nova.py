@@ -85,7 +85,7 @@ def _config(site: Site, node: Node) -> ini.Document:
         "cache": settings.cache(site),
         "conductor": {"workers": workers},
         **SERVICE.database_sections(site),
-        "keystone_authtoken": settings.authtoken(site, "nova", IDENTITY_SECRET),
+        "keystone_authtoken": SERVICE.authtoken(site),
         **clients,
         "neutron": {**clients["neutron"], "service_metadata_proxy": True,
                     "metadata_proxy_shared_secret": site.secret(backends.METADATA_SECRET)},

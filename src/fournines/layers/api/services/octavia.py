@@ -61,7 +61,7 @@ def _config(site: Site, node: Node) -> ini.Document:
                          "allow_tls_terminated_listeners": False, "allow_prometheus_listeners": False},
         **SERVICE.database_sections(site),
         "driver_agent": {"enabled_provider_agents": "ovn"},
-        "keystone_authtoken": settings.authtoken(site, "octavia", IDENTITY_SECRET),
+        "keystone_authtoken": SERVICE.authtoken(site),
         # The provider ignores valid_interfaces and region_name.
         "neutron": {**login, "endpoint_override": neutron.SERVICE.url(site)},
         "oslo_messaging_notifications": {"driver": "noop"},

@@ -34,7 +34,7 @@ def _config(site: Site) -> ini.Document:
     return ini.oslo({
         "DEFAULT": {"use_stderr": True, "default_log_levels": settings.quiet("placement.requestlog")},
         "api": {"auth_strategy": "keystone"},
-        "keystone_authtoken": settings.authtoken(site, "placement", IDENTITY_SECRET),
+        "keystone_authtoken": SERVICE.authtoken(site),
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         **SERVICE.database_sections(site),
     })

@@ -233,6 +233,13 @@ class ApiService:
         return {database.section: settings.database(site, database.account, limited=limited)
                 for database in self.databases if not database.owner}
 
+    def authtoken(self, site: Site) -> Section:
+        """Its ``[keystone_authtoken]``. keystonemiddleware rejects a token with access rules unless
+        ``service_type`` is a type in the token's catalog."""
+        assert self.endpoint is not None, f"{self.name} has no API"
+        return {**settings.authtoken(site, self.user, self.identity_secret),
+                "service_type": self.endpoint.type}
+
     def manage_files(self, site: Site) -> tuple[NodeFile, ...]:
         """The file that oslo.config reads after ``config`` for the service's manage command. It removes the
         statement timeout, because a purge or an online data migration may run one statement for minutes."""

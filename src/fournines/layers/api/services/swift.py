@@ -42,9 +42,8 @@ def _pipeline(site: Site, names: tuple[str, ...]) -> dict[str, Section]:
                   # The one address leads to another memcached after a failover.
                   "error_suppression_interval": 0},
         "authtoken": {"paste.filter_factory": "keystonemiddleware.auth_token:filter_factory",
-                      **settings.authtoken(site, "swift", IDENTITY_SECRET),
-                      "delay_auth_decision": True,   # public containers and temporary URLs have no token
-                      "include_service_catalog": False},
+                      **SERVICE.authtoken(site),
+                      "delay_auth_decision": True},   # public containers and temporary URLs have no token
         "keystoneauth": {"use": "egg:swift#keystoneauth", "operator_roles": "admin, member",
                          "project_reader_roles": "reader", "reseller_admin_role": "admin"},
         "versioned_writes": {"use": "egg:swift#versioned_writes", "allow_versioned_writes": True,

@@ -47,7 +47,7 @@ def _config(site: Site) -> ini.Document:
                     "default_log_levels": settings.quiet("futurist") + ",oslo_db.sqlalchemy.utils=ERROR"},
         "coordination": {"backend_url": settings.coordination_url(site, "aodh")},
         "database": {**SERVICE.database_sections(site)["database"], "connection_recycle_time": _RECYCLE_S},
-        "keystone_authtoken": settings.authtoken(site, "aodh", IDENTITY_SECRET),
+        "keystone_authtoken": SERVICE.authtoken(site),
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         "service_credentials": oslo.service_credentials(site, "aodh"),
         **{name: section for name, section in messaging.items() if name != "DEFAULT"},

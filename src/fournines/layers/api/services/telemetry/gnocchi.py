@@ -49,7 +49,7 @@ def _config(site: Site) -> ini.Document:
         "api": {"auth_mode": "keystone"},
         **sections,
         "indexer": {"url": sections["database"]["connection"]},
-        "keystone_authtoken": settings.authtoken(site, "gnocchi", IDENTITY_SECRET),
+        "keystone_authtoken": SERVICE.authtoken(site),
         "metricd": {"workers": settings.spec_of(site.cluster).workers},
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         "storage": {"driver": "ceph", "ceph_pool": CEPH_USER.pools[0], "ceph_username": CEPH_USER.user,

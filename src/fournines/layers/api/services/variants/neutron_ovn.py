@@ -56,7 +56,7 @@ def _config(site: Site, node: Node) -> ini.Document:
             **messaging.get("DEFAULT", {}),
         },
         **SERVICE.database_sections(site),
-        "keystone_authtoken": settings.authtoken(site, "neutron", neutron.IDENTITY_SECRET),
+        "keystone_authtoken": SERVICE.authtoken(site),
         "nova": {**oslo.login(site, "neutron"), "region_name": oslo.region(cluster),
                  "endpoint_type": "internal"},
         "oslo_concurrency": {"lock_path": "/var/lib/neutron/lock"},

@@ -1,0 +1,45 @@
+"""keystonemiddleware accepts a token with access rules only if ``service_type`` is in the token's catalog."""
+
+from __future__ import annotations
+
+import configparser
+import json
+from pathlib import Path
+
+import pytest
+
+from fournines import api
+from fournines.layers.api import records
+from fournines.layers.api.services import heat
+
+EXAMPLES = Path(__file__).parents[3] / "examples"
+# From the OpenStack service types authority. Our catalog has Cinder under its alias.
+TYPES = {"glance": "image", "placement": "placement", "cinder": "volumev3", "neutron": "network",
+         "nova": "compute", "swift": "object-store", "octavia": "load-balancer", "heat": "orchestration",
+         "gnocchi": "metric", "aodh": "alarming", "masakari": "instance-ha"}
+
+
+def parsed(content: bytes) -> configparser.RawConfigParser:
+    parser = configparser.RawConfigParser(strict=False)
+    parser.read_string(content.decode())
+    return parser
+
+
+@pytest.mark.parametrize("example", ["everything", "three-node-active-passive-zed"])
+def test_every_api_names_its_type_in_the_catalog(example: str) -> None:
+    blueprint = api.load(EXAMPLES / f"{example}.yaml").blueprint_with_placeholders()
+    requests = (request for step in blueprint.steps for each in step.do.values() for request in each)
+    applied = next(request for request in requests
+                   if getattr(request, "argv", ())[-2:] == (records.SCRIPT, "apply"))
+    catalog = {each["name"]: each["type"] for each in json.loads(applied.stdin)["services"]}
+    configured = {}
+    for file in blueprint.files[blueprint.nodes[0]]:
+        for name in ("keystone_authtoken", "filter:authtoken"):
+            if f"[{name}]".encode() in file.content and not file.path.endswith(".py"):
+                section = parsed(file.content)[name]
+                service = "heat-cfn" if file.path == heat.CFN_PASTE else file.path.split("/")[2]
+                configured[service] = section["service_type"]
+                assert section.getboolean("include_service_catalog", True), file.path
+    assert configured == catalog
+    assert configured.items() <= {**TYPES, "heat-cfn": "cloudformation"}.items()
+    assert "glance" in configured
