@@ -104,6 +104,13 @@ def test_wrong_certificate_files_are_refused(tmp_path: Path, check, name, conten
     assert expected in said
 
 
+def test_a_certificate_without_alternative_names_is_refused(tmp_path: Path, check) -> None:
+    write_own(tmp_path, "cloud")
+    code, said = check(cluster_file(tmp_path, OWN))
+    assert code == 1
+    assert "it has no subjectAltName" in said
+
+
 @pytest.mark.parametrize(("name", "days", "code", "expected"), [
     ("*.example.org", 365, 0, ""), ("*.org", 365, 1, "does not cover cloud.example.org"),
     ("cloud.example.org", 10, 0, "cloud.pem expires on"),

@@ -129,10 +129,9 @@ def _check_key(directory: Path, files: CertificateFiles, chain: Sequence[x509.Ce
 
 def _check_purpose(files: CertificateFiles, leaf: x509.Certificate, host: str) -> None:
     values = [each.value for each in leaf.extensions]
-    alternative = next((each for each in values if isinstance(each, x509.SubjectAlternativeName)),
-                       x509.SubjectAlternativeName([]))
-    names = [name.lower() for name in alternative.get_values_for_type(x509.DNSName)]
-    addresses = alternative.get_values_for_type(x509.IPAddress)
+    alternative = [name for each in values if isinstance(each, x509.SubjectAlternativeName) for name in each]
+    names = [name.value.lower() for name in alternative if isinstance(name, x509.DNSName)]
+    addresses = [name.value for name in alternative if isinstance(name, x509.IPAddress)]
     try:
         covered, kind = ip_address(host) in addresses, "IP"
     except ValueError:
