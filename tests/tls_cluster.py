@@ -63,3 +63,13 @@ def write_own(folder: Path, name: str = "cloud.example.org", days: int = 365) ->
     (folder / "cloud.key").write_text(key_pem(leaf))
     (folder / "root.pem").write_text(certificates_pem(root))
     return leaf, middle, root
+
+
+def write_site_files(folder: Path) -> None:
+    """What examples/sites/production.yaml names: a certificate, and the client files of a Ceph cluster."""
+    for name in ("certs", "ceph"):
+        (folder / name).mkdir()
+    write_own(folder / "certs")
+    (folder / "ceph/ceph.conf").write_text("[global]\nmon_host = 10.10.0.201 10.10.0.202 10.10.0.203\n")
+    for user in ("glance", "cinder", "nova"):
+        (folder / f"ceph/ceph.client.{user}.keyring").write_text(f"[client.{user}]\nkey = {user}-key\n")

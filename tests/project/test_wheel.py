@@ -1,8 +1,9 @@
-"""Build the wheel and run its CLI in a clean virtual environment."""
+"""Build the wheel, and run its CLI in clean virtual environments: with the locked and the newest packages."""
 
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 import sys
 import venv
@@ -10,36 +11,78 @@ from pathlib import Path
 
 import pytest
 
+from tls_cluster import write_site_files
+
 ROOT = Path(__file__).resolve().parents[2]
+EXAMPLES = sorted(path.stem for path in (ROOT / "examples").rglob("*.yaml")
+                  if path.parent.name in ("examples", "sites"))
 
 
 def run(*argv: str | Path, cwd: Path) -> str:
-    done = subprocess.run([str(part) for part in argv], cwd=cwd, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr or done.stdout
+    """PYTHONPATH could lead to the checkout instead of the wheel."""
+    environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
+    done = subprocess.run([str(part) for part in argv], cwd=cwd, env=environment, capture_output=True,
+                          text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 
 
+def installed(where: Path, *installations: tuple[str | Path, ...]) -> Path:
+    """A new virtual environment after each ``pip install``; its ``bin`` directory."""
+    venv.create(where)
+    python = where / "bin" / "python"
+    # Reuse this environment's pip and skip byte-compiling. Either would take longer than the installation.
+    for arguments in installations:
+        run(sys.executable, "-m", "pip", "--python", python, "install", "--quiet", "--no-compile", *arguments,
+            cwd=where)
+    return python.parent
+
+
 @pytest.fixture(scope="module")
-def clean_environment(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A virtual environment with the locked packages and our wheel; its ``bin`` directory."""
+def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
     where = tmp_path_factory.mktemp("wheel")
     run(sys.executable, "-m", "build", "--wheel", "--no-isolation", "--outdir", where, ROOT, cwd=where)
-    (wheel,) = where.glob("*.whl")
-    venv.create(where / "venv")
-    python = where / "venv" / "bin" / "python"
-    # Reuse this environment's pip and skip byte-compiling. Either would take longer than the rest of the
-    # test.
-    install = (sys.executable, "-m", "pip", "--python", python, "install", "--quiet", "--no-compile")
-    run(*install, "--require-hashes", "-r", ROOT / "requirements.lock", cwd=where)
-    run(*install, "--no-deps", wheel, cwd=where)
-    return python.parent
+    (built,) = where.glob("*.whl")
+    return built
+
+
+@pytest.fixture(scope="module")
+def clean_environment(wheel: Path) -> Path:
+    """The packages that ``make demo`` installs."""
+    return installed(wheel.parent / "locked", ("--require-hashes", "-r", ROOT / "requirements.lock"),
+                     ("--no-deps", wheel))
+
+
+@pytest.fixture(scope="module")
+def newest(wheel: Path) -> Path:
+    """The command as pip or pipx installs it, with the newest packages that pyproject.toml allows."""
+    return installed(wheel.parent / "newest", (wheel,)) / "fournines"
+
+
+@pytest.mark.parametrize("example", EXAMPLES)
+def test_an_example_passes_with_the_newest_packages(newest: Path, example: str, tmp_path: Path) -> None:
+    write_site_files(tmp_path)
+    run(newest, "init", "--example", example, cwd=tmp_path)
+    run(newest, "check", "cluster.yaml", cwd=tmp_path)
+    run(newest, "render", "cluster.yaml", "--out", "rendered", cwd=tmp_path)
+    findings = json.loads(run(newest, "audit", "rendered", "--json", cwd=tmp_path))
+    assert [each for each in findings if each["severity"] == "error"] == []
+
+
+def test_the_clusters_own_ca_works_with_the_newest_packages(newest: Path, tmp_path: Path) -> None:
+    """The commands above use placeholders for secrets, so they generate no key and no certificate."""
+    run(newest, "init", "--example", "cloud", cwd=tmp_path)
+    program = ("from fournines import api; opened = api.load('cluster.yaml'); "
+               "files = opened.blueprint(opened.store()).files['ctl1']; "
+               "print(sum(b'BEGIN CERTIFICATE' in file.content for file in files))")
+    assert int(run("env", "-u", "XDG_CONFIG_HOME", "-u", "FOURNINES_IDENTITY", f"HOME={tmp_path}",
+                   newest.with_name("python"), "-c", program, cwd=tmp_path)) > 0
 
 
 def test_init_has_the_examples_in_the_wheel(clean_environment: Path, tmp_path: Path) -> None:
     fournines = clean_environment / "fournines"
     listed = json.loads(run(fournines, "init", "--list", "--json", cwd=tmp_path))
-    assert listed.keys() >= {path.stem for path in (ROOT / "examples").rglob("*.yaml")
-                             if path.parent.name in ("examples", "sites")}
+    assert listed.keys() >= set(EXAMPLES)
     run(fournines, "init", "--example", "cloud", cwd=tmp_path)
     assert "cluster cloud" in run(fournines, "check", "cluster.yaml", cwd=tmp_path)
 

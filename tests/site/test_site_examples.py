@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import json
 import shutil
-import subprocess
 from pathlib import Path
 
 import pytest
 
 from fournines import api, cli
+from tls_cluster import write_site_files
 
 SITES = Path(__file__).parents[2] / "examples" / "sites"
 NAMES = sorted(path.name for path in SITES.glob("*.yaml"))
@@ -17,19 +17,9 @@ NAMES = sorted(path.name for path in SITES.glob("*.yaml"))
 
 @pytest.fixture
 def folder(site):
-    """A copy of the examples with a self-signed certificate and the client files of a Ceph cluster."""
+    """A copy of the examples with the files that they name."""
     copy = shutil.copytree(SITES, site.folder / "sites")
-    for name in ("certs", "ceph"):
-        (copy / name).mkdir()
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
-                    "-nodes", "-days", "90", "-subj", "/CN=cloud.example.org",
-                    "-addext", "subjectAltName=DNS:cloud.example.org",
-                    "-out", "certs/cloud.pem", "-keyout", "certs/cloud.key"],
-                   cwd=copy, check=True, capture_output=True)
-    shutil.copy(copy / "certs/cloud.pem", copy / "certs/root.pem")
-    (copy / "ceph/ceph.conf").write_text("[global]\nmon_host = 10.10.0.201 10.10.0.202 10.10.0.203\n")
-    for user in ("glance", "cinder", "nova"):
-        (copy / f"ceph/ceph.client.{user}.keyring").write_text(f"[client.{user}]\nkey = {user}-key\n")
+    write_site_files(copy)
     return copy
 
 
