@@ -2,6 +2,27 @@
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 tests:
+  - name: Keystone fails from minute 1, so Glance cannot be tested
+    interval: 1m
+    input_series:
+      - series: 'fournines_service_available{cluster="demo",service="keystone"}'
+        values: 1 0x9
+      - series: 'fournines_service_unknown{cluster="demo",service="keystone"}'
+        values: 0x10
+      - series: 'fournines_service_available{cluster="demo",service="glance"}'
+        values: 1 0x9
+      - series: 'fournines_service_unknown{cluster="demo",service="glance"}'
+        values: 0 1x9
+    alert_rule_test:
+      - {alertname: FourninesServiceDown, eval_time: 2m, exp_alerts: []}
+      - alertname: FourninesServiceDown
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {cluster: demo, service: keystone, severity: critical}
+            exp_annotations:
+              summary: "demo: clients cannot use keystone"
+              description: Run fournines status for the failing request or condition.
+
   - name: a controller is off from minute 1 to minute 10
     interval: 1m
     input_series:

@@ -3,6 +3,14 @@
 groups:
   - name: fournines-cluster
     rules:
+      - alert: FourninesServiceDown
+        expr: fournines_service_available == 0 and fournines_service_unknown == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.cluster }}: clients cannot use {{ $labels.service }}"
+          description: Run fournines status for the failing request or condition.
+
       - alert: FourninesLayerDown
         expr: fournines_layer_failure_tolerance < 0
         for: 2m

@@ -58,7 +58,7 @@ def test_nagios_is_ok_and_then_critical_with_a_node_down(deployed, world, capsys
     world.nodes["ctl3"].unreachable = "no route to host"
     assert run("verify", "--format", "nagios", "--wait", "1s") == 2
     (line,) = capsys.readouterr().out.splitlines()
-    assert line.startswith("FOURNINES CRITICAL - demo is available; 0 of 2 invariants hold; ")
+    assert line.startswith("FOURNINES CRITICAL - demo is degraded; 0 of 2 invariants hold; ")
     assert "unreachable: ctl3" in line
     assert "unknown=2;;;0;2 unreachable=1;;;0;3 tolerance=0 " in line
 

@@ -54,7 +54,7 @@ def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
 
 
 def status(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None) -> Status:
-    """Get the VIP holders, the database writer, each layer's health and the remaining failure tolerance."""
+    """Get each service's state, the singleton roles, each layer's health and the failure tolerance."""
     from fournines.engine.observe import observe, observe_paced
     from fournines.engine.status import status as status_of
 

@@ -142,6 +142,9 @@ class Invariant:
     """Only an error changes the exit code."""
     needs_all: bool = False
     """A drain makes it false, so it is only a warning while a node is drained."""
+    service: str = ""
+    """The service that clients cannot use while it fails, or empty if they still can. ``status`` then reports
+    an outage, and not only a degraded cluster."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -165,6 +168,10 @@ class Members:
     nodes: tuple[str, ...]
     needs: int
     """The fewest healthy members with which the layer works, usually one or a majority."""
+    works: Predicate | None = None
+    """What else ``status`` asks of a healthy member: that it does its work, and does not only pass its health
+    check. Operations ignore it, because the cause may lie elsewhere and restarting a member may be the cure.
+    """
 
 
 @dataclass(frozen=True, slots=True)

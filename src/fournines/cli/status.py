@@ -67,9 +67,10 @@ def status(file: MaybeFile = None, as_json: Json = False, via: ViaOption = Via.A
            interval: Annotated[str, typer.Option(
                "--interval", metavar="TIME",
                help=f"The pause between the polls of --watch. Default: {WATCH_INTERVAL}.")] = "") -> int:
-    """Show VIP holders, the database writer, layer health and remaining failure tolerance.
+    """Show which services work, VIP holders, the database writer, layer health and failure tolerance.
 
-    Exit code 0 if every layer has enough healthy members and every singleton role has one holder, else 1.
+    Each API is sent a real request through its VIP. Exit code 0 if every service works, every layer has
+    enough healthy members and every singleton role has one holder, even when degraded; else 1.
     With `--watch`, Ctrl-C exits with 0. Long lists of nodes are shortened, except with `--json`.
 
     Examples: `fournines status` · `fournines status --watch` ·

@@ -1,10 +1,11 @@
-"""Evaluate singleton roles, member health and failure tolerance. No I/O."""
+"""Evaluate services, singleton roles, member health and failure tolerance. No I/O."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from datetime import UTC, datetime
+from enum import StrEnum
 
 from fournines.blueprint.contribution import Members, Proof, Seat
 from fournines.blueprint.drained import drained_nodes
@@ -12,6 +13,28 @@ from fournines.blueprint.predicate import holders
 from fournines.blueprint.snapshot import Snapshot
 from fournines.cluster.topology import Cluster
 from fournines.engine.compile import Blueprint
+from fournines.engine.verify import Checked, verify
+from fournines.findings import Severity
+
+
+class State(StrEnum):
+    """The cluster's state in one word."""
+
+    AVAILABLE = "available"
+    DEGRADED = "degraded"   # it serves, but a required invariant fails or is unknown
+    OUTAGE = "outage"       # a service fails, a layer has too few members, or a role has no single holder
+    UNKNOWN = "unknown"
+
+
+@dataclass(frozen=True, slots=True)
+class Condition:
+    """The result for a service or an invariant."""
+
+    name: str
+    holds: bool | None
+    """None means unknown."""
+    reason: str = ""
+    """Why it does not hold."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,26 +106,67 @@ class Status:
     """The last successful tests of standby mechanisms."""
     drained: Mapping[str, str] = field(default_factory=dict)
     """The reachable nodes that are ``drained`` or ``partly drained``."""
+    services: tuple[Condition, ...] = ()
+    """Whether clients can use each service. For an API, a real request through its VIP decides that."""
+    unmet: tuple[Condition, ...] = ()
+    """The required invariants that fail, then those that are unknown."""
+    warnings: tuple[Condition, ...] = ()
+    """The same for the other invariants."""
+
+    @property
+    def state(self) -> State:
+        """The worst that is known."""
+        if self.gone and len(self.gone) == len(self.nodes):
+            return State.UNKNOWN
+        if (any(each.holds is False for each in self.services)
+                or any(item.margin < 0 for item in self.members)
+                or any(len(seat.holders) != 1 for seat in self.seats)):
+            return State.OUTAGE
+        if not all(each.holds for each in self.services):
+            return State.UNKNOWN
+        return State.DEGRADED if self.unmet else State.AVAILABLE
 
     @property
     def serves(self) -> bool:
-        """Whether every layer has enough healthy members and every singleton role has exactly one holder."""
-        return (all(item.margin >= 0 for item in self.members)
-                and all(len(seat.holders) == 1 for seat in self.seats))
+        """Whether every service works, every layer has enough healthy members, and every singleton role has
+        exactly one holder."""
+        return self.state in (State.AVAILABLE, State.DEGRADED)
 
     def as_data(self) -> dict[str, object]:
         """Plain data for ``--json``."""
         members = [{**asdict(item), "margin": item.margin} for item in self.members]
-        return {**asdict(self), "members": members, "serves": self.serves}
+        return {**asdict(self), "members": members, "serves": self.serves, "state": self.state.value}
 
 
 def status(cluster: Cluster, blueprint: Blueprint, snapshot: Snapshot) -> Status:
-    """Evaluate the blueprint's singleton roles and members against the snapshot."""
+    """Evaluate the blueprint's invariants, singleton roles and members against the snapshot."""
     members = tuple(_members(item, snapshot) for item in blueprint.members)
     gone = {node: why.reason for node, why in snapshot.gone.items()}
     seats = tuple(_seat(seat, snapshot) for seat in blueprint.seats)
+    checked = verify(blueprint, snapshot)
     return Status(blueprint.cluster, blueprint.nodes, gone, seats, members, tuple(_losses(cluster, members)),
-                  tuple(_proof(item, snapshot) for item in blueprint.proofs), drained_nodes(snapshot))
+                  tuple(_proof(item, snapshot) for item in blueprint.proofs), drained_nodes(snapshot),
+                  _services(checked), _unmet(checked, required=True), _unmet(checked, required=False))
+
+
+def _worst_first(checked: Iterable[Checked]) -> list[Checked]:
+    return sorted(checked, key=lambda item: (False, None, True).index(item.judgement.truth))
+
+
+def _condition(name: str, item: Checked) -> Condition:
+    return Condition(name, item.judgement.truth, "" if item.judgement.truth else item.judgement.because)
+
+
+def _services(checked: Sequence[Checked]) -> tuple[Condition, ...]:
+    """Each service with the worst result of its invariants."""
+    names = dict.fromkeys(item.invariant.service for item in checked if item.invariant.service)
+    return tuple(_condition(name, _worst_first(item for item in checked if item.invariant.service == name)[0])
+                 for name in names)
+
+
+def _unmet(checked: Sequence[Checked], *, required: bool) -> tuple[Condition, ...]:
+    return tuple(_condition(item.invariant.name, item) for item in _worst_first(checked)
+                 if not item.judgement.truth and (item.invariant.severity is Severity.ERROR) is required)
 
 
 def _proof(proof: Proof, snapshot: Snapshot) -> ProofStatus:
@@ -121,6 +185,8 @@ def _seat(seat: Seat, snapshot: Snapshot) -> SeatStatus:
 
 def _members(item: Members, snapshot: Snapshot) -> MembersStatus:
     judged = {node: item.well.judge(snapshot, node) for node in item.nodes}
+    if item.works is not None:   # the health check's reason is the more basic one
+        judged |= {node: item.works.judge(snapshot, node) for node in item.nodes if judged[node].truth}
     well = tuple(node for node, judgement in judged.items() if judgement.truth)
     unwell = {node: judgement.because for node, judgement in judged.items() if not judgement.truth}
     return MembersStatus(item.layer, well, unwell, item.needs)

@@ -7,6 +7,7 @@ import json
 import re
 import signal
 import urllib.request
+from urllib.parse import urlsplit
 
 import pytest
 
@@ -29,6 +30,40 @@ def test_status_shows_one_holder_for_each_singleton_role(plane: ControlPlane) ->
     seats = {seat["name"]: seat["holders"] for seat in status["seats"]}  # type: ignore[attr-defined]
     assert all(len(holders) == 1 for holders in seats.values()), seats
     assert {"vip internal", "database writer"} <= set(seats)
+
+
+@pytest.mark.quick
+def test_status_says_that_every_api_works(plane: ControlPlane) -> None:
+    plane.wait_healthy()
+    status = plane.run("status", "--json")
+    assert (status.code, status.data["state"]) == (0, "available"), status.out
+    assert {each["name"] for each in status.data["services"] if each["holds"]} >= {"keystone", "glance"}
+
+
+def test_status_fails_while_only_keystone_cannot_reach_the_database(plane: ControlPlane) -> None:
+    """Keystone's health page does not use the database."""
+    plane.wait_healthy()
+    connection = on(plane.lab, "ctl1", "sed", "-n", "s|^connection *=.*@|//|p", "/etc/keystone/keystone.conf")
+    rules = ("add table inet no_sql; add chain inet no_sql output { type filter hook output priority 0; }; "
+             f"add rule inet no_sql output meta skuid keystone tcp dport {urlsplit(connection).port} "
+             "reject with tcp reset")
+    try:
+        for node in NODES:
+            on(plane.lab, node, "nft", rules)
+        text, status = plane.run("status"), plane.run("status", "--json")
+        metrics = plane.run("verify", "--format", "prometheus").out
+    finally:
+        for node in NODES:
+            on(plane.lab, node, "nft", "add table inet no_sql; delete table inet no_sql")
+        plane.wait_healthy()
+    assert (text.code, status.code) == (1, 1), text.out
+    assert text.out.startswith("controllers has an outage: keystone"), text.out
+    assert not re.search(r"\bavailable\b", text.out), text.out
+    healthy = {each["layer"]: each["well"] for each in status.data["members"]}
+    assert (healthy["keystone"], healthy["database"]) == ([], list(NODES)), status.out
+    assert 'fournines_available{cluster="controllers"} 0.0' in metrics
+    assert 'fournines_service_available{cluster="controllers",service="keystone"} 0.0' in metrics
+    assert plane.run("status").code == 0
 
 
 @pytest.mark.quick

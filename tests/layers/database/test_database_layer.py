@@ -237,8 +237,9 @@ def answer(**status: str) -> JsonValue:
     return {"body": json.dumps(body)}
 
 
-def failing(states: dict[str, health.DatabaseState], *, guard: bool = True) -> set[str]:
-    values = {node: {health.STATE: state, health.ACCOUNTS: health.Accounts({}, "ok"), health.GUARD: guard}
+def failing(states: dict[str, health.DatabaseState], *, guard: bool = True, free: int = 9) -> set[str]:
+    values = {node: {health.STATE: state, health.ACCOUNTS: health.Accounts({}, "ok"), health.GUARD: guard,
+                     health.QUERY: health.Capacity(free, "NONE")}
               for node, state in states.items()}
     return {item.name for item in health.invariants(MEMBERS)
             if item.holds.judge(Snapshot(values, {}), "").truth is not True}
@@ -249,6 +250,8 @@ def test_every_invariant_can_fail(site: Site) -> None:
     assert failing(dict.fromkeys(MEMBERS, well)) == set()
     assert failing(dict.fromkeys(MEMBERS, well), guard=False) == {
         "the recovery daemon runs beside every database member"}
+    assert failing(dict.fromkeys(MEMBERS, well), free=0) == {
+        "every database member takes a new connection and a query"}
     split = health.parse_state(answer(wsrep_cluster_conf_id="8", wsrep_cluster_size="1"))
     assert failing({"ctl1": split, "ctl2": well, "ctl3": well}) == {
         "the database is one primary component of 3", "all database members are in the same component"}

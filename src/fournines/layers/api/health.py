@@ -7,16 +7,16 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from fournines.blueprint.contribution import Invariant, Members
-from fournines.blueprint.predicate import All, Answers, Fact, OnAny, OnEvery, Predicate
+from fournines.blueprint.predicate import All, Answers, Fact, Judgement, OnAny, OnEvery, Predicate
 from fournines.blueprint.requests import HttpGet, JsonValue, TcpConnect
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Absent, Probe, Snapshot, Unreadable
 from fournines.blueprint.unit_active import active
 from fournines.layers.api import active_passive, agent_check, records, settings
 from fournines.layers.api.services import chosen
 from fournines.layers.api.services.service import ApiService, Database, Frontend
 from fournines.layers.layer import Site
 
-ERRANDS = "api.served"
+ERRANDS, REQUESTS = "api.served", "api.requests"
 _OK = 200
 _PAGE_S = 5.0   # all workers of a busy server may be occupied
 
@@ -48,6 +48,50 @@ class Records:
     """The enabled users of the default domain, and as ``user@domain`` the administrators of other domains."""
     metadefs: bool = False
     """Whether Glance has metadata definitions."""
+
+
+@dataclass(frozen=True, slots=True)
+class Response:
+    """The result of one synthetic check."""
+
+    ok: bool | None
+    """None if it could not be tried."""
+    reason: str
+    seconds: float
+
+
+@dataclass(frozen=True, slots=True)
+class Serves:
+    """The node's synthetic check of a service succeeded on that route."""
+
+    service: str
+    route: str
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        name = f"{self.route}.{self.service}"
+        seen = Fact(REQUESTS, name).seen(snapshot, node)
+        truth, reason = (seen.ok, seen.reason) if isinstance(seen, Response) else (None, str(seen))
+        because = reason or str(self)
+        return Judgement(truth, f"{node}: {because}", ((node, f"{REQUESTS}.{name}", because),))
+
+    def __str__(self) -> str:
+        return f"{self.service} serves a request{' through the VIP' if self.route == records.VIP else ''}"
+
+
+@dataclass(frozen=True, slots=True)
+class ServesAny:
+    """The check succeeded on one of the nodes. Unlike ``OnAny``, it is false if all that could try it failed:
+    the VIP is the same for a node that is unreachable."""
+
+    nodes: tuple[str, ...]
+    part: Serves
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        on_any = OnAny(self.nodes, self.part).judge(snapshot, node)
+        return on_any if on_any.truth else OnEvery(self.nodes, self.part).judge(snapshot, node)
+
+    def __str__(self) -> str:
+        return str(self.part)
 
 
 def health_probe(service: ApiService) -> str:
@@ -89,6 +133,22 @@ def parse_records(reply: JsonValue) -> Records:
         raise Unreadable(f"cannot parse Keystone's records: {problem}") from None
 
 
+def parse_requests(reply: JsonValue) -> dict[str, dict[str, Response]]:
+    """Parse the output of ``synthetic_check.py``, by route and service."""
+    try:
+        return {route: {service: Response(**result) for service, result in results.items()}
+                for route, results in json.loads(_stdout(reply)).items()}
+    except (ValueError, TypeError, AttributeError) as problem:
+        raise Unreadable(f"cannot parse the synthetic checks' results: {problem}") from None
+
+
+def _all_served(reply: JsonValue) -> bool | Absent:
+    """``Absent`` if any check failed, so that ``verify`` tries again before it gives a verdict."""
+    results = [each for route in parse_requests(reply).values() for each in route.values()]
+    failed = [each for each in results if each.ok is False] or [each for each in results if not each.ok]
+    return Absent("; ".join(each.reason for each in failed)) if failed else True
+
+
 def parse_errands(reply: JsonValue) -> dict[str, float]:
     """Parse the output of ``identity_records.py serve``: the seconds for a token and for each service's
     check."""
@@ -104,8 +164,7 @@ def _stdout(reply: JsonValue) -> str:
 
 
 def probes(site: Site) -> tuple[Probe, ...]:
-    """Health pages are cheap. Synthetic checks need the databases and a token, so only ``verify`` runs them.
-    """
+    """Health pages are cheap. Synthetic checks need the databases and a token, so plans leave them out."""
     nodes = site.cluster.controllers
     pages = (Probe(health_probe(service),
                    {node.name: HttpGet(f"{service.member_url(site, node)}{service.check_path}", _PAGE_S)
@@ -120,10 +179,11 @@ def probes(site: Site) -> tuple[Probe, ...]:
                                               for node in nodes}, _is_open)
                  for service in chosen(site.cluster) for each in service.frontends)
     own = (probe for service in chosen(site.cluster) for probe in service.probes(site))
+    checks = {node.name: records.check_request(site, node) for node in nodes}
     return (*pages, *others, *frontends, *own,
             Probe(records.FACTS, {node.name: facts for node in nodes}, parse_records, costly=True),
-            Probe(ERRANDS, {node.name: records.serve_request(site, node) for node in nodes}, parse_errands,
-                  costly=True))
+            Probe(ERRANDS, checks, _all_served, costly=True),
+            Probe(REQUESTS, checks, parse_requests, costly=True))
 
 
 def well(service: ApiService) -> Predicate:
@@ -154,7 +214,9 @@ def members(site: Site) -> tuple[Members, ...]:
     """One server of each service is enough. Active-passive has no redundant servers."""
     if settings.is_active_passive(site.cluster):
         return ()
-    return tuple(Members(service.name, ready(service, service.unit), site.controllers, needs=1)
+    checked = {service.name for service in records.checked(site)}
+    return tuple(Members(service.name, ready(service, service.unit), site.controllers, needs=1,
+                         works=Serves(service.name, records.MEMBER) if service.name in checked else None)
                  for service in chosen(site.cluster))
 
 
@@ -164,6 +226,10 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
         *(active_passive.invariants(site) if settings.is_active_passive(site.cluster) else
           (agent_check.invariant(site),)),
         *(item for service in chosen(site.cluster) for item in _of_service(site, service)),
+        *(Invariant(str(serves), ServesAny(site.controllers, serves),
+                    f"see journalctl -u {service.unit} on the controllers, and fournines status",
+                    service=service.name)
+          for service in records.checked(site) for serves in (Serves(service.name, records.VIP),)),
         Invariant("Keystone's endpoints lead to the VIP", OnAny(site.controllers, records.bootstrapped(site)),
                   "fournines apply"),
         Invariant("service accounts and catalog are complete",

@@ -20,6 +20,7 @@ from fournines.layers.api.services import chosen
 from fournines.layers.api.services.keystone import SERVICE as KEYSTONE
 from fournines.layers.api.services.service import ApiService, Domain
 from fournines.layers.layer import Site
+from fournines.layers.shipped_library import script
 
 SCRIPT = "/usr/lib/fournines/identity_records.py"
 FACTS = "api.records"
@@ -27,6 +28,10 @@ ADMIN, ADMIN_PROJECT, ADMIN_SECRET = "admin", "admin", "api.admin"
 DRILL_USER, DRILL_PROJECT, DRILL_SECRET = "drills", "drills", "api.drills"
 """The unprivileged user of drills, ``verify`` and synthetic checks."""
 INTERFACES = ("admin", "internal", "public")
+VIP, MEMBER = "vip", "member"
+"""The routes of the synthetic checks."""
+_CHECK = script("api", "synthetic_check.py").content.decode()
+_RESPONSE_S = 15.0
 
 SECRETS = (SecretNeed(ADMIN_SECRET, SecretKind.PASSWORD), SecretNeed(DRILL_SECRET, SecretKind.PASSWORD))
 
@@ -62,10 +67,36 @@ def apply_request(site: Site, node: Node) -> Run:
 
 
 def serve_request(site: Site, node: Node) -> Run:
-    """Run the synthetic checks once against this node's APIs."""
+    """Run the synthetic checks against this node's APIs until one fails. Kept for callers of the released
+    Python interface; the probes use ``check_request``."""
     asked = {"url": f"{KEYSTONE.member_url(site, node)}/v3", "user": DRILL_USER, "project": DRILL_PROJECT,
              "password": site.secret(DRILL_SECRET), "errands": errands(site, node), "headers": headers(site)}
     return Run((*NODE_PYTHON, SCRIPT, "serve"), stdin=json.dumps(asked), timeout_s=30.0)
+
+
+def check_request(site: Site, node: Node) -> Run:
+    """Run the synthetic checks once from this node: through the VIP, and against its own APIs if it has any.
+    """
+    services, host = checked(site), settings.internal_host(site)
+    origins = {VIP: {each.name: each.origin(site.cluster, host) for each in services}}
+    if not settings.is_active_passive(site.cluster):
+        origins[MEMBER] = {each.name: each.member_url(site, node) for each in services}
+    users = {DRILL_USER: {"project": DRILL_PROJECT, "password": site.secret(DRILL_SECRET)}}
+    if any(each.admin_check for each in services):
+        users[ADMIN] = {"project": ADMIN_PROJECT, "password": site.secret(ADMIN_SECRET)}
+    asked = {
+        "routes": {route: {"identity": f"{each[KEYSTONE.name]}/v3", "origins": each}
+                   for route, each in origins.items()},
+        "requests": {each.name: {"path": each.admin_check or each.errand, "headers": dict(each.headers),
+                                 "user": ADMIN if each.admin_check else DRILL_USER} for each in services},
+        "users": users, "tokens": "/run/fournines", "timeout_s": _RESPONSE_S}
+    return Run((*NODE_PYTHON, "-"), stdin=_CHECK, env={"FOURNINES_CHECK": json.dumps(asked)},
+               timeout_s=4 * _RESPONSE_S)   # a login and a request, after a first attempt that failed early
+
+
+def checked(site: Site) -> tuple[ApiService, ...]:
+    """The services that have a synthetic check."""
+    return tuple(service for service in chosen(site.cluster) if service.errand or service.admin_check)
 
 
 def errands(site: Site, node: Node) -> dict[str, str]:

@@ -26,6 +26,8 @@ from fournines.layers.ceph.topology import MIN_SIZE, REPLICAS, Topology
 
 MONITOR, MANAGER, OSDS, DISKS = "ceph.monitor", "ceph.manager", "ceph.osds", "ceph.disks"
 CLUSTER, STOP = "ceph.cluster", "ceph.ok-to-stop"
+BLOCKED = "ceph.blocked"
+_BLOCKING = ("OSD_FULL", "POOL_FULL", "PG_AVAILABILITY")   # health checks under which clients' I/O hangs
 QUERY_TIMEOUT_S = 20.0   # ceph_query.py gives up sooner if there is no quorum
 Value = TypeVar("Value")
 
@@ -166,8 +168,20 @@ def parse_permission(reply: JsonValue) -> Permission:
     return from_json(Permission, reply)
 
 
+def parse_blocked(reply: JsonValue) -> tuple[str, ...]:
+    """From ``ceph health``: the message of each health check that stops reads or writes."""
+    try:
+        checks = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")["checks"]
+        messages = {name: str(check["summary"]["message"]) for name, check in checks.items()}
+    except (ValueError, KeyError, TypeError, AttributeError):
+        raise Unreadable("not the output of ceph health") from None
+    return tuple(message for name, message in messages.items()
+                 if name in _BLOCKING or (name == "OSDMAP_FLAGS" and "pause" in message))
+
+
 def probes(ceph: Topology) -> tuple[Probe, ...]:
     """The first three read admin sockets, so they are cheap and answer without a quorum."""
+    health = Run(("ceph", "--connect-timeout=5", "--format=json", "health"), timeout_s=QUERY_TIMEOUT_S)
     return (
         Probe(MONITOR, {name: monitor_status(name) for name in ceph.monitors}, parse_monitor),
         Probe(MANAGER, {name: _admin_socket(f"mgr.{name}", "version") for name in ceph.monitors},
@@ -177,6 +191,7 @@ def probes(ceph: Topology) -> tuple[Probe, ...]:
         Probe(DISKS, {name: Run((*NODE_PYTHON, SETUP, "disks", *osd_arguments(ceph, name)), timeout_s=120.0)
                       for name in ceph.storage}, parse_disks, costly=True),
         Probe(CLUSTER, dict.fromkeys(ceph.monitors, query("cluster")), parse_cluster, costly=True),
+        Probe(BLOCKED, dict.fromkeys(ceph.monitors, health), parse_blocked, costly=True),
         Probe(STOP, dict.fromkeys(ceph.storage, query("ok-to-stop")), parse_permission, costly=True),
     )
 
@@ -234,6 +249,7 @@ def invariants(ceph: Topology, pools: Iterable[str], has_users: HasUsers) -> tup
                   All((OnEvery(ceph.storage, OSDS_ACTIVE),
                        reported(Fact(CLUSTER, "osds_up_and_in", reason="osds")))),
                   "see `ceph osd tree`; remove an OSD that is gone for good with `ceph osd purge ID`"),
+        Invariant("Ceph accepts reads and writes", reported(Fact(BLOCKED, wanted=())), logs, service="ceph"),
         Invariant("every Ceph placement group is active and clean",
                   reported(Fact(CLUSTER, "clean", reason="placement_groups")),
                   "recovery is automatic while enough OSDs are up; follow it with `ceph status`"),

@@ -45,8 +45,8 @@ def metadata_agent_alive(site: Site) -> Predicate:
 
 
 def members(site: Site, nodes: tuple[str, ...]) -> Members:
-    """One compute is enough to start new instances."""
-    return Members("computes", All((LIBVIRT_ANSWERS, Fact(NOVA))), nodes, needs=1)
+    """One compute is enough to start new instances. Nova schedules only to those whose heartbeats arrive."""
+    return Members("computes", All((LIBVIRT_ANSWERS, Fact(NOVA))), nodes, needs=1, works=hypervisor_up(site))
 
 
 def invariants(site: Site, nodes: tuple[str, ...]) -> tuple[Invariant, ...]:

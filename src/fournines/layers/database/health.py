@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from fournines.blueprint.contribution import Invariant, Members
-from fournines.blueprint.predicate import Agree, All, Either, Fact, OnEvery, Surely, Test
+from fournines.blueprint.predicate import Agree, All, Answers, Either, Fact, OnEvery, Surely, Test
 from fournines.blueprint.requests import NODE_PYTHON, HttpGet, JsonValue, ReadFile, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.unit_active import active
@@ -25,6 +25,7 @@ from fournines.layers.database.node.galera_start import NOBODY, position_in
 
 STATE, HISTORY, OWN, GUARD = "database.state", "database.history", "database.own", "database.guard"
 ACCOUNTS, HEALTH_USER = "database.accounts", "database.health user"
+QUERY = "database.query"
 IN_STEP = ("Synced", "Donor/Desynced")
 
 
@@ -66,6 +67,14 @@ class Own:
 
 
 @dataclass(frozen=True, slots=True)
+class Capacity:
+    """What decides whether a member takes a new client."""
+
+    free_connections: int
+    reject_queries: str
+
+
+@dataclass(frozen=True, slots=True)
 class Accounts:
     """The SQL accounts on a member."""
 
@@ -81,6 +90,15 @@ NO_DATA = Fact(HISTORY, "blank", Test.EQ, True)
 NOTHING_OWN = Fact(OWN, "names", Test.EQ, ())
 LOSES_NOTHING = Either((NOTHING_OWN, Fact(HISTORY, "recorded")))
 """A state transfer to this member destroys no data that exist only there."""
+TAKES_QUERIES = All((Answers(QUERY), Fact(QUERY, "free_connections", Test.GE, 1),
+                     Fact(QUERY, "reject_queries", wanted="NONE")))
+"""The health endpoint keeps one connection and reads only status variables, so it notices none of this."""
+# A causal read waits until the member has applied all writes, so it hangs if the member is stuck. This
+# session is not counted, and root gets a connection even if the others have used up max_connections.
+_QUERY = Run(("mariadb", "--no-defaults", "--batch", "--skip-column-names"), timeout_s=10.0,
+             stdin="SET SESSION wsrep_sync_wait = 1; "
+                   "SELECT CAST(@@max_connections - VARIABLE_VALUE + 1 AS SIGNED), @@wsrep_reject_queries "
+                   "FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'THREADS_CONNECTED';")
 
 
 def parse_state(reply: JsonValue) -> DatabaseState:
@@ -135,6 +153,14 @@ def parse_accounts(reply: JsonValue) -> Accounts:
                     str(said.get("sst", "")))
 
 
+def parse_capacity(reply: JsonValue) -> Capacity:
+    """From the row that the query prints."""
+    match str(_object(reply).get("stdout")).split():
+        case [free, rejects]:
+            return Capacity(int(free), rejects)
+    raise Unreadable("not the row of the query")
+
+
 def parse_user(reply: JsonValue) -> bool:
     """From ``getent passwd``, which exits with 2 for an unknown user."""
     rc = _object(reply).get("rc")
@@ -167,6 +193,7 @@ def probes(cluster: Cluster) -> tuple[Probe, ...]:
                                         timeout_s=10) for node in nodes}, parse_accounts, costly=True),
         Probe(HEALTH_USER, {node.name: Run(("getent", "passwd", HEALTH_ACCOUNT), check=False)
                             for node in nodes}, parse_user),
+        Probe(QUERY, {node.name: _QUERY for node in nodes}, parse_capacity, costly=True),
         active(GUARD, GUARD_UNIT, (node.name for node in nodes)),
     )
 
@@ -191,6 +218,8 @@ def invariants(members: tuple[str, ...]) -> tuple[Invariant, ...]:
         Invariant("every database member accepts writes", OnEvery(members, Fact(STATE, "writable")),
                   "find out why read_only was set, then: SET GLOBAL read_only = OFF"),
         Invariant("every database member serves clients", OnEvery(members, SERVING), remedy),
+        Invariant("every database member takes a new connection and a query", OnEvery(members, TAKES_QUERIES),
+                  "on that node, see SHOW PROCESSLIST, wsrep_reject_queries and the free disk space"),
         Invariant("the recovery daemon runs beside every database member", OnEvery(members, Fact(GUARD)),
                   "see journalctl -u fournines-galera-guard on that node; then: fournines apply"),
         Invariant("the account for state transfers works on every database member",
@@ -203,4 +232,5 @@ def membership(members: tuple[str, ...]) -> Members:
     """A majority must remain. A member of a smaller component that was bootstrapped by hand counts as
     unhealthy even if it serves, because the others may have continued without it."""
     majority = len(members) // 2 + 1
-    return Members("database", All((SERVING, Fact(STATE, "size", Test.GE, majority))), members, majority)
+    return Members("database", All((SERVING, Fact(STATE, "size", Test.GE, majority))), members, majority,
+                   works=TAKES_QUERIES)

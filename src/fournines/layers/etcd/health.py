@@ -6,14 +6,14 @@ import json
 from dataclasses import dataclass
 
 from fournines.blueprint.contribution import Invariant, Members, Seat
-from fournines.blueprint.predicate import Agree, All, Fact, OnEvery, OnExactly
+from fournines.blueprint.predicate import Agree, All, Answers, Fact, OnEvery, OnExactly
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.layers import backends
 from fournines.layers.etcd.artifacts import UNIT, etcdctl
 from fournines.layers.layer import Site
 
-STATUS = "etcd.status"
+STATUS, READ = "etcd.status", "etcd.read"
 HEALTHY = All((Fact(STATUS, "has_leader"), Fact(STATUS, "errors", wanted=())))
 _LEADS = Fact(STATUS, "is_leader")
 
@@ -41,11 +41,13 @@ def parse_status(reply: JsonValue) -> EtcdStatus:
 
 
 def probes(site: Site) -> tuple[Probe, ...]:
-    """Each member is asked on its own node."""
-    requests = {node.name: Run((*etcdctl(site.cluster, node), "--write-out=json", "endpoint", "status"),
-                               timeout_s=10.0)
+    """Each member is asked on its own node. Its status is local, but a linearizable read needs the quorum."""
+    def requests(*words: str) -> dict[str, Run]:
+        return {node.name: Run((*etcdctl(site.cluster, node), *words), timeout_s=10.0)
                 for node in backends.raft_members(site.cluster)}
-    return (Probe(STATUS, requests, parse_status),)
+
+    return (Probe(STATUS, requests("--write-out=json", "endpoint", "status"), parse_status),
+            Probe(READ, requests("get", "health"), lambda _reply: True, costly=True))
 
 
 def leader(nodes: tuple[str, ...]) -> Seat:
@@ -55,7 +57,7 @@ def leader(nodes: tuple[str, ...]) -> Seat:
 
 def members(nodes: tuple[str, ...]) -> Members:
     """etcd needs a majority."""
-    return Members("etcd", HEALTHY, nodes, needs=len(nodes) // 2 + 1)
+    return Members("etcd", HEALTHY, nodes, needs=len(nodes) // 2 + 1, works=Answers(READ))
 
 
 def invariants(nodes: tuple[str, ...]) -> tuple[Invariant, ...]:
@@ -63,6 +65,7 @@ def invariants(nodes: tuple[str, ...]) -> tuple[Invariant, ...]:
     remedy = f"read journalctl -u {UNIT} on that node, then run fournines apply"
     return (
         Invariant("every etcd member has a leader and no alarm", OnEvery(nodes, HEALTHY), remedy),
+        Invariant("every etcd member serves a read", OnEvery(nodes, Answers(READ)), remedy),
         Invariant("the etcd members form one cluster with one leader",
                   All((Agree(nodes, STATUS, "cluster_id"), OnExactly(1, nodes, _LEADS))), remedy),
     )

@@ -249,6 +249,27 @@ class SeesAllUp:
         return f"{HAPROXY}.down is empty"
 
 
+@dataclass(frozen=True, slots=True)
+class ReachesServers:
+    """The node's HAProxy has a server for every listener for which another HAProxy has one. If none has, the
+    service is at fault."""
+
+    balancers: tuple[str, ...]
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        views = {each: snapshot.value(each, HAPROXY) for each in self.balancers}
+        own = views[node]
+        if not isinstance(own, Balancer):
+            return Judgement(None, f"{node}: {HAPROXY}: {own}", ((node, HAPROXY, str(own)),))
+        lost = [listener for listener in own.empty
+                if any(isinstance(view, Balancer) and listener not in view.empty for view in views.values())]
+        because = f"HAProxy reaches no server of {', '.join(lost)}, although others do" if lost else str(self)
+        return Judgement(not lost, f"{node}: {because}", ((node, f"{HAPROXY}.empty", str(own.empty)),))
+
+    def __str__(self) -> str:
+        return "HAProxy reaches a server of every listener that has one"
+
+
 def gates(site: Site) -> dict[str, Predicate]:
     """A restarted server is back when every HAProxy has marked it up."""
     return {each.unit: UnlessDrained(Balanced(each.name, site.controllers, site.joining))
@@ -267,7 +288,7 @@ def members(site: Site) -> Members:
     """One controller can carry all traffic."""
     vips = tuple(instance_vips(site))
     well = All((Answers(HAPROXY), takes_part(site, vips)))
-    return Members("loadbalancer", well, site.controllers, needs=1)
+    return Members("loadbalancer", well, site.controllers, needs=1, works=ReachesServers(site.controllers))
 
 
 def _together(site: Site) -> tuple[Invariant, ...]:

@@ -194,8 +194,10 @@ def others_enough(site: Site) -> Predicate:
 
 
 def members(site: Site) -> Members:
-    """A majority must stay up. A minority pauses, and quorum queues need a majority to confirm messages."""
-    return Members("messaging", well(site), site.controllers, needs=len(site.controllers) // 2 + 1)
+    """A majority must stay up. A minority pauses, and quorum queues need a majority to confirm messages.
+    A broker with a resource alarm is ready, but blocks its publishers."""
+    return Members("messaging", well(site), site.controllers, needs=len(site.controllers) // 2 + 1,
+                   works=Fact(BROKER, "alarms", wanted=()))
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from fournines.blueprint.contribution import Invariant, Members, Seat
-from fournines.blueprint.predicate import Agree, All, Fact, OnEvery, OnExactly, Predicate, Test
+from fournines.blueprint.predicate import Agree, All, Fact, OnAny, OnEvery, OnExactly, Predicate, Test
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.unit_active import active
@@ -168,7 +168,8 @@ def members(site: Site) -> tuple[Members, ...]:
     """The databases need a majority. One gateway is enough."""
     nodes = raft_nodes(site.cluster)
     return (Members("ovn", All(tuple(map(is_member, DATABASES))), nodes, needs=len(nodes) // 2 + 1),
-            Members("gateways", All((SWITCH_RUNS, CONNECTED)), gateways(site.cluster), needs=1))
+            Members("gateways", All((SWITCH_RUNS, CONNECTED)), gateways(site.cluster), needs=1,
+                    works=Fact(SETUP)))
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
@@ -176,6 +177,9 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
     nodes = raft_nodes(site.cluster)
     return (
         *(item for each in DATABASES for item in _of_database(each, nodes)),
+        # Without it the databases accept changes, but no new port or router gets any flows.
+        Invariant("an ovn-northd is active", OnAny(nodes, Fact(NORTHD, wanted="Status: active")),
+                  _journal(NORTHD_UNIT), service="ovn-northd"),
         Invariant("ovn-northd is active on one node and on standby on the others",
                   All((OnEvery(nodes, NORTHD_RUNS),
                        OnExactly(1, nodes, Fact(NORTHD, wanted="Status: active")))),

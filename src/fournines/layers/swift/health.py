@@ -185,9 +185,10 @@ class HasNewestRings:
 
 
 def members(swift: Topology) -> Members:
-    """A write needs two of a partition's three nodes, and any two nodes may share a partition."""
+    """A write needs two of a partition's three nodes, and any two nodes may share a partition. The health
+    checks pass without the devices."""
     return Members("swift storage", All(tuple(map(answers, SERVER_PORTS))), names(swift.storage),
-                   needs=len(swift.storage) - 1)
+                   needs=len(swift.storage) - 1, works=PREPARED)
 
 
 def invariants(swift: Topology) -> tuple[Invariant, ...]:

@@ -10,7 +10,7 @@ from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from fournines.engine.status import Status
+from fournines.engine.status import State, Status
 from fournines.engine.verify import Checked
 from fournines.report.cluster.poll import Poll
 
@@ -59,6 +59,7 @@ class Metrics(Collector):
         yield self._gauge("poll_duration_seconds", "Duration of the last poll.", (), [((), poll.duration_s)])
         if poll.status is not None:
             yield from self._invariants(poll.checked)
+            yield from self._availability(poll.status)
             yield from self._roles(poll.status)
             yield from self._redundancy(poll.status)
 
@@ -70,6 +71,16 @@ class Metrics(Collector):
         yield self._gauge("invariant_unknown", "1 if the invariant could not be evaluated.",
                           ("invariant", "severity"), ((labels, truth is None) for labels, truth in truths))
 
+    def _availability(self, status: Status) -> Iterator[Metric]:
+        yield self._gauge("available", "1 if every service works, every layer has enough members and every "
+                          "role has one holder.", (), [((), status.serves)])
+        yield self._gauge("degraded", "1 if it serves, but a required invariant fails or is unknown.",
+                          (), [((), status.state is State.DEGRADED)])
+        yield self._gauge("service_available", "1 if clients can use the service, 0 if not or if unknown.",
+                          ("service",), (((each.name,), each.holds is True) for each in status.services))
+        yield self._gauge("service_unknown", "1 if the service could not be tested.", ("service",),
+                          (((each.name,), each.holds is None) for each in status.services))
+
     def _roles(self, status: Status) -> Iterator[Metric]:
         yield self._gauge("role_holder", "1 for each node that holds the singleton role.", ("role", "node"),
                           (((role.name, node), 1) for role in status.seats for node in role.holders))
@@ -79,8 +90,6 @@ class Metrics(Collector):
                           ("role",), (((role.name,), len(role.unknown)) for role in status.seats))
 
     def _redundancy(self, status: Status) -> Iterator[Metric]:
-        yield self._gauge("available", "1 if every layer has enough members and every role has one holder.",
-                          (), [((), status.serves)])
         yield self._gauge("node_reachable", "1 if the node answered.", ("node",),
                           (((node,), node not in status.gone) for node in status.nodes))
         yield self._gauge("node_drained", "1 if the node is drained, even partly.", ("node",),

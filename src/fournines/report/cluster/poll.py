@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from fournines.blueprint.node_names import name_list
-from fournines.engine.status import Status
+from fournines.engine.status import State, Status
 from fournines.engine.verify import Checked
 from fournines.errors import ClusterFileError, FourninesError
 from fournines.findings import worst_first
@@ -36,10 +36,18 @@ class Poll:
         return {"at": self.at, **(self.status.as_data() if self.status else {"error": self.error})}
 
 
+def state_words(status: Status) -> str:
+    """What follows the cluster's name, such as ``is available``."""
+    if failing := [each.name for each in status.services if each.holds is False]:
+        return f"has an outage: {', '.join(failing)}"
+    return {State.AVAILABLE: "is available", State.DEGRADED: "is degraded",
+            State.OUTAGE: "is not fully available", State.UNKNOWN: "is in an unknown state"}[status.state]
+
+
 def health_line(status: Status, checked: Sequence[Checked]) -> str:
     """Availability, unreachable nodes and the most severe unmet invariant, on one line."""
     findings = worst_first(item.finding for item in checked if item.finding is not None)
-    parts = [f"{status.cluster} {'is available' if status.serves else 'is not fully available'}",
+    parts = [f"{status.cluster} {state_words(status)}",
              f"{len(checked) - len(findings)} of {len(checked)} invariants hold"]
     if status.gone:
         parts.append(f"unreachable: {name_list(status.gone)}")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Sequence
 
 from rich.console import Console
@@ -10,12 +11,15 @@ from rich.text import Text
 
 from fournines.blueprint.node_names import IN_FULL, grouped, name_list
 from fournines.cluster.timers import ChainRow, Row
-from fournines.engine.status import Loss, MembersStatus, SeatStatus, Status
-from fournines.engine.verify import Checked
+from fournines.engine.status import Condition, Loss, MembersStatus, SeatStatus, State, Status
+from fournines.engine.verify import UNKNOWN, Checked
 from fournines.findings import Finding, Severity, worst_first
+from fournines.report.cluster.poll import state_words
 from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line
 
 _SEVERITY = {Severity.ERROR: BAD, Severity.WARNING: DOUBTFUL, Severity.INFO: QUIET}
+_STATE = {State.AVAILABLE: GOOD, State.DEGRADED: DOUBTFUL, State.OUTAGE: BAD, State.UNKNOWN: BAD}
+_MOST_REASONS = 3
 
 
 def _table(*columns: str) -> Table:
@@ -50,8 +54,7 @@ def show_checked(console: Console, checked: Sequence[Checked]) -> None:
 
 def show_status(console: Console, status: Status) -> None:
     """Print the status. Long lists of nodes are shortened."""
-    serves = ("is available", GOOD) if status.serves else ("is not fully available", BAD)
-    console.print(line((status.cluster, STRONG), " ", serves))
+    console.print(line((status.cluster, STRONG), " ", (state_words(status), _STATE[status.state])))
     gone = list(status.gone.items())
     for node, reason in gone[:IN_FULL]:
         console.print(line((f"{node} is unreachable: ", BAD), reason))
@@ -59,7 +62,14 @@ def show_status(console: Console, status: Status) -> None:
         console.print(line((f"{len(rest)} more unreachable: ", BAD), name_list(node for node, _ in rest)))
     for node, state in status.drained.items():
         console.print(line((f"{node} is {state}", DOUBTFUL), f"; to end that: fournines node resume {node}"))
+    _show_unmet(console, status)
     console.print()
+    if status.services:
+        table = _table("service", "for clients")
+        for service in status.services:
+            table.add_row(service.name, _usable(service, status.nodes))
+        console.print(table)
+        console.print()
     if status.seats:
         table = _table("role", "held by")
         for seat in status.seats:
@@ -78,6 +88,39 @@ def show_status(console: Console, status: Status) -> None:
         console.print(table)
         console.print()
     _show_losses(console, status.losses)
+
+
+def _show_unmet(console: Console, status: Status) -> None:
+    """The first reasons, apart from those that the services' table or an unreachable node already gives."""
+    in_table = {each.reason for each in status.services}
+    shown = [each for each in status.unmet
+             if each.reason not in in_table and (each.holds is False or not status.gone)][:_MOST_REASONS]
+    for each in shown:
+        verdict = ("does not hold: ", BAD) if each.holds is False else (f"{UNKNOWN}: ", DOUBTFUL)
+        console.print(line(verdict, each.name))
+        console.print(line((f"  {_merged(each.reason, status.nodes)}", QUIET)))
+    failing = sum(each.holds is False for each in status.unmet)
+    counts = {"failing": failing, "unknown": len(status.unmet) - failing,
+              "with a warning": len(status.warnings)}
+    if summary := ", ".join(f"{number} {what}" for what, number in counts.items() if number):
+        console.print(line((f"invariants: {summary}; see fournines verify", QUIET)))
+
+
+def _merged(reason: str, nodes: Sequence[str]) -> str:
+    """``ctl1: X; ctl2: X`` as ``ctl1, ctl2: X``."""
+    before, *rest = re.split(rf"(?:^|; )({'|'.join(map(re.escape, nodes))}): ", reason)
+    by_text: dict[str, list[str]] = {}
+    for node, text in zip(rest[::2], rest[1::2], strict=True):
+        by_text.setdefault(text, []).append(node)
+    parts = (before, *(f"{name_list(names)}: {text}" for text, names in by_text.items()))
+    return "; ".join(filter(None, parts))
+
+
+def _usable(service: Condition, nodes: Sequence[str]) -> Text:
+    if service.holds:
+        return line(("works", GOOD))
+    verdict = ("fails: ", BAD) if service.holds is False else ("unknown: ", DOUBTFUL)
+    return line(verdict, _merged(service.reason, nodes))
 
 
 def _holders(seat: SeatStatus) -> Text:

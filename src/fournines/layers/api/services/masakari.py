@@ -78,7 +78,7 @@ def _config(site: Site, node: Node) -> ini.Document:
 SERVICE = ApiService(
     name="masakari", releases=("2025.1",), packages=("masakari-api", "masakari-engine"), on_demand=True,
     unit=UNIT, agent="", port=PORT, config=CONFIG, files=files, wsgi=MASAKARI_WSGI, companions=(ENGINE_UNIT,),
-    needs_layers=("messaging",), needs_services=("nova",), check_path="/",
+    needs_layers=("messaging",), needs_services=("nova",), check_path="/", admin_check="/v1/segments?limit=1",
     migrate=Run(("masakari-manage", "db", "sync"), user="masakari", timeout_s=600.0),
     migrations="db/sqlalchemy/migrations/versions", administrator=True, identity_secret=IDENTITY_SECRET,
     endpoint=Endpoint("instance-ha", "OpenStack Instance HA", "/v1"))

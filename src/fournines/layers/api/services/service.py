@@ -184,6 +184,8 @@ class ApiService:
     domain: Domain | None = None
     adapt: Callable[[ApiService, Cluster], ApiService] = lambda service, cluster: service
     """The description for one cluster, if its units, ports or packages depend on the cluster file."""
+    admin_check: str = ""
+    """For an API that only administrators may use: the path that ``status`` GETs instead of ``errand``."""
 
     def __post_init__(self) -> None:
         if self.migrate and not self.databases:

@@ -76,7 +76,8 @@ def invariants(nodes: tuple[str, ...]) -> tuple[Invariant, ...]:
         on_one_node("the database", MARIADB, nodes),
         # Pacemaker reports its last monitor's result, and runs no monitors during maintenance.
         Invariant("the database is ready", OnAny(nodes, Fact(READY)),
-                  f"see crm_mon -1, and journalctl -u {MARIADB_UNIT} on the node that runs it"),
+                  f"see crm_mon -1, and journalctl -u {MARIADB_UNIT} on the node that runs it",
+                  service="database"),
         left(nodes).invariant("mariadb.service is disabled at boot"),
         in_force(nodes).invariant(),
         # The monitor then accepts any response, because that is no reason to restart a serving database.

@@ -9,7 +9,7 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.in_force import InForce
 from fournines.blueprint.left_alone import LeftAlone, on_one_node
 from fournines.blueprint.preconditions import first_entry
-from fournines.blueprint.predicate import Fact, OnAny
+from fournines.blueprint.predicate import Fact, FirstKnown
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, TcpConnect
 from fournines.blueprint.resources import Runs
 from fournines.blueprint.snapshot import Probe, Unreadable
@@ -60,15 +60,15 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
     """What ``verify`` checks."""
     nodes = site.controllers
 
-    def where_it_runs(name: str, field: str, wanted: object, remedy: str) -> Invariant:
-        return Invariant(name, OnAny(nodes, Fact(BROKER, field, wanted=wanted)), remedy)
+    def where_it_runs(name: str, field: str, wanted: object, remedy: str, service: str = "") -> Invariant:
+        return Invariant(name, FirstKnown(nodes, Fact(BROKER, field, wanted=wanted)), remedy, service=service)
 
     return (
         on_one_node("the broker", RABBITMQ, nodes),
         where_it_runs("the broker is ready", "state", "ready",
-                      "see /var/log/rabbitmq and journalctl -u rabbitmq-server there"),
+                      "see /var/log/rabbitmq and journalctl -u rabbitmq-server there", "messaging"),
         where_it_runs("the broker has no resource alarm", "alarms", (),
-                      "free memory or disk there, or raise memory_share in the cluster file"),
+                      "free memory or disk there, or raise memory_share in the cluster file", "messaging"),
         where_it_runs("the broker has no guest account", "guest", False,
                       "rabbitmqctl delete_user guest, on the node that runs it"),
         left(nodes).invariant("systemd does not start the broker"),
