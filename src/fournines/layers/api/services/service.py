@@ -184,6 +184,8 @@ class ApiService:
     domain: Domain | None = None
     adapt: Callable[[ApiService, Cluster], ApiService] = lambda service, cluster: service
     """The description for one cluster, if its units, ports or packages depend on the cluster file."""
+    admin_check: str = ""
+    """For an API that only administrators may use: the path that ``status`` GETs instead of ``errand``."""
 
     def __post_init__(self) -> None:
         if self.migrate and not self.databases:
@@ -232,6 +234,13 @@ class ApiService:
         """The configuration section of each database. Without ``limited``, statements have no timeout."""
         return {database.section: settings.database(site, database.account, limited=limited)
                 for database in self.databases if not database.owner}
+
+    def authtoken(self, site: Site) -> Section:
+        """Its ``[keystone_authtoken]``. keystonemiddleware rejects a token with access rules unless
+        ``service_type`` is a type in the token's catalog."""
+        assert self.endpoint is not None, f"{self.name} has no API"
+        return {**settings.authtoken(site, self.user, self.identity_secret),
+                "service_type": self.endpoint.type}
 
     def manage_files(self, site: Site) -> tuple[NodeFile, ...]:
         """The file that oslo.config reads after ``config`` for the service's manage command. It removes the
