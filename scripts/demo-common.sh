@@ -21,7 +21,7 @@ lab_up() {
     "$fournines" lab up "$cluster"
 }
 
-# Sets $result. An unknown verdict (exit code 2) is no failure of the demo, provided that the cluster recovers.
+# Sets $result. An unknown result (exit code 2) is no failure of the demo, provided that the cluster recovers.
 drill() {
     name=$1 result=0
     shift
@@ -29,7 +29,7 @@ drill() {
     [ "$result" = 2 ] || return 0
     result=0
     if report=$("$fournines" verify "$cluster" --wait 10m); then
-        step "the verdict is unknown, for the reasons above; no check failed and the cluster is healthy"
+        step "no check failed, and the cluster is healthy"
     else
         echo "$report"
         result=1

@@ -16,6 +16,8 @@ from fournines.drills.store.reader import read_result
 from fournines.drills.store.writer import OBSERVED, RunFolder
 from report.recorded_runs import recorded_today
 
+BOTH = "  fault: broken; return: kept\n"
+
 
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
@@ -48,7 +50,7 @@ def test_write_replaces_the_verdict_and_the_page(folder: Path, capsys: pytest.Ca
     assert "target was missed" in (folder / "report.html").read_text(encoding="utf-8")
     capsys.readouterr()
     assert judge(folder) == 1
-    assert capsys.readouterr().out == f"{folder.name}: was broken, is broken\n"
+    assert capsys.readouterr().out == f"{folder.name}: was broken, is broken\n{BOTH}"
 
 
 def test_json_has_both_verdicts_and_every_change(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -64,7 +66,7 @@ def test_json_has_both_verdicts_and_every_change(folder: Path, capsys: pytest.Ca
 def test_a_run_without_a_verdict_gets_one(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (folder / "verdict.json").unlink()
     assert judge(folder, "--write") == 1
-    assert capsys.readouterr().out == f"{folder.name}: was no verdict, is broken\n"
+    assert capsys.readouterr().out == f"{folder.name}: was no verdict, is broken\n{BOTH}"
     assert read_result(folder).verdict.truth is False
 
 

@@ -12,8 +12,9 @@ from fournines.drills.analysis.observed import Observed
 from fournines.drills.faults.effects import Sight
 from fournines.drills.model.operation import Outcome
 from fournines.drills.model.redundancy import Redundancy
-from fournines.drills.model.schedule import Deed
+from fournines.drills.model.schedule import Deed, Window
 from fournines.drills.model.settings import AMQP, SQL_NEW, SQL_STANDING
+from fournines.drills.observe.host_cpu import Reading
 from fournines.drills.observe.leftovers import Traces
 from fournines.drills.observe.pacemaker_log import TakeoverStep
 from fournines.drills.store.reader import Recorded, read_run
@@ -87,3 +88,26 @@ def recorded_today(folder: Path) -> tuple[Path, Observed]:
                         Redundancy(20.0, 23.0, 3.0, "a member"), dict.fromkeys(NODES, rows), {}, there, there)
     RunFolder(copy).write(OBSERVED, observed.as_data(), indent=None)
     return copy, observed
+
+
+def host_busy_in(busy: Window) -> tuple[Reading, ...]:
+    """A lab host that is half idle, except in ``busy`` (seconds from that run's fault)."""
+    zero_s, readings = read_run(KEPT).timeline.injected_s, [Reading(0.0, 0, 0, 0)]
+    for second in range(-10, 60):
+        last = readings[-1]
+        readings.append(Reading(zero_s + second, last.idle_ticks + (2 if second in busy else 100), 0,
+                                last.all_ticks + 200))
+    return tuple(readings)
+
+
+def disturbed(folder: Path, path: str, down: Window, busy: Window) -> Path:
+    """``recorded_today``, but ``path`` fails during ``down``, and the host is saturated during ``busy``."""
+    copy, observed = recorded_today(folder)
+    history, zero_s = RunFolder(copy).history, read_run(KEPT).timeline.injected_s
+    events = [json.loads(line) for line in history.read_text().splitlines()]
+    for event in events:
+        if event["event"] == "ok" and event["path"] == path and event["t_intended"] - zero_s in down:
+            event["event"] = "fail"
+    history.write_text("".join(f"{json.dumps(event)}\n" for event in events))
+    RunFolder(copy).write(OBSERVED, replace(observed, processors=host_busy_in(busy)).as_data())
+    return copy

@@ -60,6 +60,7 @@ def run_drill(opened: Opened, name: str, *, on: str = "", seed: int | None = Non
     ``on_notice`` gets progress messages.
 
     ``result.verdict.truth`` is True if the recovery target was met, False if not, and None if unknown.
+    ``result.results`` has the separate verdicts on the fault and on the return.
     """
     (planned,) = select_drill(name, on=on, seed=seed, watch_s=watch_s, expect=expect, during=during).planned
     (planned,) = _prepare([planned], opened, via, confirm, on_notice)

@@ -122,8 +122,11 @@ def run(name: Annotated[str, typer.Argument(metavar="NAME", help="A drill from `
     The run's folder gets a `report.html`. The fault is also undone after Ctrl-C. If the drill is killed, the
     next drill undoes it.
 
-    Exit code 0: the target was met (kept). 1: it was missed (broken), or an error. 2: unknown, for example
-    if the fault had no visible effect or the lab host had no idle CPU.
+    There are two results. Fault: every client was served again within the target, and nothing was lost.
+    Return: the undo interrupted no client for longer than that, and the cluster became healthy.
+
+    Exit code 0: both are kept. 1: one is broken, or an error. 2: one is unknown, for example if the fault
+    had no visible effect or the lab host had no idle CPU.
 
     On real hosts it injects only what the cluster file allows (`drills: {allow: [processes]}`), and asks
     first.

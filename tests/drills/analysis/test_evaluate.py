@@ -104,7 +104,8 @@ def test_a_blocked_path_must_stay_up_after_the_undo(again: range, truth: bool) -
     """It is back after 3 s with a target of 5 s, and may then have a gap shorter than the fault."""
     away = History(tuple(probes([*range(101, 230), *again], path=SQL_NEW)))
     found = verdicts(replace(EVIDENCE, history=away, blocks=True))
-    assert found[f"{SQL_NEW} recovers within 5 s of the undo"] is truth
+    assert found[f"{SQL_NEW} recovers within 5 s of the undo"] is True
+    assert found[f"{SQL_NEW} recovers within 5 s on return"] is truth
 
 
 def test_an_unconfirmed_fault_is_not_compared_with_predictions() -> None:

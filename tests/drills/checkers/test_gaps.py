@@ -89,7 +89,7 @@ def test_a_probe_that_never_ended_is_not_good() -> None:
     assert measure(hung, TIMELINE, SLOW_S).unknown == 60
 
 
-@pytest.mark.parametrize("every", [2, 3, 4, 7])
+@pytest.mark.parametrize("every", [2, 3, 4, 7, 10])
 def test_intermittent_failures_are_one_gap(every: int) -> None:
     flapping = probes([number for number in range(110, 200) if number % every == 0])
     measured = measure(flapping, TIMELINE, SLOW_S)
@@ -100,12 +100,24 @@ def test_intermittent_failures_are_one_gap(every: int) -> None:
 
 
 def test_several_gaps_are_not_one() -> None:
-    """Each was followed by seven good answers and more."""
-    seldom = probes([number for number in range(110, 200) if number % 9 == 0])
+    """Each was followed by more than a second of good answers."""
+    seldom = probes([number for number in range(110, 200) if number % 13 == 0])
     measured = measure(seldom, TIMELINE, SLOW_S)
     assert truth(seldom) is True
     assert measured.gap is not None
-    assert (measured.gap.lower_s, measured.gap.probes, len(measured.others)) == (0.0, 1, 9)
+    assert (measured.gap.lower_s, measured.gap.probes, len(measured.others)) == (0.0, 1, 6)
+
+
+def test_one_good_probe_ends_only_the_lower_bound() -> None:
+    """Probes are 1 s apart, so the path may have been served for a second, or for a moment."""
+    (gap,) = gaps(probes([11, 12, 14, 15, 16], period_s=1.0), SLOW_S)
+    assert (gap.lower_s, gap.upper_s, gap.probes) == (2.0, pytest.approx(7.0), 5)
+    assert [(part.start_s, part.end_s) for part in gap.certain] == [(11.0, 12.0), (14.0, 16.0)]
+
+
+def test_failures_that_recur_only_after_the_undo_are_not_the_faults() -> None:
+    measured = measure(probes([17, 20, 23, 26], period_s=1.0), TIMELINE, SLOW_S)
+    assert [(gap.lower_s, gap.on_return) for gap in measured.gaps] == [(0.0, False), (6.0, True)]
 
 
 def test_a_certain_gap_is_not_hidden_by_one_without_an_end() -> None:

@@ -9,7 +9,7 @@ from fournines.cluster.file import load
 from fournines.cluster.timers import derive
 from fournines.drills.clients.endpoints import clients_of
 from fournines.drills.clients.workloads.paths import workloads
-from fournines.drills.model.settings import AMQP, CINDER, NEUTRON, ClientSettings, from_data
+from fournines.drills.model.settings import AMQP, CINDER, IMAGES, NEUTRON, ClientSettings, from_data
 from fournines.layers import SPECS
 
 EXAMPLES = Path(__file__).parents[3] / "examples"
@@ -51,6 +51,12 @@ def test_an_api_group_is_reached_at_its_vip() -> None:
 def vars_of(settings: ClientSettings) -> dict[str, object]:
     assert settings.amqp is not None
     return {name: getattr(settings.amqp, name) for name in settings.amqp.__dataclass_fields__}
+
+
+def test_a_labs_low_rates_stay_high_enough_for_the_target() -> None:
+    cluster = load(EXAMPLES / "three-controllers.yaml", SPECS)
+    periods_s = clients_of(cluster, derive(cluster), Secrets(), low_rates=True)("run_1").periods_s
+    assert (cluster.recovery.recover_within_s, periods_s[IMAGES], periods_s[AMQP]) == (5.0, 1.25, 0.5)
 
 
 def test_active_active_services_share_one_vip() -> None:

@@ -25,7 +25,7 @@ from fournines.drills.observe.host_cpu import (
 from fournines.drills.store.reader import read_run
 from fournines.drills.store.reevaluate import judged
 from fournines.drills.store.writer import OBSERVED, SPEC, RunFolder
-from report.recorded_runs import KEPT, recorded_today
+from report.recorded_runs import KEPT, host_busy_in, recorded_today
 
 STAT = "cpu  309568 7 94141 102929 3040 0 11677 5635 900 3\ncpu0 154000 0 47000 51000 1500 0 5800 2800 0 0\n"
 
@@ -62,12 +62,7 @@ def judged_on(folder: Path, target_s: float, *, busy: Window) -> Result:
     spec = json.loads((copy / SPEC).read_text())
     spec["cluster"]["recovery"]["recover_within_s"] = target_s
     (copy / SPEC).write_text(json.dumps(spec))
-    zero_s, readings = read_run(KEPT).timeline.injected_s, [Reading(0.0, 0, 0, 0)]
-    for second in range(-10, 60):
-        last = readings[-1]
-        readings.append(Reading(zero_s + second, last.idle_ticks + (2 if second in busy else 100), 0,
-                                last.all_ticks + 200))
-    RunFolder(copy).write(OBSERVED, replace(observed, processors=tuple(readings)).as_data())
+    RunFolder(copy).write(OBSERVED, replace(observed, processors=host_busy_in(busy)).as_data())
     return judged(copy)
 
 
@@ -82,9 +77,9 @@ def test_only_the_saturated_seconds_of_a_window_count() -> None:
 def test_a_long_gap_on_a_saturated_host_is_unknown(tmp_path: Path) -> None:
     result = judged_on(tmp_path, 1.5, busy=Window(0.0, 40.0))
     assert result.verdict.truth is None
-    (standing,) = [item for item in result.verdicts if item.question.startswith(f"{SQL_STANDING} recovers")]
-    assert standing.truth is None
-    assert OVERLOADED in standing.because
+    standing = [item for item in result.verdicts if item.question.startswith(f"{SQL_STANDING} recovers")]
+    assert [item.truth for item in standing] == [None, None]
+    assert OVERLOADED in standing[-1].because
 
 
 def test_a_lost_write_on_a_saturated_host_is_a_failure(tmp_path: Path) -> None:

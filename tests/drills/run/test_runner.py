@@ -63,7 +63,7 @@ async def test_a_drill_from_end_to_end(place: Place, machine: MadeUpMachine, tmp
     assert found == {
         "ctl1 held 192.0.2.100 and was hit": "true", "TCP connect recovers within 20 s": "true",
         "the cluster becomes healthy again": "true", "the drill leaves nothing behind": "true",
-        "nothing else failed": "true"}
+        "TCP connect recovers within 20 s on return": "true", "nothing else failed": "true"}
     spec = json.loads((result.folder / "spec.json").read_text())
     assert (spec["timers"], spec["machines"]) == ({"vrrp.advert_int": "0.2s"}, {"ctl1": "nspawn"})
     assert "power off: ctl1, which holds 192.0.2.100" in told

@@ -41,7 +41,8 @@ def test_a_recorded_run() -> None:
 def test_inferred_times_give_the_recorded_gaps(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The runner knew the true times: only with nearly those does the history yield the same gaps, counted as
     they were then: by one good answer."""
-    monkeypatch.setattr(gaps, "SERVED_AGAIN", 1)
+    for name, value in (("SERVED_S", 0.0), ("SERVED_AGAIN", 1), ("IN_TIME_AGAIN", 1)):
+        monkeypatch.setattr(gaps, name, value)
     run = read_run(path)
     for row in run.result.rows:
         measured = measure(run.history.of(row.path), run.timeline, run.spec.slow_s)

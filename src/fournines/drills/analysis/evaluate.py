@@ -1,4 +1,9 @@
-"""Computes the verdicts and the result table from a run's evidence."""
+"""Computes the verdicts and the result table from a run's evidence.
+
+Each verdict counts for one of two results: whether the cluster survived the fault, or whether the undo
+disturbed it. A check that cannot be placed in time, such as that of the acknowledged writes, counts for the
+fault.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +18,7 @@ from fournines.drills.analysis.result import Row, row
 from fournines.drills.checkers.actions import in_order, untouched
 from fournines.drills.checkers.bank import balanced
 from fournines.drills.checkers.fencing import fenced_first
-from fournines.drills.checkers.gaps import measure, recovered_by_itself, recovered_within
+from fournines.drills.checkers.gaps import PathMeasure, measure, recovered_by_itself, recovered_within
 from fournines.drills.checkers.images import images_kept
 from fournines.drills.checkers.instances import moved_after_fencing, runs_once
 from fournines.drills.checkers.majorities import APART_S, View, one_majority
@@ -46,12 +51,13 @@ from fournines.drills.model.settings import (
     allowed_s,
     in_time_s,
 )
-from fournines.drills.model.verdict import Verdict
+from fournines.drills.model.verdict import Verdict, worst
 from fournines.drills.observe.leftovers import calm, left_as_found, nothing_broke
 from fournines.findings import Finding
 
 NOT_KEPT = "the run did not record the data for this check"
 WHOLE_AGAIN = "the cluster becomes healthy again"
+ON_RETURN = "on return"
 INSERTS = (SQL_STANDING, SQL_NEW)
 WRITING = (*INSERTS, AMQP)
 POOLED = (SQL_STANDING,)   # paths with a connection pool
@@ -103,50 +109,60 @@ def judge(evidence: Evidence, *, recover_within_s: float, slow_s: float,
     for path in evidence.history.paths:
         if path in CHECKED_ONLY or path in TASKS:
             continue
-        recovery, found = _recovery(evidence, path, store_of.get(path), recover_within_s, slow_s)
+        writes = store_of.get(path)
+        measured = measure(evidence.history.of(path), evidence.timeline, in_time_s(path, slow_s))
+        found = row(measured, writes.acknowledged if writes else None, _lost(evidence, path, writes), None)
+        recoveries = _recoveries(evidence, measured, recover_within_s)
         bounds = foreseen.get(path)
         if bounds is not None:
             found = replace(found, predicted_lower_s=bounds.lower_s, predicted_upper_s=bounds.upper_s)
         if effect.truth is not True:
-            recovery = replace(recovery, truth=None, because=f"the fault is not confirmed: {effect.because}")
+            recoveries = [replace(item, truth=None, because=f"the fault is not confirmed: {effect.because}")
+                          for item in recoveries]
         elif bounds is not None:
-            recovery = if_possible(recovery, found, bounds, slow_s)
+            recoveries[0] = if_possible(recoveries[0], found, bounds, slow_s)
             findings.append(too_slow(found, bounds, slow_s))
-        verdicts.append(recovery)
-        rows.append(replace(found, truth=recovery.truth))
+        verdicts += recoveries
+        truths = tuple(item.truth for item in recoveries)
+        rows.append(replace(found, truth=worst(truths), truths=truths if evidence.injected else ()))
     verdicts += _keeping(evidence, store_of)
     verdicts += _checked(evidence)
     verdicts += _of_tenant(evidence)
     if evidence.injected:   # an operation is meant to change files
-        verdicts.append(_if_kept(evidence, left_as_found(evidence.traces_before, evidence.traces_after)))
+        left = _if_kept(evidence, left_as_found(evidence.traces_before, evidence.traces_after))
+        verdicts.append(replace(left, on_return=True))
     units = [fault.unit.partition("*")[0] for fault in evidence.faults if fault.unit]
     verdicts.append(_if_kept(evidence, nothing_broke(evidence.traces_before, evidence.traces_after, units)))
-    verdicts += _owners(evidence)
+    verdicts += _placed_in_time(evidence)
     verdicts += [saturation.of_timeouts(no_deaf_connection(path, evidence.history.pooled.get(path)), evidence)
                  for path in evidence.history.paths if path in POOLED]
-    verdicts += [_of_majority(group, views, APART_S, evidence)
-                 for group, views in evidence.majorities.items()]
     verdicts += filter(None, [in_order(evidence.actions, evidence.orders)])
     if evidence.blocks:
         verdicts += [_held_back(evidence),
                      Verdict("verify reports the fault", bool(evidence.said_meanwhile),
                              next(iter(evidence.said_meanwhile), "it found nothing"))]
-    verdicts.append(Verdict(WHOLE_AGAIN, evidence.whole_again, evidence.convergence))
+    verdicts.append(Verdict(WHOLE_AGAIN, evidence.whole_again, evidence.convergence,
+                            on_return=evidence.injected))
     return verdicts, rows, [finding for finding in findings if finding is not None]
 
 
-def _recovery(evidence: Evidence, path: str, writes: Writes | None, recover_within_s: float,
-              slow_s: float) -> tuple[Verdict, Row]:
+def _recoveries(evidence: Evidence, measured: PathMeasure, recover_within_s: float) -> list[Verdict]:
+    """The verdict on the gaps of the fault, then that on the gaps of the return. Only one without a fault."""
+    if not evidence.injected:
+        return [_recovery(evidence, measured, recover_within_s)]
+    back = _recovery(replace(evidence, blocks=False), measured.after_undo(), recover_within_s)
+    return [_recovery(evidence, measured.during_fault(), recover_within_s),
+            replace(back, question=f"{back.question} {ON_RETURN}", on_return=True)]
+
+
+def _recovery(evidence: Evidence, measured: PathMeasure, recover_within_s: float) -> Verdict:
     """The path's gaps, compared with the recovery target."""
     blocked_until_s = evidence.timeline.healed_s if evidence.blocks else -math.inf
-    operations = evidence.history.of(path)
-    measured = measure(operations, evidence.timeline, in_time_s(path, slow_s))
+    path = measured.path
     limit_s = math.inf if evidence.beyond else allowed_s(path, recover_within_s, evidence.instance_within_s)
     recovery = recovered_by_itself(measured) if evidence.beyond else \
         recovered_within(measured, limit_s, blocked_until_s)
-    recovery = saturation.of_recovery(recovery, measured, operations, evidence, limit_s)
-    return recovery, row(measured, writes.acknowledged if writes else None,
-                         _lost(evidence, path, writes), recovery.truth)
+    return saturation.of_recovery(recovery, measured, evidence.history.of(path), evidence, limit_s)
 
 
 def _lost(evidence: Evidence, path: str, writes: Writes | None) -> int | None:
@@ -164,6 +180,42 @@ def _drained(evidence: Evidence) -> bool:
 def _if_kept(evidence: Evidence, verdict: Verdict) -> Verdict:
     """Unknown if the run did not record the necessary data."""
     return verdict if evidence.complete else replace(verdict, truth=None, because=NOT_KEPT, evidence=())
+
+
+def _placed_in_time(evidence: Evidence) -> list[Verdict]:
+    """The checks of ``_throughout``. One that held until the undo, but not after it, counts for the return.
+    """
+    found = _throughout(evidence)
+    if not evidence.injected or all(item.truth for item in found):
+        return found
+    early = {item.question: item for item in _throughout(evidence.until_undo())}
+    return [_placed(item, early.get(item.question, item)) for item in found]
+
+
+def _placed(whole_run: Verdict, until_undo: Verdict) -> Verdict:
+    if whole_run.truth is None and until_undo.truth is False:   # a host that is busy later excuses nothing
+        return until_undo
+    return replace(whole_run, on_return=whole_run.truth is not True and until_undo.truth is True)
+
+
+def _throughout(evidence: Evidence) -> list[Verdict]:
+    """What must hold at every moment: one owner, writer and majority, and the same open connection."""
+    history, found = evidence.history, _owners(evidence)
+    inserts = [item for path in INSERTS for item in history.of(path)]
+    if inserts:
+        causes = len(evidence.faults) if evidence.injected else TURNS * len(evidence.controllers)
+        writers = one_writer(inserts, MOST_CHANGES * causes)
+        found.append(_seen_later(saturation.of_timeouts(writers, evidence), inserts, evidence))
+    if evidence.views:   # a single database server has no views
+        found.append(_of_majority(DATABASE, evidence.views, evidence.views_apart_s, evidence))
+        if evidence.injected and not evidence.beyond:   # otherwise the view may change many times
+            found.append(saturation.of_timeouts(calm(evidence.faults, evidence.views), evidence))
+    found += [_of_majority(group, views, APART_S, evidence) for group, views in evidence.majorities.items()]
+    if operations := history.of(ARP):
+        found.append(_seen_later(one_answers(evidence.address, operations), operations, evidence))
+    if (operations := history.of(CONNECTION)) and not evidence.beyond:
+        found.append(stayed_open(CONNECTION, operations, evidence.timeline.injected_s))
+    return found
 
 
 def _owners(evidence: Evidence) -> list[Verdict]:
@@ -237,15 +289,6 @@ def _keeping(evidence: Evidence, store_of: Mapping[str, Writes]) -> list[Verdict
 def _checked(evidence: Evidence) -> list[Verdict]:
     """The correctness checks of the paths that the clients took."""
     history, found = evidence.history, []
-    inserts = [item for path in INSERTS for item in history.of(path)]
-    if inserts:
-        causes = len(evidence.faults) if evidence.injected else TURNS * len(evidence.controllers)
-        writers = one_writer(inserts, MOST_CHANGES * causes)
-        found.append(_seen_later(saturation.of_timeouts(writers, evidence), inserts, evidence))
-    if evidence.views:   # a single database server has no views
-        found.append(_of_majority(DATABASE, evidence.views, evidence.views_apart_s, evidence))
-        if evidence.injected and not evidence.beyond:   # otherwise the view may change many times
-            found.append(saturation.of_timeouts(calm(evidence.faults, evidence.views), evidence))
     if operations := history.of(SQL_REGISTER):
         found.append(_seen_later(register(SQL_REGISTER, operations), operations, evidence))
     if history.of(SQL_BANK):
@@ -256,22 +299,20 @@ def _checked(evidence: Evidence) -> list[Verdict]:
         found.append(images_kept(IMAGES, operations, history.images, evidence.timeline.healed_s))
     if operations := history.of(OBJECTS):
         found.append(images_kept(OBJECTS, operations, history.objects, evidence.timeline.healed_s, "object"))
-    if operations := history.of(ARP):
-        found.append(_seen_later(one_answers(evidence.address, operations), operations, evidence))
     return found
 
 
 def _of_tenant(evidence: Evidence) -> list[Verdict]:
-    """Tasks must complete. After a single failure, the open connection must still be the same."""
+    """Tasks must complete, and a restarted instance must run once."""
     history, injected_s, found = evidence.history, evidence.timeline.injected_s, []
     for path in TASKS:
         for task in history.of(path):
             verdict = completed(path, task, injected_s)
             window = Window(task.intended_s, task.done_s or evidence.timeline.ended_s)
             may_be_a_timeout = verdict.truth is False and task.result != OTHER_BYTES
-            found.append(saturation.with_reason(verdict, evidence, window) if may_be_a_timeout else verdict)
-    if (operations := history.of(CONNECTION)) and not evidence.beyond:
-        found.append(stayed_open(CONNECTION, operations, injected_s))
+            verdict = saturation.with_reason(verdict, evidence, window) if may_be_a_timeout else verdict
+            on_return = evidence.injected and task.intended_s >= evidence.timeline.healed_s
+            found.append(replace(verdict, on_return=on_return))
     if evidence.instance_within_s:
         found += [moved_after_fencing(evidence.sightings, evidence.target, evidence.off_s),
                   runs_once(evidence.sightings, evidence.target)]

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from typing import TypeVar
 
 from fournines.blueprint.constraints import Precedence
 from fournines.drills.checkers.actions import Actions
@@ -17,6 +18,8 @@ from fournines.drills.model.operation import History
 from fournines.drills.model.schedule import Timeline
 from fournines.drills.observe.host_cpu import Reading
 from fournines.drills.observe.leftovers import Everywhere
+
+Sampled = TypeVar("Sampled", Sample, View)
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,3 +98,18 @@ class Evidence:
     def target(self) -> str:
         """The targets, separated by commas."""
         return ", ".join(self.targets)
+
+    def until_undo(self) -> Evidence:
+        """With only the requests, samples and views that were complete before the undo."""
+        undo_s = self.timeline.healed_s
+
+        def before(by_node: Mapping[str, Sequence[Sampled]]) -> dict[str, list[Sampled]]:
+            return {node: [item for item in seen if item.hi_s < undo_s] for node, seen in by_node.items()}
+
+        ended = tuple(item for item in self.history.operations
+                      if item.done_s is not None and item.done_s < undo_s)
+        return replace(
+            self, history=History(ended), timeline=replace(self.timeline, ended_s=undo_s),
+            samples=before(self.samples), views=before(self.views),
+            elsewhere={what: before(samples) for what, samples in self.elsewhere.items()},
+            majorities={group: before(views) for group, views in self.majorities.items()})

@@ -3,19 +3,21 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
 from fournines.drills.checkers.gaps import Gap, PathMeasure
 from fournines.drills.model.json_fields import Data, items, number, object_, objects
 from fournines.drills.model.redundancy import Redundancy, redundancy_from_data
-from fournines.drills.model.verdict import Verdict, truth_of, word
+from fournines.drills.model.verdict import Verdict, merge, truth_of, word
 from fournines.drills.model.verdict import from_data as verdict_from_data
 from fournines.drills.observe.host_cpu import OVERLOADED
 from fournines.drills.observe.pacemaker_log import TakeoverStep, step_from_data
 from fournines.findings import Finding, Severity, finding_from_data
 
 NEVER = "never"   # null means that there was no gap
+RESULTS = FAULT, RETURN = "fault", "return"
 _OLD_QUESTIONS = {
     "the cluster becomes whole again": "the cluster becomes healthy again",
     "no pooled connection is deaf": "no pooled connection hangs",
@@ -52,6 +54,7 @@ class Row:
     lost: int | None
     """None if it writes nothing, or if not everything was read back."""
     truth: bool | None
+    """Whether it met the target during the whole run."""
     predicted_lower_s: float | None = None
     predicted_upper_s: float | None = None
     """With ``predicted_lower_s``: the timers' prediction, or None."""
@@ -60,14 +63,16 @@ class Row:
 
     None without a gap, and infinite if none came.
     """
+    truths: tuple[bool | None, ...] = ()
+    """Whether it met the target, for each of ``RESULTS``. Empty if the run has only one result."""
 
     def as_data(self) -> dict[str, object]:
         """Plain data; JSON has no infinity, so a gap without an end has null as its upper bound."""
         plain = {name: None if isinstance(value, float) and math.isinf(value) else value
-                 for name, value in asdict(self).items()}
+                 for name, value in asdict(self).items() if name != "truths"}
         if self.first_success_s is not None and math.isinf(self.first_success_s):
             plain["first_success_s"] = NEVER
-        return {**plain, "truth": word(self.truth)}
+        return {**plain, "truth": word(self.truth), **truths_as_data(self.truths)}
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,7 +83,7 @@ class Result:
     target: str
     recover_within_s: float
     verdict: Verdict
-    """The worst of ``verdicts``."""
+    """The worst of ``verdicts``, and so of ``results``."""
     verdicts: tuple[Verdict, ...]
     rows: tuple[Row, ...]
     folder: Path
@@ -89,6 +94,13 @@ class Result:
     """When all invariants held again. None for old runs."""
     steps: tuple[TakeoverStep, ...] = ()
     """The steps of Pacemaker's failover, if any."""
+    happened: str = ""
+    """The fault in words, such as ``ctl2 lost power``. Empty for old runs."""
+
+    @property
+    def results(self) -> dict[str, Verdict]:
+        """See ``results_of``."""
+        return results_of(self.verdicts)
 
     def as_data(self) -> dict[str, object]:
         """Plain data for ``verdict.json`` and ``--json``."""
@@ -97,7 +109,29 @@ class Result:
                 "rows": [row.as_data() for row in self.rows], "folder": str(self.folder),
                 "findings": [finding.as_data() for finding in self.findings],
                 "steps": [step.as_data() for step in self.steps],
-                "redundancy": None if self.redundancy is None else self.redundancy.as_data()}
+                "redundancy": None if self.redundancy is None else self.redundancy.as_data(),
+                "happened": self.happened, **results_as_data(self.results)}
+
+
+def results_of(verdicts: Sequence[Verdict]) -> dict[str, Verdict]:
+    """Whether the cluster survived the fault, and whether the return disturbed it.
+
+    Empty if there was no fault, or if an old version stored one verdict for both.
+    """
+    if not any(item.on_return for item in verdicts):
+        return {}
+    return {FAULT: merge(FAULT, (item for item in verdicts if not item.on_return)),
+            RETURN: merge(RETURN, (item for item in verdicts if item.on_return))}
+
+
+def results_as_data(results: Mapping[str, Verdict]) -> dict[str, object]:
+    """A key for each of ``RESULTS``, with null if the run has only one verdict."""
+    return {name: results[name].as_data() if results else None for name in RESULTS}
+
+
+def truths_as_data(truths: Sequence[bool | None]) -> dict[str, str | None]:
+    """The same for only their truths."""
+    return dict.fromkeys(RESULTS) | dict(zip(RESULTS, map(word, truths), strict=False))
 
 
 def result_from_data(data: Data, folder: Path) -> Result:
@@ -112,7 +146,8 @@ def result_from_data(data: Data, folder: Path) -> Result:
         tuple(_row_from_data(item) for item in objects(data, "rows")), folder,
         _findings(data),
         redundancy_from_data(object_(data, "redundancy")) if data.get("redundancy") else None,
-        tuple(map(step_from_data, objects(data, "steps"))) if "steps" in data else ())
+        tuple(map(step_from_data, objects(data, "steps"))) if "steps" in data else (),
+        str(data.get("happened", "")))
 
 
 def _reworded(verdict: Verdict) -> Verdict:
@@ -140,7 +175,8 @@ def _row_from_data(data: Data) -> Row:
         int(number(data, "requests")), int(number(data, "failed")), int(number(data, "unknown")),
         int(number(data, "slow")), _counted(data, "acknowledged"), _counted(data, "lost"),
         truth_of(data["truth"]), _seconds(data, "predicted_lower_s"), _seconds(data, "predicted_upper_s"),
-        math.inf if data.get("first_success_s") == NEVER else _seconds(data, "first_success_s"))
+        math.inf if data.get("first_success_s") == NEVER else _seconds(data, "first_success_s"),
+        tuple(truth_of(data[name]) for name in RESULTS if data.get(name)))
 
 
 def _bound(data: Data, key: str) -> float:

@@ -38,13 +38,13 @@ def of_recovery(verdict: Verdict, measured: PathMeasure, operations: Sequence[Op
             answered = any(item.outcome is Outcome.OK and item.intended_s >= since_s for item in operations)
             if not answered:
                 return verdict
-        start_s = max(gap.start_s, timeline.healed_s) if evidence.blocks else gap.start_s
-        window = Window(start_s, gap.start_s + gap.lower_s)
-        busy_s = saturated_s(readings, window)
-        if window.end_s - window.start_s - busy_s > limit_s:
-            return verdict
-        if window.end_s - window.start_s > limit_s or math.isinf(gap.upper_s):
-            most_s = max(most_s, busy_s)
+        for part in gap.certain:
+            window = Window(max(part.start_s, timeline.healed_s), part.end_s) if evidence.blocks else part
+            busy_s = saturated_s(readings, window)
+            if window.end_s - window.start_s - busy_s > limit_s:
+                return verdict
+            if window.end_s - window.start_s > limit_s or math.isinf(gap.upper_s):
+                most_s = max(most_s, busy_s)
     if not most_s:
         return verdict
     because = f"{verdict.because}, but {OVERLOADED} for {most_s:.1f} s of it"

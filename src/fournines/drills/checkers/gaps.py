@@ -1,26 +1,33 @@
 """Measures how long a client path was not served.
 
 A probe is good if it was acknowledged within ``slow_s`` of being due. A gap is a run of probes that were not
-good. A few good ones do not end it, because a path that fails every third request is not served.
+good, and it ends once the path has been served for ``SERVED_S``. That is a time and not a number of probes,
+so the probe rate changes only how far apart a gap's bounds are. Failures that keep recurring are one gap
+however far apart the probes are, because a path that fails every third request is not served.
 
 A gap's lower bound is the time between when its first and its last probe were due. Its upper bound runs from
-the end of the last good probe before it to the first end of a good probe after it.
+the end of the last good probe before it to the first end of a good probe after it. Good probes that are too
+few to show whether the path was served for ``SERVED_S`` end the lower bound, but not the upper one.
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
-from itertools import groupby, pairwise
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, replace
+from itertools import pairwise
 
 from fournines.drills.model.operation import Operation, Outcome
-from fournines.drills.model.schedule import Timeline
+from fournines.drills.model.schedule import Timeline, Window
 from fournines.drills.model.verdict import Verdict
 
 LEAST_BASELINE = 5          # probes needed before the fault
 STEADY_SHARE = 0.95         # the share of those that must be good
-SERVED_AGAIN = 7            # consecutive good probes end a gap; one bad backend of three leaves 2 or 3
+SERVED_S = 1.0              # of good responses end a gap
+RECURRING = 3               # runs of bad probes make a pattern; two may be unrelated
+SERVED_AGAIN = 7            # consecutive probes without an error end a pattern of errors
+IN_TIME_AGAIN = 4           # good ones end a pattern of delays; one slow backend of three leaves 2 or 3
+ROUNDING_S = 1e-6           # of the due times
 UNASKED_PERIODS = 3.0       # a client that sends nothing for this long has ended or hangs
 
 
@@ -38,6 +45,15 @@ class Gap:
     probes: int
     served_again_s: float = math.inf
     """When the first good probe after it ended."""
+    parts: tuple[Window, ...] = ()
+    """Its certain periods, if the path may have been served between them. The longest is ``lower_s``."""
+    on_return: bool = False
+    """Whether it began after the undo."""
+
+    @property
+    def certain(self) -> tuple[Window, ...]:
+        """The periods in which the path certainly was not served."""
+        return self.parts or (Window(self.start_s, self.start_s + self.lower_s),)
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +86,14 @@ class PathMeasure:
         """All gaps of the fault and the recovery."""
         return (*(gap for gap in (self.gap, self.return_gap) if gap is not None), *self.others)
 
+    def during_fault(self) -> PathMeasure:
+        """With only the gaps that began before the undo, each up to its end."""
+        return replace(self, return_gap=None, others=tuple(gap for gap in self.others if not gap.on_return))
+
+    def after_undo(self) -> PathMeasure:
+        """With only the gaps that began after the undo."""
+        return replace(self, gap=None, others=tuple(gap for gap in self.others if gap.on_return))
+
 
 def good(operation: Operation, slow_s: float) -> bool:
     """Acknowledged, and in time."""
@@ -77,43 +101,83 @@ def good(operation: Operation, slow_s: float) -> bool:
     return operation.outcome is Outcome.OK and latency_s is not None and latency_s <= slow_s
 
 
-def gaps(operations: Sequence[Operation], slow_s: float) -> tuple[Gap, ...]:
-    """Every gap of one path, in order. ``operations`` need not be sorted."""
-    found: list[Gap] = []
-    runs = _runs(operations, slow_s)
-    for number, (served, run) in enumerate(runs):
-        if not served:
-            before = runs[number - 1][1] if number else ()
-            after = runs[number + 1][1] if number + 1 < len(runs) else ()
-            found.append(_gap(before, [item for item in run if not good(item, slow_s)], after))
-    return tuple(found)
+def gaps(operations: Sequence[Operation], slow_s: float, timeline: Timeline | None = None) -> tuple[Gap, ...]:
+    """Every gap of one path, in order. ``operations`` need not be sorted.
 
-
-def _runs(operations: Sequence[Operation], slow_s: float) -> list[tuple[bool, list[Operation]]]:
-    """Alternating runs of served and unserved probes. A few good probes between bad ones are unserved."""
+    With ``timeline``, a gap of the fault that has ended is not continued by one that the return causes.
+    """
     ordered = sorted(operations, key=lambda item: item.intended_s)
-    runs = [(served, list(run)) for served, run in groupby(ordered, lambda item: good(item, slow_s))]
-    found: list[tuple[bool, list[Operation]]] = []
-    for number, (served, run) in enumerate(runs):
-        between = 0 < number < len(runs) - 1
-        steadily = served and not (between and len(run) < SERVED_AGAIN)
-        if found and found[-1][0] == steadily:
-            found[-1][1].extend(run)
+    due_s = [item.intended_s for item in ordered]
+    bad = [number for number, item in enumerate(ordered) if not good(item, slow_s)]
+    errors = [number for number in bad if ordered[number].outcome is not Outcome.OK]
+    undo = next((number for number in bad if timeline and _after_undo(ordered[number], timeline, slow_s)),
+                len(ordered))
+    recurring = _recurring(bad, IN_TIME_AGAIN, undo) | _recurring(errors, SERVED_AGAIN, undo)
+
+    def certainly_one(last: int, following: int) -> bool:
+        return (following == last + 1 or last + 1 in recurring
+                or due_s[following] - due_s[last] <= SERVED_S + ROUNDING_S)
+
+    grouped: list[list[list[int]]] = []   # gaps, their certain parts, and the parts' bad probes
+    for part in _chains(bad, certainly_one):
+        if (grouped and (grouped[-1][0][0] < undo) == (part[0] < undo)
+                and due_s[part[0] - 1] - due_s[grouped[-1][-1][-1] + 1] < SERVED_S - ROUNDING_S):
+            grouped[-1].append(part)
         else:
-            found.append((steadily, run))
+            grouped.append([part])
+    starts = [*(parts[0][0] for parts in grouped), len(ordered)]
+    return tuple(_gap(ordered[start - 1] if start else None,
+                      [[ordered[number] for number in part] for part in parts],
+                      ordered[parts[-1][-1] + 1:following], on_return=start >= undo)
+                 for parts, (start, following) in zip(grouped, pairwise(starts), strict=True))
+
+
+def _after_undo(bad: Operation, timeline: Timeline, slow_s: float) -> bool:
+    """Whether the probe was due after the undo, or was still pending and in time then.
+
+    One that was due together with the injection belongs to the fault, however short that was.
+    """
+    if bad.intended_s < timeline.injected_s + slow_s:
+        return bad.intended_s >= timeline.healed_s
+    return min(bad.intended_s + slow_s, math.inf if bad.done_s is None else bad.done_s) >= timeline.healed_s
+
+
+def _chains(numbers: Sequence[int], linked: Callable[[int, int], bool]) -> list[list[int]]:
+    """``numbers``, split between the neighbours that are not ``linked``."""
+    found: list[list[int]] = []
+    for number in numbers:
+        if found and linked(found[-1][-1], number):
+            found[-1].append(number)
+        else:
+            found.append([number])
     return found
 
 
-def _gap(before: Sequence[Operation], bad: Sequence[Operation], after: Sequence[Operation]) -> Gap:
-    """``before`` and ``after`` are the good probes up to the neighbouring gaps."""
-    lower_s = bad[-1].intended_s - bad[0].intended_s
-    upper_s = served_again_s = math.inf
-    if after:
-        served_again_s = min(item.done_s for item in after if item.done_s is not None)
-    if before and after:
-        upper_s = max(lower_s, served_again_s - (before[-1].done_s or before[-1].intended_s))
+def _recurring(bad: Sequence[int], ends_after: int, undo: int) -> set[int]:
+    """The probes within a pattern: ``RECURRING`` runs of ``bad`` or more, each fewer than ``ends_after``
+    probes from the next. It extends across the probe ``undo`` only if it was a pattern before.
+    """
+    found: set[int] = set()
+    for chain in _chains(bad, lambda last, following: following - last <= ends_after):
+        runs = _chains(chain, lambda last, following: following == last + 1)
+        if sum(run[0] < undo for run in runs) < RECURRING:
+            runs = [run for run in runs if run[-1] >= undo]
+        if len(runs) >= RECURRING:
+            found.update(range(runs[0][0], runs[-1][-1]))
+    return found
+
+
+def _gap(before: Operation | None, parts: Sequence[Sequence[Operation]], after: Sequence[Operation], *,
+         on_return: bool) -> Gap:
+    """``before`` is the last good probe, and ``after`` has the good ones up to the next gap."""
+    bad = [item for part in parts for item in part]
+    certain = tuple(Window(part[0].intended_s, part[-1].intended_s) for part in parts)
+    served_again_s = min((item.done_s for item in after if item.done_s is not None), default=math.inf)
+    upper_s = math.inf if before is None else max(bad[-1].intended_s - bad[0].intended_s,
+                                                  served_again_s - (before.done_s or before.intended_s))
     until_s = max(math.inf if item.done_s is None else item.done_s for item in bad)
-    return Gap(bad[0].intended_s, until_s, lower_s, upper_s, len(bad), served_again_s)
+    return Gap(bad[0].intended_s, until_s, max(each.end_s - each.start_s for each in certain), upper_s,
+               len(bad), served_again_s, certain if len(certain) > 1 else (), on_return)
 
 
 def of_fault(found: Iterable[Gap], timeline: Timeline) -> tuple[Gap, ...]:
@@ -122,12 +186,14 @@ def of_fault(found: Iterable[Gap], timeline: Timeline) -> tuple[Gap, ...]:
     That includes requests in flight at the injection.
     """
     return tuple(gap for gap in found
-                 if gap.until_s >= timeline.injected_s and gap.start_s < timeline.healed_s)
+                 if gap.until_s >= timeline.injected_s and gap.start_s < timeline.healed_s
+                 and not gap.on_return)
 
 
 def of_return(found: Iterable[Gap], timeline: Timeline) -> tuple[Gap, ...]:
     """The gaps that began after the undo."""
-    return tuple(gap for gap in found if gap.start_s in timeline.healing)
+    return tuple(gap for gap in found
+                 if gap.start_s in timeline.healing or (gap.on_return and gap.start_s < timeline.healed_s))
 
 
 def measure(operations: Sequence[Operation], timeline: Timeline, slow_s: float) -> PathMeasure:
@@ -136,7 +202,7 @@ def measure(operations: Sequence[Operation], timeline: Timeline, slow_s: float) 
     The baseline is the probes that should have ended before the fault. The counts are of the probes that had
     not ended by then.
     """
-    found = gaps(operations, slow_s)
+    found = gaps(operations, slow_s, timeline)
     baseline = [item for item in operations
                 if timeline.began_s <= item.intended_s < timeline.injected_s - slow_s]
     later = [item for item in operations if item.intended_s < timeline.ended_s
@@ -180,9 +246,12 @@ def _worst_s(baseline: Sequence[Operation], slow_s: float) -> float:
 
 
 def _steady(baseline: Sequence[Operation], slow_s: float) -> bool:
-    were_good = [good(item, slow_s) for item in sorted(baseline, key=lambda item: item.intended_s)]
-    return (len(were_good) >= LEAST_BASELINE and were_good[-1]
-            and sum(were_good) >= STEADY_SHARE * len(were_good))
+    """One late response is tolerated at every rate, although it is a large share of a few probes."""
+    bad = [item for item in baseline if not good(item, slow_s)]
+    if len(baseline) < LEAST_BASELINE or max(baseline, key=lambda item: item.intended_s) in bad:
+        return False
+    return (len(baseline) - len(bad) >= STEADY_SHARE * len(baseline)
+            or [item.outcome for item in bad] == [Outcome.OK])
 
 
 def recovered_within(measured: PathMeasure, limit_s: float, blocked_until_s: float = -math.inf) -> Verdict:
@@ -197,10 +266,10 @@ def recovered_within(measured: PathMeasure, limit_s: float, blocked_until_s: flo
     seen = measured.gaps
     if not seen:
         return Verdict(question, True, f"no gap, at a resolution of {measured.resolution_s:.2f} s")
+    if too_long := [gap for gap in seen if any(part.end_s - max(part.start_s, blocked_until_s) > limit_s
+                                               for part in gap.certain)]:
+        return Verdict(question, False, f"a gap of {_span(max(too_long, key=lambda gap: gap.lower_s))}")
     may_last_s = {gap: limit_s + max(0.0, blocked_until_s - gap.start_s) for gap in seen}
-    worst = max(seen, key=lambda gap: (gap.lower_s - may_last_s[gap], gap.upper_s))
-    if worst.lower_s > may_last_s[worst]:
-        return Verdict(question, False, f"a gap of {_span(worst)}")
     widest = max(seen, key=lambda gap: gap.upper_s - may_last_s[gap])
     if widest.upper_s > may_last_s[widest]:
         return Verdict(question, None, f"a gap of {_span(widest)}: the target lies between these bounds")

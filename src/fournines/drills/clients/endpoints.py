@@ -11,6 +11,7 @@ from fournines.drills.model.settings import (
     CLOUD_LAB_LISTING_PERIOD_S,
     CLOUD_LAB_PERIOD_S,
     GLANCE,
+    LISTING_PERIOD_S,
     PERIOD_S,
     PLANNED_WORK_PERIOD_S,
     AmqpSettings,
@@ -18,6 +19,7 @@ from fournines.drills.model.settings import (
     KeystoneSettings,
     SqlSettings,
     listing_path,
+    often_enough,
 )
 from fournines.layers import backends, tls
 from fournines.layers.api.records import DRILL_PROJECT, DRILL_SECRET, DRILL_USER
@@ -100,10 +102,12 @@ def clients_of(cluster: Cluster, timers: Timers,
         listed = {path: service for service in chosen(cluster) if service.listing and service.name in urls
                   and (path := listing_path(service.title)) != GLANCE}
         listings = {path: urls[each.name] + each.listing for path, each in listed.items()} | _pages(cluster)
-        periods_s = {**PERIOD_S, **(PLANNED_WORK_PERIOD_S if planned_work else {})}
+        periods_s = {**dict.fromkeys(listings, LISTING_PERIOD_S), **PERIOD_S,
+                     **(PLANNED_WORK_PERIOD_S if planned_work else {})}
         if low_rates:
             periods_s |= CLOUD_LAB_PERIOD_S
             periods_s |= dict.fromkeys((GLANCE, *listings), CLOUD_LAB_LISTING_PERIOD_S)
+        periods_s = often_enough(periods_s, cluster.recovery.recover_within_s)
         return ClientSettings(host, tcp_port, sql, amqp, keystone, urls.get("glance", ""), listings,
                               cache_port, run, arp, periods_s=periods_s, ca=ca,
                               cache_identity=cache_identity, swift_url=urls.get("swift", ""),

@@ -41,9 +41,11 @@ PLANNED_WORK_PERIOD_S: Mapping[str, float] = {
 """Lower rates for the drill ``no-fault`` in a lab, where the operation needs the same CPUs."""
 CLOUD_LAB_PERIOD_S: Mapping[str, float] = {
     SQL_STANDING: 0.5, SQL_NEW: 1.0, AMQP: 0.5, KEYSTONE: 2.0, TCP: 0.25, SQL_REGISTER: 2.0, SQL_BANK: 2.0,
-    CACHE: 1.0, IMAGES: 10.0, ARP: 0.5, OBJECTS: 3.0}
+    CACHE: 1.0, IMAGES: 5.0, ARP: 0.5, OBJECTS: 3.0}
 CLOUD_LAB_LISTING_PERIOD_S = 3.0
 """Lower rates for a lab with a whole cloud, which needs most of a small host's CPU itself."""
+PROBES_PER_TARGET = 4
+"""At least this many fit in the recovery target, so that a gap of half the target is known to meet it."""
 NETWORK_SLOW_S = 1.0   # ping and an open connection cost no CPU, so they get no more time in such a lab
 REQUESTS: Mapping[str, int] = {IMAGES: 3, OBJECTS: 2}
 """The number of consecutive requests in one probe, where it is more than one."""
@@ -55,6 +57,12 @@ LOGIN_AGAIN_S = 30.0   # until the volume's writer has logged in to a restarted 
 def listing_path(title: str) -> str:
     """The name of the client path that lists a resource of the service with that title."""
     return f"{title} list"
+
+
+def often_enough(periods_s: Mapping[str, float], recover_within_s: float) -> dict[str, float]:
+    """The intervals, shortened where the bounds of a gap would be too wide to compare it with the target."""
+    return {path: period_s if path in CHECKED_ONLY else min(period_s, recover_within_s / PROBES_PER_TARGET)
+            for path, period_s in periods_s.items()}
 
 
 def in_time_s(path: str, slow_s: float) -> float:

@@ -19,6 +19,8 @@ class Verdict:
     because: str
     """The reason."""
     evidence: tuple[str, ...] = ()
+    on_return: bool = False
+    """Whether it counts for the result of the return, and not for that of the fault."""
 
     def as_data(self) -> dict[str, object]:
         """Plain data for ``verdict.json``."""
@@ -41,7 +43,13 @@ def truth_of(written: object) -> bool | None:
 def from_data(data: Data) -> Verdict:
     """The inverse of ``as_data``. Raises KeyError, TypeError or ValueError for other data."""
     return Verdict(str(data["question"]), truth_of(data["truth"]), str(data["because"]),
-                   tuple(map(str, items(data, "evidence"))))
+                   tuple(map(str, items(data, "evidence"))), data.get("on_return") is True)
+
+
+def worst(truths: Iterable[bool | None]) -> bool | None:
+    """False before unknown before true."""
+    given = set(truths)
+    return False if False in given else None if None in given else True
 
 
 def merge(question: str, verdicts: Iterable[Verdict]) -> Verdict:
@@ -49,8 +57,7 @@ def merge(question: str, verdicts: Iterable[Verdict]) -> Verdict:
     given = list(verdicts)
     if not given:
         return Verdict(question, None, "nothing was examined")
-    truths = [item.truth for item in given]
-    truth = False if False in truths else None if None in truths else True
+    truth = worst(item.truth for item in given)
     deciding = [item for item in given if item.truth is truth]
     because = "; ".join(f"{item.question}: {item.because}" for item in deciding)
     if truth:

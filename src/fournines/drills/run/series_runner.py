@@ -84,7 +84,9 @@ async def _attempt(number: int, item: Planned, place: Place, folder: Path, progr
 
 
 def _told(result: Result) -> str:
-    truth = {True: "kept", False: "broken", None: "unknown"}[result.verdict.truth]
+    words = {True: "kept", False: "broken", None: "unknown"}
+    truth = ", ".join(f"{name} {words[each.truth]}" for name, each in result.results.items()) \
+        or words[result.verdict.truth]
     worst = max(result.rows, key=lambda row: max(row.gap_upper_s, row.return_upper_s), default=None)
     gap_s = max(worst.gap_upper_s, worst.return_upper_s) if worst else 0.0
     return f"{truth}; " + (f"longest gap {gap_s:.2f} s ({worst.path})" if worst and gap_s else "no gap seen")

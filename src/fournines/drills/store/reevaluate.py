@@ -16,6 +16,7 @@ from fournines.cluster.timers.waits import give_up_s
 from fournines.drills.analysis.evaluate import NOT_KEPT, WHOLE_AGAIN, judge
 from fournines.drills.analysis.evidence import Evidence
 from fournines.drills.analysis.expectation import Seen, parse
+from fournines.drills.analysis.narration import happened
 from fournines.drills.analysis.observed import Observed, observed_from_data
 from fournines.drills.analysis.prediction import derivation_of, predicted_for
 from fournines.drills.analysis.result import Result, Row
@@ -76,7 +77,8 @@ def _judged(path: Path, observed: Observed, *, complete: bool) -> Result:
                                 f"its exit status was {observed.during_status}"))
     verdicts += _expected(record.spec.expect, verdicts[0], seen)
     return Result(drill.name, evidence.target, target_s, merge(drill.name, verdicts), tuple(verdicts),
-                  tuple(rows), path, tuple(findings), observed.redundancy, observed.steps)
+                  tuple(rows), path, tuple(findings), observed.redundancy, observed.steps,
+                  happened(drill, observed.targets))
 
 
 def _too_long(record: Record, rows: Sequence[Row], slow_s: float) -> list[tuple[str, Window]]:
@@ -179,5 +181,5 @@ def _as_far_as_kept(anew: Sequence[Verdict], written: Sequence[Verdict]) -> tupl
     failed = {verdict.question: replace(verdict, because=f"from the stored verdict: {verdict.because}")
             for verdict in written if verdict.truth is False}
     gone = (Verdict(item.question, None, NOT_KEPT) for item in written if item.question not in asked)
-    return tuple(failed.get(verdict.question, verdict) if verdict.because == NOT_KEPT else verdict
-                 for verdict in (*anew, *gone))
+    return tuple(replace(failed.get(verdict.question, verdict), on_return=verdict.on_return)
+                 if verdict.because == NOT_KEPT else verdict for verdict in (*anew, *gone))

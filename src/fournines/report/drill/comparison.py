@@ -11,6 +11,7 @@ from dataclasses import asdict, dataclass
 from statistics import median
 
 from fournines.drills.analysis.confidence import at_least
+from fournines.drills.analysis.result import truths_as_data
 from fournines.drills.model.verdict import word
 from fournines.report.drill.run_view import PathView, RunView, without_infinity
 
@@ -43,6 +44,8 @@ class ComparedRun:
     because: str
     cells: tuple[Cell | None, ...]
     """In the order of the group's paths. None for a path that the run did not have."""
+    truths: tuple[bool | None, ...] = ()
+    """Of the fault and of the return. Empty if the run has only one verdict."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,7 +124,8 @@ def _group(drill: str, views: Sequence[RunView], without_result: tuple[str, ...]
     by_name = [{path.row.path: path for path in view.paths} for view in views]
     runs = tuple(ComparedRun(view.name, view.name.replace(f"-{drill}", ""), view.target,
                              view.recover_within_s, view.verdict.truth,
-                             view.verdict.because, tuple(_cell(paths.get(name)) for name in names))
+                             view.verdict.because, tuple(_cell(paths.get(name)) for name in names),
+                             view.truths)
                  for view, paths in zip(views, by_name, strict=True))
     summaries = tuple(_summary(name, [paths[name] for paths in by_name if name in paths]) for name in names)
     return Group(drill, runs, summaries, without_result)
@@ -152,7 +156,9 @@ def _with_words(group: dict[str, object]) -> dict[str, object]:
     def worded(value: object) -> object:
         match value:
             case dict():
-                return {key: word(item) if key == "truth" else worded(item) for key, item in value.items()}
+                plain = {key: word(item) if key == "truth" else worded(item) for key, item in value.items()
+                         if key != "truths"}
+                return plain | truths_as_data(value["truths"]) if "truths" in value else plain
             case list() | tuple():
                 return [worded(item) for item in value]
             case _:

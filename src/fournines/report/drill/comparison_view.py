@@ -8,7 +8,7 @@ from rich.text import Text
 
 from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line
 from fournines.report.drill.comparison import Cell, Comparison, Group
-from fournines.report.drill.formatting import PROMISE, at_most, shows
+from fournines.report.drill.formatting import PROMISE, at_most, outcome, shows, tallies
 
 _STYLES = {True: GOOD, False: BAD, None: DOUBTFUL}
 
@@ -18,6 +18,8 @@ def show_comparison(console: Console, comparison: Comparison) -> None:
     for group in comparison.groups:
         kept = ", ".join(f"{PROMISE[truth]} {group.kept(truth)}" for truth in (True, False, None))
         console.print(line((group.drill, STRONG), f"  {count(group.count, 'run')}: {kept}"))
+        for tally in tallies([run.truths for run in group.runs]):
+            console.print(f"  {tally}")
         if group.runs:
             console.print(_runs(group))
         for run in group.runs:
@@ -34,7 +36,7 @@ def show_comparison(console: Console, comparison: Comparison) -> None:
 def _runs(group: Group) -> Table:
     table = _table("run", "target", "verdict", *(path.path for path in group.paths))
     for run in group.runs:
-        table.add_row(run.when, run.target, Text(PROMISE[run.truth], style=_STYLES[run.truth]),
+        table.add_row(run.when, run.target, Text(outcome(run.truth, run.truths), style=_STYLES[run.truth]),
                       *(_longest(cell) for cell in run.cells))
     return table
 

@@ -6,8 +6,9 @@ import math
 from collections.abc import Mapping, Sequence
 
 from fournines.drills.analysis.confidence import runs_to_show
-from fournines.drills.analysis.result import Result, Row
+from fournines.drills.analysis.result import FAULT, RESULTS, Result, Row
 from fournines.drills.model.redundancy import Redundancy
+from fournines.drills.model.verdict import Verdict
 from fournines.report.console import count, seconds
 from fournines.report.drill.budget import AVAILABILITY, Cost
 from fournines.report.drill.comparison import Group
@@ -26,6 +27,27 @@ SERIES_HEADLINE: Mapping[bool | None, str] = {
     True: "The recovery target was met every time.",
     False: "The recovery target was missed, or a check failed.",
     None: "It is unknown whether the recovery target was met every time."}
+
+
+def outcome(truth: bool | None, truths: Sequence[bool | None]) -> str:
+    """``kept``, or ``fault kept, return unknown`` if the two results differ."""
+    if len(set(truths)) < len(RESULTS):
+        return PROMISE[truth]
+    return ", ".join(f"{name} {PROMISE[each]}" for name, each in zip(RESULTS, truths, strict=True))
+
+
+def tallies(runs: Sequence[Sequence[bool | None]]) -> list[str]:
+    """``fault: kept 4, broken 0, unknown 1``, and the same for the return. ``runs`` has each run's truths."""
+    return [f"{name}: {', '.join(f'{word} {truths.count(truth)}' for truth, word in PROMISE.items())}"
+            for name, truths in zip(RESULTS, zip(*filter(None, runs), strict=True), strict=False)]
+
+
+def headline(verdict: Verdict, results: Mapping[str, Verdict]) -> str:
+    """The title of a run's report. A return that was not kept does not hide a fault that was."""
+    if not results or verdict.truth or not results[FAULT].truth:
+        return HEADLINE[results.get(FAULT, verdict).truth]
+    return ("The fault was survived. It is unknown whether the return was." if verdict.truth is None
+            else "The fault was survived, but a check of the return failed.")
 
 
 def bounds(lower_s: float, upper_s: float) -> str:

@@ -1,7 +1,8 @@
 """Writes runs as JUnit XML, with a suite for each run and a test case for each verdict.
 
 True is a pass and false is a failure. Unknown is an error, because CI systems count a skipped case as a
-success. A warning is a passed case with its text.
+success. A warning is a passed case with its text. The results of the fault and of the return are properties
+of the run's suite.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from xml.etree import ElementTree as Xml
 
 from fournines.drills.model.verdict import Verdict
 from fournines.drills.run.series import Series
+from fournines.report.drill.formatting import PROMISE
 from fournines.report.drill.run_view import RunView
 
 
@@ -26,7 +28,8 @@ def junit(views: Sequence[RunView], series: Sequence[Series] = ()) -> str:
                                                      "time": f"{took_s:.1f}"})
         properties = Xml.SubElement(suite, "properties")
         for name, value in (("drill", view.drill), ("target", view.target),
-                            ("recover_within_s", f"{view.recover_within_s:g}")):
+                            ("recover_within_s", f"{view.recover_within_s:g}"),
+                            *((name, PROMISE[each.truth]) for name, each in view.results.items())):
             Xml.SubElement(properties, "property", name=name, value=value)
         for verdict in _examined(view):
             _case(suite, view.drill, verdict)

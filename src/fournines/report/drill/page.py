@@ -20,6 +20,7 @@ from fournines.report.drill.budget import ALLOWED_S
 from fournines.report.drill.comparison import Comparison
 from fournines.report.drill.run_view import RunView
 from fournines.report.drill.series_view import SeriesView
+from fournines.report.drill.summary import summary
 from fournines.report.drill.timeline_chart import chart
 
 
@@ -30,7 +31,8 @@ def run_page(run: Recorded, view: RunView) -> str:
         components.setdefault(timer.name.partition(".")[0], []).append(timer)
     return _environment().get_template("run.html").render(
         view=view, chart=chart(run, view), components=components,
-        rows=[path.row for path in view.paths])
+        rows=[path.row for path in view.paths], summary=summary(run.result),
+        served=formatting.served_and_whole(run.result))
 
 
 def comparison_page(comparison: Comparison) -> str:
@@ -51,7 +53,7 @@ def _environment() -> Environment:
     found.globals.update(
         style=Markup(style), version=__version__, allowed_s=ALLOWED_S,  # noqa: S704 - our own file
         promise=formatting.PROMISE, answer=formatting.ANSWER, kind=formatting.STYLE,
-        headline=formatting.HEADLINE, count=count,
+        headline=formatting.headline, count=count, outcome=formatting.outcome, tallies=formatting.tallies,
         series_headline=formatting.SERIES_HEADLINE, shows=formatting.shows,
         served_again=formatting.served_again, late_gaps=formatting.late_gaps, redundant=formatting.redundant,
         bounds=formatting.bounds, lost=formatting.lost, whole_again=WHOLE_AGAIN, uploads=IMAGES,

@@ -90,6 +90,9 @@ def show_judged_again(console: Console, found: JudgedAgain) -> None:
     was = "no verdict" if found.then is None else PROMISE[found.then.verdict.truth]
     console.print(line((found.now.folder.resolve().name, STRONG), f": was {was}, is ",
                        (PROMISE[truth], _STYLES[truth])))
+    if truth is not True and found.now.results:
+        console.print("  " + "; ".join(f"{name}: {PROMISE[each.truth]}"
+                                       for name, each in found.now.results.items()))
     for change in found.changes:
         because = f": {change.because}" if change.because else ""
         console.print(f"  {change.what}: was {change.then}, is {change.now}{because}")

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Mapping
+import re
+import textwrap
+from collections.abc import Iterable, Mapping, Sequence
 from typing import TypeAlias
 
 from rich.console import Console
@@ -11,22 +13,24 @@ from rich.measure import Measurement
 from rich.table import Table
 from rich.text import Text
 
-from fournines.drills.analysis.result import Result, Row
+from fournines.cluster.timers.timer import shown as shown_duration
+from fournines.drills.analysis.result import FAULT, RETURN, Result, Row
 from fournines.drills.catalog import plain_name
 from fournines.drills.model.drill import Drill
 from fournines.drills.model.settings import CONNECTION, TASKS
+from fournines.drills.model.verdict import Verdict
 from fournines.drills.observe.pacemaker_log import shown
 from fournines.drills.run.suites import SUITE_ALIASES, Suite
-from fournines.report.cluster.tables import show_findings
+from fournines.findings import Finding
 from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line, seconds
-from fournines.report.drill.formatting import late_gaps, served_again, served_and_whole
+from fournines.report.drill.summary import summary
 
 Cell: TypeAlias = str | Text
 _PROMISE = {True: ("kept", GOOD), False: ("broken", BAD), None: ("unknown", DOUBTFUL)}
-_COLUMNS = ("client path", "longest gap", "served again", "on return", "failed", "unknown", "slow",
-            "acknowledged", "lost", "verdict")
-_UNLIMITED = 1000   # columns
-_BESIDE_THE_GAP = 2
+_WIDTH = 80   # columns
+_UNLIMITED = 1000
+_MOST_REASONS = 4   # of each result
+_NO_BREAK = "\N{NO-BREAK SPACE}"
 _WITHOUT_A_ROW = (*TASKS, f"{CONNECTION} stays", "`")   # these checks are shown even if they pass
 
 
@@ -63,32 +67,60 @@ def show_suites(console: Console, suites: Iterable[Suite]) -> None:
 
 
 def show_result(console: Console, result: Result) -> None:
-    """The table, every check that did not pass, and the run folder."""
-    console.print(line((result.drill, STRONG), f" on {result.target}; recovery target: "
-                       f"{seconds(result.recover_within_s)}"))
-    table = Table(box=None, header_style=QUIET, padding=(0, 2, 0, 0))
-    predicts = any(row.predicted_upper_s is not None for row in result.rows)
-    for column in _with(_COLUMNS, "predicted", predicts):
-        table.add_column(column, overflow="fold")
-    for row in result.rows:
-        table.add_row(*_with(_cells(row), _predicted(row), predicts))
-    if Measurement.get(console, console.options.update_width(_UNLIMITED), table).maximum > console.width:
+    """One sentence, each path's gaps, and the results with their reasons. The report has the details."""
+    width = min(console.width, _WIDTH)
+    console.print(line((_wrapped(summary(result), width), STRONG)), end="\n\n")
+    table = _paths(result)
+    if Measurement.get(console, console.options.update_width(_UNLIMITED), table).maximum > width:
         table.padding = (0, 1, 0, 0)
-    console.print(table)
-    if late := late_gaps(result.rows):
-        console.print(line((late, QUIET)))
+    console.print(table, width=width)
     if result.steps:
+        console.print()
         _show_steps(console, result)
-    if result.redundancy is not None:
-        console.print(line((served_and_whole(result), STRONG)))
-    for verdict in result.verdicts:
-        if verdict.truth is not True or verdict.question.startswith(_WITHOUT_A_ROW):
-            word, style = _PROMISE[verdict.truth]
-            console.print(line((f"{word}: ", style), f"{verdict.question}: {verdict.because}"))
-    show_findings(console, result.findings)
-    word, style = _PROMISE[result.verdict.truth]
-    console.print(line("verdict: ", (word, style)))
-    console.print(f"run folder: {result.folder}")
+    console.print()
+    remarks = {FAULT: f"the recovery target is {shown_duration(result.recover_within_s)}",
+               RETURN: _healthy_again(result)}
+    for name, verdict in (result.results or {"verdict": result.verdict}).items():
+        word, style = _PROMISE[verdict.truth]
+        remark = remarks.get(name, remarks[FAULT])
+        console.print(line((f"{name}: ", STRONG), (word, style), (f" ({remark})" if remark else "", QUIET)))
+        for reason in _reasons([item for item in result.verdicts if item.on_return is (name == RETURN)]):
+            console.print(_wrapped(reason, width, "  "))
+    for what, where in _warnings(result.findings).items():
+        console.print(line((_wrapped(f"{what}: {'; '.join(where)}" if where else what, width), DOUBTFUL)))
+    console.print(f"run folder: {result.folder}", soft_wrap=True)
+
+
+def _wrapped(text: str, width: int, indent: str = "") -> str:
+    """A number stays on one line with its unit."""
+    lines = textwrap.fill(re.sub(r"(?<=\d) (?=(s|ms|min)\b)", _NO_BREAK, text), width, initial_indent=indent,
+                          subsequent_indent=2 * indent, break_on_hyphens=False)
+    return lines.replace(_NO_BREAK, " ")
+
+
+def _healthy_again(result: Result) -> str:
+    if result.redundancy is None or math.isinf(result.redundancy.after_undo_s):
+        return ""
+    return f"healthy again {seconds(result.redundancy.after_undo_s)} after the undo"
+
+
+def _reasons(verdicts: Sequence[Verdict]) -> list[str]:
+    """The checks that did not pass, failures first. Then the passed ones that the table does not show."""
+    missed = [f"{_PROMISE[truth][0]}: {item.question}: {item.because}"
+              for truth in (False, None) for item in verdicts if item.truth is truth]
+    if len(missed) > _MOST_REASONS:
+        missed[_MOST_REASONS - 1:] = [f"the report has {len(missed) - _MOST_REASONS + 1} more"]
+    return [*missed, *(f"kept: {item.question}" for item in verdicts
+                       if item.truth and item.question.startswith(_WITHOUT_A_ROW))]
+
+
+def _warnings(findings: Sequence[Finding]) -> dict[str, list[str]]:
+    """Each kind once, with its paths."""
+    found: dict[str, list[str]] = {}
+    for finding in findings:
+        found.setdefault(f"{finding.severity}: {finding.summary}", []).extend(
+            filter(None, [str(finding.where)]))
+    return found
 
 
 def _show_steps(console: Console, result: Result) -> None:
@@ -101,25 +133,23 @@ def _show_steps(console: Console, result: Result) -> None:
     console.print(table)
 
 
+def _paths(result: Result) -> Table:
+    table = Table(box=None, header_style=QUIET, padding=(0, 2, 0, 0), pad_edge=False)
+    gaps = ("longest gap", FAULT, "on return", RETURN) if result.results else \
+        ("longest gap", "on return", "verdict")
+    for column in ("client path", *gaps, "failed", "lost"):
+        table.add_column(column, overflow="fold")
+    for row in result.rows:
+        table.add_row(*_cells(row))
+    return table
+
+
 def _cells(row: Row) -> tuple[Cell, ...]:
-    word, style = _PROMISE[row.truth]
-    acknowledged = "-" if row.acknowledged is None else str(row.acknowledged)
-    lost = "-" if row.lost is None else str(row.lost)
-    return (row.path, _gap(row.gap_upper_s), served_again(row), _gap(row.return_upper_s), str(row.failed),
-            str(row.unknown), str(row.slow), acknowledged,
-            Text(lost, style=BAD if row.lost else ""), Text(word, style=style))
-
-
-def _with(cells: tuple[Cell, ...], predicted: Cell, predicts: bool) -> tuple[Cell, ...]:
-    return (*cells[:_BESIDE_THE_GAP], predicted, *cells[_BESIDE_THE_GAP:]) if predicts else cells
-
-
-def _predicted(row: Row) -> str:
-    """The bounds that the timers predict for this path."""
-    if row.predicted_upper_s is None:
-        return "-"
-    return f"{f'{row.predicted_lower_s:.2f} to ' if row.predicted_lower_s else 'up to '}" \
-           f"{seconds(row.predicted_upper_s)}"
+    """A request with an unknown outcome counts as failed here."""
+    *of_fault, last = (Text(*_PROMISE[truth]) for truth in row.truths or (row.truth,))
+    lost = "-" if row.acknowledged is None else "?" if row.lost is None else str(row.lost)
+    return (row.path, _gap(row.gap_upper_s), *of_fault, _gap(row.return_upper_s), last,
+            str(row.failed + row.unknown), Text(lost, style=BAD if row.lost else ""))
 
 
 def _gap(upper_s: float) -> str:

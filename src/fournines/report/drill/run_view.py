@@ -12,7 +12,7 @@ from fournines.cluster.timers import explain
 from fournines.drills.analysis.evaluate import WHOLE_AGAIN
 from fournines.drills.analysis.predicted_gap import Agreement, Foreseen, agreement
 from fournines.drills.analysis.prediction import Derivation, derivation_of, predicted_for
-from fournines.drills.analysis.result import Row
+from fournines.drills.analysis.result import Row, results_as_data, results_of
 from fournines.drills.checkers.gaps import Gap, gaps, of_fault, of_return
 from fournines.drills.model.operation import Outcome
 from fournines.drills.model.redundancy import Redundancy
@@ -120,6 +120,16 @@ class RunView:
     """Warnings that do not affect the verdict."""
 
     @property
+    def results(self) -> dict[str, Verdict]:
+        """Of the fault and of the return. Empty if the run has only one verdict."""
+        return results_of(self.verdicts)
+
+    @property
+    def truths(self) -> tuple[bool | None, ...]:
+        """Those of ``results``."""
+        return tuple(verdict.truth for verdict in self.results.values())
+
+    @property
     def hit(self) -> tuple[str, ...]:
         """The nodes that got a fault."""
         return tuple(dict.fromkeys(deed.target for deed in self.deeds))
@@ -137,7 +147,7 @@ class RunView:
 
     def as_data(self) -> dict[str, object]:
         """Plain data for ``--json``, with null for a gap without an end."""
-        plain = {**asdict(self), "verdict": self.verdict.as_data(),
+        plain = {**asdict(self), "verdict": self.verdict.as_data(), **results_as_data(self.results),
                  "verdicts": [item.as_data() for item in self.verdicts],
                  "paths": [path.as_data() for path in self.paths],
                  "findings": [finding.as_data() for finding in self.findings]}
@@ -171,7 +181,7 @@ def run_view(run: Recorded) -> RunView:
 
 def _path(run: Recorded, row: Row, foreseen: Foreseen | None) -> PathView:
     operations = run.history.of(row.path)
-    found = gaps(operations, in_time_s(row.path, run.spec.slow_s))
+    found = gaps(operations, in_time_s(row.path, run.spec.slow_s), run.timeline)
     broken, healing = of_fault(found, run.timeline), of_return(found, run.timeline)
     shown_gaps = tuple(_gap(gap, run, on_return=gap not in broken)
                        for gap in dict.fromkeys((*broken, *healing)))

@@ -10,7 +10,7 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-from fournines.drills.analysis.result import Row
+from fournines.drills.analysis.result import Row, truths_as_data
 from fournines.drills.model.verdict import Verdict, word
 from fournines.drills.observe.host_cpu import OVERLOADED
 from fournines.drills.run.series import Attempt, Series
@@ -19,7 +19,7 @@ from fournines.drills.store.writer import REPORT
 from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, line
 from fournines.report.drill.comparison import Comparison, compare
 from fournines.report.drill.comparison_view import show_comparison
-from fournines.report.drill.formatting import PROMISE, at_most, lost
+from fournines.report.drill.formatting import PROMISE, at_most, lost, outcome, tallies
 from fournines.report.drill.run_view import RunView, run_view, without_infinity
 
 _STYLES = {True: GOOD, False: BAD, None: DOUBTFUL}
@@ -42,10 +42,13 @@ class AttemptView:
     """From the fault to full redundancy. None if unknown."""
     overloaded: bool = False
     """See ``RunView``."""
+    truths: tuple[bool | None, ...] = ()
+    """Likewise."""
 
     def as_data(self) -> dict[str, object]:
         """Plain data; null where a gap has no end."""
         return {**self.attempt.as_data(), "longest_gap_path": self.path, "lost": self.lost,
+                **truths_as_data(self.truths),
                 "redundant_s": without_infinity(self.redundant_s), "overloaded": self.overloaded,
                 "longest_gap_s": None if math.isinf(self.longest_s) else self.longest_s, "page": self.page}
 
@@ -105,7 +108,7 @@ def _attempt(item: Attempt, view: RunView | None) -> AttemptView:
     known = [path.row.lost for path in view.paths if path.row.lost is not None]
     return AttemptView(item, worst.row.path if worst else "", worst.longest[1] if worst else 0.0,
                        sum(known) if known else None, f"{item.folder}/{REPORT}",
-                       view.redundancy.upper_s if view.redundancy else None, view.overloaded)
+                       view.redundancy.upper_s if view.redundancy else None, view.overloaded, view.truths)
 
 
 def show_series(console: Console, view: SeriesView) -> None:
@@ -126,6 +129,8 @@ def show_series(console: Console, view: SeriesView) -> None:
     if view.series.stopped:
         console.print(line(("stopped: ", BAD), f"after {len(view.attempts)} of {view.series.asked} drills: "
                            f"{view.series.stopped}"))
+    for tally in tallies([item.truths for item in view.attempts]):
+        console.print(tally)
     truth = view.verdict.truth
     counts = ", ".join(f"{PROMISE[each]} {view.kept(each)}" for each in (True, False, None))
     console.print(line((view.series.title, STRONG), f": {counts}; verdict: ",
@@ -140,7 +145,7 @@ def _table(attempts: Sequence[AttemptView]) -> Table:
         attempt = item.attempt
         seen = at_most(item.longest_s) if item.page else "no result"
         table.add_row(str(attempt.number), attempt.drill, attempt.target or "-",
-                      Text(PROMISE[attempt.truth], style=_STYLES[attempt.truth]), seen, item.path,
-                      "-" if item.redundant_s is None else at_most(item.redundant_s),
+                      Text(outcome(attempt.truth, item.truths), style=_STYLES[attempt.truth]), seen,
+                      item.path, "-" if item.redundant_s is None else at_most(item.redundant_s),
                       "-" if item.lost is None else Text(str(item.lost), style=BAD if item.lost else ""))
     return table
