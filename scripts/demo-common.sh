@@ -4,6 +4,12 @@ start=$(date +%s)
 
 step() { echo "==> [$(($(date +%s) - start)) s] $*"; }
 
+# The arguments are commands to try.
+still_up() {
+    step "done; the lab is still up. Try:"
+    printf '    fournines %s\n' "$@" "lab down"
+}
+
 stop_without_a_lab() {
     "$fournines" lab check && return
     step "this host cannot run a lab; showing the commands that need none"
@@ -21,7 +27,8 @@ lab_up() {
     "$fournines" lab up "$cluster"
 }
 
-# Sets $result. An unknown result (exit code 2) is no failure of the demo, provided that the cluster recovers.
+# Sets $result. An unknown result (exit code 2) is no failure of the demo, provided that the cluster recovers: on a small
+# host, the node's boot often leaves the return unknown. A broken fault or return is a failure.
 drill() {
     name=$1 result=0
     shift
