@@ -87,6 +87,15 @@ def test_plan_apply_plan(file: Path, world: World, capsys: pytest.CaptureFixture
     assert world.changes() == []
 
 
+def test_a_plan_is_in_words_and_verbose_has_the_facts(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    assert run("plan", file) == 2
+    in_words = capsys.readouterr().out
+    assert "only if: store state is ready (not yet: the store state check does not answer)" in in_words
+    assert "store.state" not in in_words
+    assert run("plan", file, "--verbose") == 2
+    assert "only if: store.state is ready (not yet: ctl1: store.state: no answer (" in capsys.readouterr().out
+
+
 def test_the_file_here_is_the_default(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert run("plan") == 2
     file.unlink()

@@ -191,6 +191,16 @@ async def test_a_saved_plan_is_the_same_plan_and_holds_no_secret(world: World, t
     assert PASSWORD not in path.read_text()
 
 
+async def test_a_plan_that_was_saved_without_words_still_applies(world: World, tmp_path: Path) -> None:
+    plan, path = await world.plan(make_blueprint()), tmp_path / "plan.json"
+    plan_file.save(plan, Path("/srv/cluster.yaml"), path)
+    data = json.loads(path.read_text(), object_hook=lambda item: {k: item[k] for k in item if k != "words"})
+    path.write_text(json.dumps(data))
+    saved = plan_file.load(path).plan
+    assert saved.actions == tuple(replace(action, words=None) for action in plan.actions)
+    plan_file.refuse_stale(saved, plan)
+
+
 @pytest.mark.parametrize("content", ["", "[]", '{"format": 0}', '{"format": 1, "cluster": 3}', "\x00"])
 def test_a_file_that_is_no_plan_is_refused_with_a_hint(tmp_path: Path, content: str) -> None:
     path = tmp_path / "plan.json"

@@ -48,14 +48,14 @@ _EXPECTED = {Test.EQ: "{}", Test.NE: "anything else", Test.GE: "at least {}", Te
              Test.IN: "one of {}", Test.HAS: "it to contain {}"}
 
 
-def _in_words(value: object) -> str:
+def in_words(value: object) -> str:
     """A value without Python's notation."""
     if isinstance(value, bool):
         return "true" if value else "false"
     if value is None:
         return "not set"
     if isinstance(value, tuple | list | set | frozenset):
-        items = [_in_words(item) for item in value]
+        items = [in_words(item) for item in value]
         ordered = items if isinstance(value, tuple | list) else sorted(items)
         return f"[{name_list(ordered)}]" if items else "empty"
     return str(value) or "empty"
@@ -83,9 +83,9 @@ class Fact:
         truth = self._compare(value)
         if truth:
             return Judgement(True, f"{node}: {self}", seen)
-        expected = _EXPECTED[self.test].format(_in_words(self.wanted))
+        expected = _EXPECTED[self.test].format(in_words(self.wanted))
         why = f": {Fact(self.probe, self.reason).seen(snapshot, node)}" if self.reason else ""
-        return Judgement(False, f"{node}: {name} is {_in_words(value)}, expected {expected}{why}", seen)
+        return Judgement(False, f"{node}: {name} is {in_words(value)}, expected {expected}{why}", seen)
 
     def seen(self, snapshot: Snapshot, node: str) -> object:
         """The observed value, ``Absent`` or ``Gone``."""
@@ -114,7 +114,7 @@ class Fact:
 
     def __str__(self) -> str:
         name = f"{self.probe}.{self.field}" if self.field else self.probe
-        return f"{name} {self.test.value} {_in_words(self.wanted)}"
+        return f"{name} {self.test.value} {in_words(self.wanted)}"
 
 
 def _join(judgements: Sequence[Judgement], truth: bool | None) -> Judgement:
@@ -309,7 +309,7 @@ class Agree:
         known = {each: value for each, value in found.items() if not isinstance(value, Absent | Gone)}
         consulted = tuple((each, f"{self.probe}.{self.field}", str(value)) for each, value in found.items())
         if len(set(map(str, known.values()))) > 1:
-            each_value = (f"{each}: {_in_words(value)}" for each, value in known.items())
+            each_value = (f"{each}: {in_words(value)}" for each, value in known.items())
             values = ", ".join(grouped(each_value, known))
             return Judgement(False, f"{self.probe}.{self.field} differs: {values}", consulted)
         if len(known) < len(found):

@@ -41,6 +41,8 @@ def plan(
                                              help="Save the plan to a .json file for `apply`.")] = None,
     as_json: Json = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None,
     no_preflight: NoPreflight = False,
+    verbose: Annotated[bool, typer.Option(
+        "--verbose", "-v", help="Give reasons and conditions as raw facts, with probe errors.")] = False,
 ) -> int:
     """Show what `apply` would do, on which nodes, in which order and why. Changes no node.
 
@@ -70,7 +72,7 @@ def plan(
         from fournines.report.cluster.plan_view import show_plan
         from fournines.report.console import screen
 
-        show_plan(screen(), plan)
+        show_plan(screen(), plan, raw=verbose)
         if out is not None:
             print(f"saved; to apply exactly this plan: fournines apply {out}")
     return plan.exit_code

@@ -25,6 +25,15 @@ class FileChange:
 
 
 @dataclass(frozen=True, slots=True)
+class Words:
+    """An action's fields of the same names, without probe names and digests."""
+
+    reason: str
+    guard: str = ""
+    gate: str = ""
+
+
+@dataclass(frozen=True, slots=True)
 class Action:
     """One step on one node."""
 
@@ -39,6 +48,8 @@ class Action:
     """The precondition and its current state, if there is one."""
     gate: str = ""
     """The condition to wait for afterwards, if there is one."""
+    words: Words | None = None
+    """None in a plan that an earlier version saved."""
 
 
 @dataclass(frozen=True, slots=True)

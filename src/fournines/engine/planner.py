@@ -16,10 +16,19 @@ from fournines.engine.compile import Blueprint
 from fournines.engine.diff import Mask, masked_diff
 from fournines.engine.fingerprint import fingerprint
 from fournines.engine.observe import consulted
-from fournines.engine.plan import Action, FileChange, Plan, PlannedStep, Wave
-from fournines.engine.steps.decide import Decision, DecisionKind, decide, drift, guard_now, still_needed
+from fournines.engine.plan import Action, FileChange, Plan, PlannedStep, Wave, Words
+from fournines.engine.steps.decide import (
+    CHECKED_AGAIN,
+    Decision,
+    DecisionKind,
+    decide,
+    drift,
+    guard_now,
+    still_needed,
+)
 from fournines.engine.steps.desired_state import file_state
 from fournines.engine.steps.service_steps import STAMPS
+from fournines.engine.steps.wording import Wording
 from fournines.findings import Finding, Severity
 
 Contents = Mapping[tuple[str, str], bytes]
@@ -42,9 +51,10 @@ def make_plan(blueprint: Blueprint, snapshot: Snapshot, mask: Mask, old: Content
         return "" if before is None else masked(request.path, before, request.content)
 
     decided = {step.name: decide(step, snapshot) for step in blueprint.steps}
+    wording = Wording(snapshot, (probe.name for probe in blueprint.probes))
     waves = []
     for names in graph.levels(blueprint.needs):
-        steps = [_planned(blueprint, blueprint.step(name), decided[name], snapshot, mask, diff_of)
+        steps = [_planned(blueprint, blueprint.step(name), decided[name], snapshot, mask, diff_of, wording)
                  for name in names]
         if acting := tuple(step for step in steps if step.actions):
             waves.append(Wave(acting))
@@ -65,9 +75,12 @@ def contents_to_read(plan: Plan) -> tuple[tuple[str, str], ...]:
 
 
 def _planned(blueprint: Blueprint, step: Step, decisions: Sequence[Decision], snapshot: Snapshot, mask: Mask,
-             diff_of: _Diff) -> PlannedStep:
+             diff_of: _Diff, wording: Wording) -> PlannedStep:
     actions = []
-    gate = f"{step.until.holds} (within {step.until.timeout_s:g} s)" if step.until else ""
+    within = f" (within {step.until.timeout_s:g} s)" if step.until else ""
+    gate = f"{step.until.holds}{within}" if step.until else ""
+    wanted = Words("", wording.condition(step.only_if) if step.only_if else "",
+                   wording.condition(step.until.holds) + within if step.until else "")
     for decision in decisions:
         node = decision.node
         if decision.verdict is not DecisionKind.ACT or _is_skipped(blueprint, snapshot, step, node):
@@ -78,11 +91,23 @@ def _planned(blueprint: Blueprint, step: Step, decisions: Sequence[Decision], sn
             tuple(mask(request.describe()) for request in requests if not _is_bookkeeping(request)),
             changes=_changes(blueprint, requests, snapshot, node, diff_of),
             guard=mask(guard_now(step.only_if, snapshot, node)) if step.only_if else "",
-            gate=gate))
+            gate=gate, words=_words(step, decision, wanted, wording, mask)))
     if step.on is not On.ROLLING or not any(action.node in blueprint.computes for action in actions):
         return PlannedStep(step.name, step.on, step.why, tuple(actions))
     actions.sort(key=lambda action: action.node in blueprint.computes)
     return PlannedStep(step.name, step.on, step.why, tuple(actions), _batch(blueprint, step))
+
+
+def _words(step: Step, decision: Decision, wanted: Words, wording: Wording, mask: Mask) -> Words:
+    """``wanted`` has the step's conditions, which are the same for every node."""
+    node, guard = decision.node, wanted.guard
+    reason = decision.because.removeprefix(f"{node}: ")
+    if step.unless is not None and wording.is_raw(reason):
+        reason = wording.found(step.unless, node) + (CHECKED_AGAIN if reason.endswith(CHECKED_AGAIN) else "")
+    if step.only_if is not None:
+        guard += " (holds)" if wording.holds(step.only_if, node) else \
+            f" (not yet: {wording.found(step.only_if, node)})"
+    return Words(mask(reason), mask(guard), mask(wanted.gate))
 
 
 def _is_skipped(blueprint: Blueprint, snapshot: Snapshot, step: Step, node: str) -> bool:

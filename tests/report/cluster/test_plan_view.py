@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+from dataclasses import replace
 from io import StringIO
 
 from rich.console import Console
@@ -17,7 +18,7 @@ from fournines.engine.events import (
     StepBegan,
     StepSkipped,
 )
-from fournines.engine.plan import Action, FileChange, Plan, PlannedStep, Wave
+from fournines.engine.plan import Action, FileChange, Plan, PlannedStep, Wave, Words
 from fournines.findings import Finding, Severity
 from fournines.report.cluster.plan_view import show_plan
 from fournines.report.cluster.progress import ApplyView
@@ -30,7 +31,10 @@ RESTART = "database: restart mariadb.service"
 def action(node: str) -> Action:
     return Action(RESTART, node, f"{node}: /etc/my.cnf has other content",
                   ("write /etc/my.cnf (0644 root:root)", "systemctl restart mariadb.service"), (CHANGE,),
-                  guard="on every other: state is Synced (holds)", gate="state is Synced (within 60 s)")
+                  guard="database.state.serving is true (holds)", gate="database.state.serving is true",
+                  words=Words("/etc/my.cnf has other content",
+                              'on all others of ctl1, ctl2: database state reports "serving" (holds)',
+                              'database state reports "serving" (within 60 s)'))
 
 
 PLAN = Plan("demo", "0" * 64, (Wave((PlannedStep(RESTART, On.ROLLING, "older configuration",
@@ -50,20 +54,29 @@ def test_a_plan_says_where_why_when_and_what() -> None:
 wave 1
   database: restart mariadb.service (one at a time): older configuration
     ctl1  /etc/my.cnf has other content
-        only if: on every other: state is Synced (holds)
+        only if: on all others of ctl1, ctl2: database state reports "serving" (holds)
         write /etc/my.cnf (0644 root:root)
         systemctl restart mariadb.service
           --- /etc/my.cnf
            [mysqld]
           -max_connections = 1024
           +max_connections = 2048
-        then wait until: state is Synced (within 60 s)
+        then wait until: database state reports "serving" (within 60 s)
     ctl2  /etc/my.cnf has other content
-        only if: on every other: state is Synced (holds)
+        only if: on all others of ctl1, ctl2: database state reports "serving" (holds)
         the same as above
-        then wait until: state is Synced (within 60 s)
+        then wait until: database state reports "serving" (within 60 s)
 2 actions on 2 nodes in 1 wave
 """
+
+
+def test_the_raw_facts_are_shown_on_request_and_for_a_plan_without_words() -> None:
+    old = replace(PLAN.steps[0], actions=(replace(action("ctl1"), words=None),))
+    for plan, raw in ((PLAN, True), (replace(PLAN, waves=(Wave((old,)),)), False)):
+        screen, out = console()
+        show_plan(screen, plan, raw=raw)
+        assert "only if: database.state.serving is true (holds)\n" in out.getvalue()
+        assert "then wait until: database.state.serving is true\n" in out.getvalue()
 
 
 def test_a_blocked_plan_says_that_nothing_will_be_done() -> None:

@@ -15,6 +15,8 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.steps import On, Step
 from fournines.engine.steps.desired_state import PathState, file_state, missing_packages
 
+CHECKED_AGAIN = "; checked again when the step runs"
+
 
 class DecisionKind(StrEnum):
     """The result of a decision."""
@@ -68,8 +70,7 @@ def decide_for(step: Step, node: str, snapshot: Snapshot) -> Decision:
     if judgement.truth is None and cannot_reach(judgement, snapshot):
         return Decision(node, DecisionKind.UNKNOWN, judgement.because, judgement.consulted)
     if judgement.truth is None:
-        return Decision(node, DecisionKind.ACT, f"{judgement.because}; checked again when the step runs",
-                        judgement.consulted)
+        return Decision(node, DecisionKind.ACT, judgement.because + CHECKED_AGAIN, judgement.consulted)
     return Decision(node, DecisionKind.NOTHING if judgement.truth else DecisionKind.ACT, judgement.because,
                     judgement.consulted)
 

@@ -19,12 +19,12 @@ _HOW = {On.ROLLING: "one at a time", On.FIRST: "on one node"}
 _DIFF_STYLES = {"+": GOOD, "-": BAD, "@": "cyan"}
 
 
-def show_plan(console: Console, plan: Plan) -> None:
-    """Print the plan and a summary line."""
+def show_plan(console: Console, plan: Plan, *, raw: bool = False) -> None:
+    """Print the plan and a summary line. With ``raw``, reasons and conditions name their facts."""
     for number, wave in enumerate(plan.waves, start=1):
         console.print(line((f"wave {number}", STRONG)))
         for step in wave.steps:
-            show_step(console, step)
+            show_step(console, step, raw=raw)
     reasons = (f"{node}: {reason}" for node, reason in plan.skipped)
     for reason in grouped(reasons, dict(plan.skipped)):
         console.print(line(("will be skipped: ", DOUBTFUL), reason))
@@ -39,16 +39,22 @@ def show_plan(console: Console, plan: Plan) -> None:
                       f"in {count(len(plan.waves), 'wave')}")
 
 
-def show_step(console: Console, step: PlannedStep) -> None:
+def show_step(console: Console, step: PlannedStep, *, raw: bool = False) -> None:
     """Print a step and its actions."""
     how = f" ({_HOW[step.on]})" if step.on in _HOW else ""
     if step.batch > 1:
         how = f" (one at a time; compute nodes in batches of up to {step.batch})"
     _indented(console, line((step.name, STRONG), how, (f": {step.why}", QUIET)), 2)
     shown: set[tuple[tuple[str, ...], tuple[FileChange, ...]]] = set()
-    for action in _merged(step.actions):
+    for action in _merged([_as_shown(action, raw=raw) for action in step.actions]):
         _show_action(console, action, brief=(action.does, action.changes) in shown)
         shown.add((action.does, action.changes))
+
+
+def _as_shown(action: Action, *, raw: bool) -> Action:
+    if raw or (words := action.words) is None:
+        return replace(action, words=None)
+    return replace(action, reason=words.reason, guard=words.guard, gate=words.gate, words=None)
 
 
 def _merged(actions: Sequence[Action]) -> Sequence[Action]:
