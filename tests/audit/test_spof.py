@@ -215,6 +215,13 @@ def test_ceph_survives_storage_nodes_of_one_rack_but_not_of_two(cloud: Cluster) 
     assert affected(larger, "osd11", "osd21") == {"ceph", "glance", "nova", "cinder", HYPERVISORS}
 
 
+def test_gnocchi_and_what_calls_it_need_ceph() -> None:
+    everything = open_cluster(EXAMPLE.with_name("everything.yaml")).cluster
+    down = affected(everything, "sto1", "sto2")
+    assert down >= {"ceph", "gnocchi", "aodh", "ceilometer"}
+    assert not down & {"keystone", "neutron"}
+
+
 @pytest.mark.parametrize(("racks", "expected"), [(1, {("row a",), ("rack c0",)}),
                                                  (2, {("row a",), ("rack c0", "rack c1")}),
                                                  (50, {("row a",)})])

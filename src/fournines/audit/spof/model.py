@@ -14,6 +14,7 @@ from enum import StrEnum
 
 from fournines.cluster.topology import COMPUTE, GATEWAY, Cluster
 from fournines.layers import backends
+from fournines.layers.api.services import descriptions
 from fournines.layers.ceph import topology as ceph
 from fournines.layers.ceph.spec import CephSpec
 from fournines.layers.swift import topology as swift
@@ -208,16 +209,23 @@ def _services(cluster: Cluster) -> list[ModelService]:
     present = {service.name for service in found}
     api = cluster.layers.get("api")
     for each in getattr(api, "services", ()):
-        needs = (*below, *(name for name in _BACKENDS_OF.get(each, ()) if name in present))
+        own = dict.fromkeys((*(("images",) if each == "glance" else ()), *_backends_of(each)))
+        needs = (*below, *(name for name in own if name in present))
         one = getattr(api, "pattern", "active-active") == "active-passive"
         found.append(ModelService(str(each), Way.ONE if one else Way.ANY, controllers, voters if one else (),
                                   heartbeats if one else ("management",), needs))
     return [*found, *_tenant_services(cluster, present)]
 
 
-_BACKENDS_OF = {"glance": ("images", "ceph"), "cinder": ("ceph", "etcd"), "neutron": ("the OVN databases",),
-                "nova": ("ceph", "the OVN databases"), "octavia": ("the OVN databases",),
-                "swift": ("the Swift storage nodes",)}
+_OF_LAYER = {"ceph": "ceph", "etcd": "etcd", "ovn": "the OVN databases", "swift": "the Swift storage nodes"}
+
+
+def _backends_of(name: str) -> Iterator[str]:
+    """What an API declares that it needs, and what the APIs need that it calls."""
+    for service in descriptions(name):
+        yield from (_OF_LAYER[layer] for layer in service.needs_layers if layer in _OF_LAYER)
+        for other in service.needs_services:
+            yield from _backends_of(other)
 
 
 def _backends(cluster: Cluster, replication: tuple[str, ...]) -> Iterator[ModelService]:
