@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import ast
 import json
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 
 from fournines.artifacts.document import Complain, Entry, notice, refuse
@@ -19,7 +19,8 @@ _LONGEST = 200_000   # characters; the one that Horizon ships has 40,000
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """``NAME = value`` for strings, numbers and booleans."""
+    """``NAME = value``. An item of a dictionary is ``NAME.key``, and a list is joined with commas. A value
+    that only running the file would give is ``$`` and the name of the function that it calls, if any."""
 
     entries: tuple[Entry, ...] = ()
 
@@ -59,9 +60,35 @@ def parse(text: str, complain: Complain = refuse) -> Document:
     except (ValueError, RecursionError, MemoryError):
         complain(Unparsable(FORMAT, 1, "this is not valid Python"))
         return Document()
-    found = []
+    found: list[Entry] = []
     for node in tree.body:
-        if isinstance(node, ast.Assign) and isinstance(node.value, ast.Constant):
-            found += [Entry(target.id, str(node.value.value), node.lineno) for target in node.targets
-                      if isinstance(target, ast.Name)]
+        if isinstance(node, ast.Assign | ast.AnnAssign) and node.value is not None:
+            for target in node.targets if isinstance(node, ast.Assign) else (node.target,):
+                found += _entries(name, node.value, node.lineno) if (name := _name(target)) else ()
     return Document(tuple(found))
+
+
+def _name(target: ast.expr) -> str:
+    """``A.b`` for ``A["b"]``. Empty if the target is not that simple."""
+    keys = ""
+    while isinstance(target, ast.Subscript) and isinstance(target.slice, ast.Constant):
+        keys, target = f".{target.slice.value!s}{keys}", target.value
+    return target.id + keys if isinstance(target, ast.Name) else ""
+
+
+def _entries(name: str, value: ast.expr, line: int) -> Iterator[Entry]:
+    if not isinstance(value, ast.Dict):
+        yield Entry(name, _text(value), line)
+        return
+    for key, item in zip(value.keys, value.values, strict=True):
+        if isinstance(key, ast.Constant):
+            yield from _entries(f"{name}.{key.value!s}", item, key.lineno)
+
+
+def _text(value: ast.expr) -> str:
+    if isinstance(value, ast.Constant):
+        return str(value.value)
+    if isinstance(value, ast.List | ast.Tuple):
+        return ",".join(map(_text, value.elts))
+    called = value.func if isinstance(value, ast.Call) else None
+    return "$" + getattr(called, "attr", getattr(called, "id", ""))
