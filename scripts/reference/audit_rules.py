@@ -18,7 +18,7 @@ SYSTEMS = {
     "GLA": "Glance",
     "CIN": "Cinder", "NEU": "Neutron", "NOV": "Nova", "PCM": "Pacemaker", "FEN": "Fencing", "DRB": "DRBD",
     "FSY": "File systems", "MAP": "Active-passive database", "OCF": "OpenStack resource agents",
-    "TOP": "Topology", "TIM": "Timing",
+    "DEP": "Dependencies", "TOP": "Topology", "TIM": "Timing",
     "SCR": "Scripts", "SEC": "Secrets", "AUD": "The audit itself",
 }
 

@@ -187,6 +187,8 @@ NAMES = {
     # artifacts
     # audit
     "audit.evaluate.Verdict": "audit.evaluate.Violation",
+    "audit.rules.addresses.EVERYWHERE": "audit.dependencies.machines.EVERYWHERE",
+    "audit.rules.addresses.LOOPBACK": "audit.rules.memcached.LOOPBACK",
     "audit.spof.model.Service": "audit.spof.model.ModelService",
     "audit.spof.state.Outcome": "audit.spof.state.Impact",
     "audit.systems.services.Service": "audit.systems.services.Daemon",

@@ -47,6 +47,10 @@ PATHS = {
     "proxysql-yaml": "/etc/kolla/proxysql/proxysql.yaml", "pcs": "/sos_commands/pacemaker/pcs_config",
     "packages": "/installed-debs",
     "horizon": "/etc/openstack-dashboard/local_settings.py",
+    "ceph": "/etc/ceph/ceph.conf", "etcd": "/etc/default/etcd", "sbd": "/etc/sysconfig/sbd",
+    "ovn": "/etc/default/ovn-central", "chassis": "/sos_commands/openvswitch/ovs-vsctl_list_Open_vSwitch",
+    "octavia": "/etc/octavia/octavia.conf", "masakari": "/etc/masakari/masakari.conf",
+    "swift": "/etc/swift/swift.conf",
     "haproxy-pem": "/etc/haproxy/tls/api.pem", "broker-pem": "/etc/rabbitmq/tls/broker.pem",
     "mysql-pem": "/etc/mysql/tls/server.pem", "nova-pem": "/etc/nova/tls.crt",
 }

@@ -50,7 +50,7 @@ def test_a_web_servers_file_is_not_that_of_the_service_it_is_named_after(tmp_pat
 
 
 def test_saved_command_output_is_read_beside_etc(tmp_path: Path) -> None:
-    for name in ("etc/fstab", "proc/drbd", "wsrep-status.txt", "notes.txt", "var/other/wsrep-status.txt"):
+    for name in ("etc/fstab", "proc/drbd", "wsrep-status.txt", "notes", "var/other/wsrep-status.txt"):
         write(tmp_path / "ctl1" / name)
     states = [("ctl1", "/etc/fstab"), ("ctl1", "/proc/drbd"), ("ctl1", "/wsrep-status.txt")]
     assert sorted(seen(collect([tmp_path]))) == sorted(seen(collect([tmp_path / "ctl1"]))) == states

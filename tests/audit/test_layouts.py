@@ -12,6 +12,7 @@ from fournines.audit.collect import collect
 from fournines.audit.evaluate import judge
 from fournines.audit.rules import corosync
 from fournines.findings import Severity
+from fournines.report.audit.findings_view import summary
 
 from .deployments import kolla_ansible, openstack_ansible
 from .faults import FAULTS
@@ -142,7 +143,8 @@ def test_a_published_authkey_is_found_by_the_digest_of_its_bytes(read, monkeypat
     (UNFENCED, "cib"), (SPLIT, "my-cnf"), ("node 1: n1\n", "crm"), ("vrrp_instance a {\n}\n", "keepalived"),
     ("global {\n usage-count no;\n}\n", "drbd"), ("mysql_servers =\n(\n)\n", "proxysql"),
     ("cluster_partition_handling = ignore\n", "rabbitmq"), ("[{rabbit, []}].\n", "rabbitmq-erlang"),
-    ("[DEFAULT]\ntransport_url = rabbit://a/\n", "oslo"),
+    ("[DEFAULT]\ntransport_url = rabbit://a/\n", "oslo"), ("[global]\n mon host = a\n", "ceph"),
+    ("OPENSTACK_HOST = 'a'\n", "horizon"), ("ETCD_NAME=a\n", "etcd"), ("SBD_DEVICE=/dev/a\n", "sbd"),
 ])
 def test_a_named_file_is_recognised_by_its_content(tmp_path, text, kind, encoding):
     tree(tmp_path, {"prod.txt": text.encode(encoding)})
@@ -179,3 +181,43 @@ def test_fragments_inherit_the_defaults_of_the_main_file(read):
 def test_a_removed_keyword_is_an_error_only_on_a_version_that_refuses_it(read, packages, severity):
     cloud = read({"n1/etc/haproxy/haproxy.cfg": "global\n nbproc 2\n", "n1/installed-rpms": packages})
     assert [verdict.severity for verdict in found(cloud, "AUD002")] == [severity]
+
+
+@pytest.mark.parametrize("beside", [
+    {"n1/cib.xml": UNFENCED, "n1/corosync.conf": TOTEM}, {"n1/etc/corosync/corosync.conf": TOTEM},
+    {"cib.xml": UNFENCED, "corosync.conf": TOTEM}, {"etc/corosync/corosync.conf": TOTEM}])
+@pytest.mark.parametrize("name", ["r0.res", "saved/r0.res", "n2/etc/drbd.d/r0.res"])
+def test_a_file_is_read_whatever_lies_beside_it(read, beside, name):
+    cloud = read({**beside, name: "resource r0 {\n protocol A;\n}\n"})
+    assert len(found(cloud, "DRB001")) == 1
+    assert len(cloud.files) == len(beside) + 1
+
+
+@pytest.mark.parametrize(("path", "kind"), [
+    ("etc/ceph/backup.conf", "ceph"), ("etc/kolla/nova-compute/ceph.conf", "ceph"),
+    ("etc/default/sbd", "sbd"),
+    ("etc/sysconfig/sbd", "sbd"), ("etc/default/etcd", "etcd"), ("etc/etcd/etcd.conf.yml", "etcd"),
+    ("etc/default/ovn-central", "ovn"), ("etc/systemd/system/ovn-northd.service.d/a.conf", "ovn"),
+    ("sos_commands/openvswitch/ovs-vsctl_-t_5_list_Open_vSwitch", "ovn"), ("etc/swift/swift.conf", "swift"),
+    ("etc/openstack-dashboard/local_settings", "horizon"),
+    ("etc/kolla/horizon/custom_local_settings", "horizon"),
+    ("etc/kolla/horizon/_9998-kolla-settings.py", "horizon"),
+    ("etc/horizon/local_settings.d/_1.py", "horizon")])
+def test_the_rest_of_a_cloud_is_read(read, path, kind):
+    cloud = read({f"n1/{path}": "a = 1\n", f"n1/{path}.rpmsave": "a = 1\n"})
+    assert [(file.kind, file.problems) for file in cloud.files] == [(kind, ())]
+
+
+def test_the_input_of_the_sample_generator_is_skipped(read):
+    cloud = read({"n1/etc/nova/nova-config-generator.conf": "[DEFAULT]\nwrap_width = 80\nnamespace = "
+                                                            "oslo.log\n"})
+    assert (cloud.files,
+            [each.why for each in cloud.skipped]) == ((), ["it is input for oslo-config-generator"])
+
+
+def test_skipped_files_that_look_like_configuration_are_named(read):
+    others = {f"n1/etc/{name}": ""
+              for name in ("passwd", "motd", "issue", "host.conf", "redis/sentinel.conf")}
+    named = summary(judge(read({"n1/etc/fstab": "", **others}))).splitlines()[2:-2]
+    assert [line.rpartition("/etc/")[2] for line in named] == [
+        "redis/sentinel.conf: not an audited format", "host.conf: not an audited format"]

@@ -18,11 +18,12 @@ from fournines.findings import Severity
 ROOT = Path(__file__).parents[2]
 RENDERED = sorted((ROOT / "tests" / "golden" / "rendered").iterdir())
 EXAMPLES = sorted((ROOT / "examples").glob("*.yaml"))
+OWN_LIMITS = ("GAL013", "HAP011")   # their notes say that one setting exceeds the limit of another
 
 
 def said(audit: Audit) -> list[str]:
     return [f"{verdict.rule.id} {verdict.finding}" for verdict in audit.open
-            if verdict.severity is not Severity.INFO]
+            if verdict.severity is not Severity.INFO or verdict.rule.id in OWN_LIMITS]
 
 
 @pytest.mark.parametrize("folder", RENDERED, ids=lambda path: path.name)

@@ -58,7 +58,7 @@ def test_a_service_monitor_does_not_replace_a_disk_check() -> None:
 def test_no_check_is_advised_that_a_server_cannot_answer() -> None:
     """Horizon and noVNC have no /healthcheck: HAProxy would take every server out."""
     for port, has_it in ((443, False), (6080, False), (9292, True)):
-        listener = f"listen a\n bind :{port}\n server a 10.0.0.1:{port} check\n"
+        listener = f"listen images\n bind :{port}\n server a 10.0.0.1:{port} check\n"
         (verdict,) = judge(cloud({"haproxy": listener}), [RULES["HAP002"]]).verdicts
         assert ("/healthcheck" in verdict.fix) is has_it
 

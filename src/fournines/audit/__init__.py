@@ -4,6 +4,7 @@
     formats         the parser for each path
     cloud           nodes, their files, and the parsed documents with line numbers
     systems         models of HAProxy, Galera, Pacemaker and the other audited systems
+    dependencies    one table of peers, identities and waits, and its general checks
     rules           one function per rule, registered by ``rule``
     evaluate        runs the rules, and marks accepted findings
     change, fixing  suggested edits, and the diffs of those that a second audit confirms

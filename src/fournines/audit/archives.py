@@ -12,12 +12,12 @@ import re
 import tarfile
 import zlib
 from collections.abc import Callable, Collection, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path, PurePosixPath
 
 from fournines.audit.cloud import Cloud, File, Unread
 from fournines.audit.formats import by_name, kind_of, read
-from fournines.audit.layouts import is_machine, is_read, node_name, split
+from fournines.audit.layouts import SYSTEM, is_machine, is_read, node_name, split
 
 LARGEST_BYTES = 64 * 1024 * 1024
 MOST_MEMBERS = 500_000
@@ -63,6 +63,7 @@ def scan_archive(path: Path, unique: Callable[[str, str], str] = lambda name, fo
         kept.unread.append(Unread(str(path), f"the tar archive is damaged: {problem}", "copy it again"))
     places = {member: place for member in (*kept.contents, *kept.links) for place in _places(member)}
     unused = _not_nodes(places.values())
+    loose = len({folder for folder, _ in places.values()}) == 1 and not any(split(each)[1] for each in places)
     files: list[File] = []
     for member, (folder, name) in places.items():
         content = b"" if by_name(name) else _content(member, kept)
@@ -71,17 +72,18 @@ def scan_archive(path: Path, unique: Callable[[str, str], str] = lambda name, fo
         if file is None:
             kept.others.append(member)
         else:
-            files.append(file)
+            files.append(replace(file, loose=loose))
     return Cloud(tuple(files), tuple(kept.unread),
                  other_files=tuple(f"{path}:{member}" for member in kept.others))
 
 
 def _not_nodes(places: Collection[tuple[str, str]]) -> set[str]:
-    """Folders that only look like nodes: those inside a node's tree, and the top of a crm report."""
+    """Folders that only look like nodes: those in a node's /usr or /var, and the top of a crm report."""
     trees = {folder for folder, name in places if name.count("/") > 1}
     folders = {folder for folder, _ in places}
     inside = {folder for folder in folders if folder and not is_machine(folder)
-              and any(str(parent).removeprefix(".") in trees for parent in PurePosixPath(folder).parents)}
+              for path in (PurePosixPath(folder),) for each in (path, *path.parents)
+              if each.name in SYSTEM and str(each.parent).removeprefix(".") in trees}
     flat = set(places) - {place for place in places if place[0] in trees}
     return inside | {folder.rpartition("/")[0] for folder, name in flat
                      if folder and (folder.rpartition("/")[0], name) in flat}

@@ -9,6 +9,7 @@ from functools import cached_property
 from typing import TypeVar
 
 from fournines.artifacts import ini
+from fournines.artifacts.document import Entry
 from fournines.errors import Unparsable
 from fournines.findings import Place
 
@@ -40,6 +41,7 @@ class File:
     text: its content; None if that is secret or not plain UTF-8.
     kind: its format, as ``--format-of`` names it.
     empty: whether it has nothing but comments.
+    loose: whether nothing shows which host it is from, so that ``node`` is only where it was found.
     """
 
     node: str
@@ -52,6 +54,7 @@ class File:
     text: str | None = field(default=None, compare=False, repr=False)
     kind: str = ""
     empty: bool = False
+    loose: bool = False
 
     def at(self, line: int = 0, column: int = 0) -> Place:
         """The place of a line or a word, or of the whole file if no line is given."""
@@ -75,6 +78,13 @@ class Wsgi:
         """The effective option, which is the last one with that name."""
         return next((entry for section in reversed(self.settings.sections) if section.name == "uwsgi"
                      for entry in reversed(section.entries) if entry.key == name), None)
+
+
+@dataclass(frozen=True, slots=True)
+class Entries:
+    """The settings of a program that only the table of dependencies checks. A key is ``[section.]name``."""
+
+    entries: tuple[Entry, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -156,6 +166,11 @@ class Cloud:
     def nodes(self) -> tuple[str, ...]:
         """The names of all nodes with files, in order."""
         return tuple(dict.fromkeys(file.node for file in self.files))
+
+    @cached_property
+    def hosts(self) -> frozenset[str]:
+        """The nodes whose files are known to be from one host."""
+        return frozenset(self.nodes) - {file.node for file in self.files if file.loose}
 
     def documents(self, kind: type[D]) -> Iterator[tuple[File, D]]:
         """The files whose documents are of that class, each with its document."""

@@ -17,7 +17,7 @@ from fournines.audit.archives import is_archive, scan_archive
 from fournines.audit.cloud import Cloud, Enabled, File, Unread
 from fournines.audit.commands import LOOKS
 from fournines.audit.formats import SERVICES, by_name, decoded, kind_of, project_of, read
-from fournines.audit.layouts import BESIDE_ETC, GENERATED, MACHINES, SINGLE_FILES, TREES, node_name
+from fournines.audit.layouts import BESIDE_ETC, GENERATED, MACHINES, SINGLE_FILES, SYSTEM, TREES, node_name
 from fournines.audit.loose import assigned
 from fournines.audit.recognise import is_recognisable, kind_in, resembles
 from fournines.audit.skipping import without_unused
@@ -27,7 +27,7 @@ LARGEST_BYTES = 64 * 1024 * 1024
 
 _DEEPEST = 20
 _MOST_LINKS = 40
-_MAYBE_CONFIGURATION = (".cfg", ".conf", ".cnf", ".config", ".ini", ".xml", ".txt")
+_MAYBE_CONFIGURATION = (".cfg", ".conf", ".cnf", ".config", ".ini", ".xml", ".txt", ".env")
 
 
 def collect(paths: Iterable[Path], formats: Mapping[Path, str] | None = None) -> Cloud:
@@ -80,8 +80,10 @@ class _Collector:
             for entry in self._entries(path):
                 if is_archive(Path(entry.path)) and entry.is_file(follow_symlinks=False):
                     self._archive(Path(entry.path))
+        if roots == (path,) and not _is_tree(path) and not (path / "sysinfo.txt").exists():
+            roots = ()   # a CIB among loose files does not make them one host's
         for root in roots:
-            self._node(root, path)
+            self._node(root, path, roots)
         above = None if roots else _root_of(path / "any")
         start = above or path.absolute()
         for below in () if path in roots or path.absolute().name == "etc" else self._below(path, _DEEPEST,
@@ -89,11 +91,8 @@ class _Collector:
             name = below.absolute().relative_to(start)
             if above is not None:
                 self._read(self._node_name(above, above), f"/{name.as_posix()}", below, above)
-            elif roots:   # beside the nodes' folders, so it belongs to none of them
-                self._other.setdefault(os.path.abspath(below), str(below))
             else:
-                self._read(path.name, f"/{name.as_posix()}", below, start,
-                           by_content=below.suffix in _MAYBE_CONFIGURATION,
+                self._read(path.name, f"/{name.as_posix()}", below, start, by_content=_may_be_read(below),
                            folder=name.parts[0] if len(name.parts) > 1 else path.name)
 
     def _archive(self, path: Path) -> None:
@@ -118,6 +117,8 @@ class _Collector:
         if any(folder.name in ("etc", "sos_commands") for folder in folders) or any(
                 _matching(directory, path) for path in (*GENERATED, "/var/snap")):
             yield directory
+            yield from (root for folder in folders if depth and folder.name not in SYSTEM
+                        and not _is_live(directory) for root in self._roots(folder, depth - 1))
             return
         inner = [root for folder in folders if depth for root in self._roots(folder, depth - 1)]
         names = {entry.name for entry in entries}
@@ -126,19 +127,19 @@ class _Collector:
             yield directory   # a crm report has all files of a node in one folder
         yield from inner
 
-    def _node(self, root: Path, given: Path) -> None:
+    def _node(self, root: Path, given: Path, roots: tuple[Path, ...]) -> None:
         node = self._node_name(root, given)
-        if not any((root / name).is_dir() for name in ("etc", "sos_commands", "var")):
-            for path in self._below(root, 0):   # files that all nodes share are links to the report's top
-                if path.suffix not in (".sh", ".sql"):
-                    self._read(node, f"/{path.name}", path, root.absolute().parent)
-            return
         only_etc = given.absolute().name == "etc"
         for path in self._of_node(root, only_etc):
             self._read(node, f"/{path.relative_to(root).as_posix()}", path, root)
+        system = tuple(root / name for name in SYSTEM)
+        for path in () if only_etc else self._below(root, 0 if _is_live(root) else _DEEPEST, roots + system):
+            # In a crm report, the files that all nodes share are links to the report's top.
+            self._read(node, f"/{path.relative_to(root).as_posix()}", path,
+                       root if _is_tree(root) else root.absolute().parent, by_content=_may_be_read(path))
         for machine in () if only_etc else (each for glob in MACHINES for each in _matching(root, glob)):
             if _matching(machine, "/etc"):
-                self._node(machine, machine)
+                self._node(machine, machine, ())
 
     def _of_node(self, root: Path, only_etc: bool) -> Iterator[Path]:
         if (root / "etc").is_dir():
@@ -216,6 +217,15 @@ class _Collector:
             self._files.append(file)
         else:
             self._loose.append((file, folder))
+
+
+def _is_tree(root: Path) -> bool:
+    return any((root / name).is_dir() for name in ("etc", "sos_commands", "var"))
+
+
+def _may_be_read(path: Path) -> bool:
+    """Whether a file outside the known places is worth recognising by its content."""
+    return path.suffix in _MAYBE_CONFIGURATION or ("settings" in path.name and path.suffix in ("", ".py"))
 
 
 def _recognised(by_path: str, text: str) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -13,6 +14,10 @@ from fournines.audit.cloud import Cloud, File, Skipped, Unread
 _CONTEXT = ("enabled-unit", "hosts", "packages", "systemd-units")
 """Kinds that only inform the rules about other files."""
 _CRM_NOT_EVALUATED = ("rsc_ticket", "alert", "tag", "role", "user", "acl_target", "acl_group", "modgroup")
+_CONFIGURATION = re.compile(r"\.(?:conf|cfg|cnf|config|ini|toml|ya?ml|json|xml|properties)$|settings[^/]*$"
+                            r"|/etc/(?:default|sysconfig)/[^/]+$")
+_OF_CLUSTERS = re.compile("apache|httpd|nginx|redis|valkey|sentinel|postgres|patroni|pgpool|maxscale|gluster"
+                          "|zookeeper|consul|booth|multipath|iscsi|ovn|openvswitch|libvirt|pacemaker|masakari")
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,6 +40,16 @@ class Coverage:
     unread: tuple[Unread, ...]
     not_understood: Mapping[str, int]
     not_evaluated: Mapping[str, int]
+
+    @property
+    def like_configuration(self) -> tuple[str, ...]:
+        """The ``other_files`` that look like configuration: those of cluster software first, and the same
+        path on further nodes last."""
+        found = {shown: shown.rpartition("/etc/")[2] for shown in self.other_files
+                 if _CONFIGURATION.search(shown)}
+        first = {path: shown for shown, path in reversed(found.items())}
+        return tuple(sorted(found, key=lambda shown: (first[found[shown]] != shown,
+                                                      not _OF_CLUSTERS.search(found[shown]))))
 
 
 def coverage_of(cloud: Cloud) -> Coverage:

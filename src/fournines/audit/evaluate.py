@@ -38,7 +38,7 @@ class Violation:
     @property
     def cause(self) -> tuple[str, Severity, str]:
         """Findings of one rule with the same severity and remedy have one cause, and are shown as one."""
-        return self.rule.id, self.severity, self.fix
+        return self.rule.shown_with or self.rule.id, self.severity, self.fix
 
     @property
     def fingerprint(self) -> str:

@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import TypeAlias
 
 from fournines.artifacts import (
+    ceph_conf,
     certificate,
     cib,
     clock,
@@ -19,12 +20,14 @@ from fournines.artifacts import (
     drbd_status,
     environment,
     erlang,
+    etcd,
     fstab,
     haproxy,
     hosts,
     ini,
     keepalived,
     memcached,
+    ovn,
     packages,
     pcs,
     proxysql,
@@ -32,14 +35,15 @@ from fournines.artifacts import (
     secret_file,
     settings_file,
     shell,
+    sysconfig,
     sysctl,
     systemd,
     systemd_state,
     wsrep_status,
 )
-from fournines.artifacts.document import Complain, numbered
+from fournines.artifacts.document import Complain, Entry, numbered
 from fournines.artifacts.ini import Dialect
-from fournines.audit.cloud import Enabled, File, Ignore, Pipeline, Wsgi
+from fournines.audit.cloud import Enabled, Entries, File, Ignore, Pipeline, Wsgi
 from fournines.audit.layouts import BESIDE_ETC as BESIDE_ETC
 from fournines.audit.layouts import inner_path
 from fournines.errors import Unparsable
@@ -75,6 +79,12 @@ def _paste(text: str, complain: Complain) -> Pipeline:
 
 def _wsgi(text: str, complain: Complain) -> Wsgi:
     return Wsgi(ini.parse(text, Dialect.UWSGI, complain))
+
+
+def _swift(text: str, complain: Complain) -> Entries:
+    sections = ini.parse(text, Dialect.PASTE, lambda _: None).sections   # values may continue over lines
+    return Entries(tuple(Entry(f"{section.name}.{entry.key}", entry.value or "", entry.line)
+                         for section in sections for entry in section.entries))
 
 
 def _hosts(text: str, complain: Complain) -> hosts.Document:
@@ -144,7 +154,18 @@ _FORMATS: Mapping[str, tuple[str, Reader]] = {
     "certificate": (_CERTIFICATES, certificate.parse),
     "api-paste": (r".*/api-paste\.ini", _paste),
     "uwsgi": (rf".*/{_SERVICE}/[^/]*uwsgi[^/]*\.ini", _wsgi),
-    "horizon": (r".*/local_settings(?:\.d/[^/]+)?\.py", settings_file.parse),
+    "horizon": (r".*/[\w-]*local_settings(?:\.py|\.d/[^/]+\.py)?"
+                r"|.*/(?:openstack-dashboard|horizon)/[\w-]*settings[\w-]*(?:\.py)?", settings_file.parse),
+    "ceph": (r"(?:.*/)?ceph\.conf|.*/ceph/[^/]+\.conf",
+             lambda text, complain: Entries(ceph_conf.parse(text, complain))),
+    "etcd": (r".*/(?:default|sysconfig)/etcd|.*/etcd(?:\.conf|\.env|(?:\.conf(?:ig)?)?\.ya?ml)"
+             r"|.*/etcd/conf(?:ig)?\.ya?ml", lambda text, _: Entries(etcd.parse(text))),
+    "ovn": (r".*/(?:default|sysconfig)/ovn(?:-[a-z-]+)?|.*/systemd/system/ovn-[^/]+\.service\.d/[^/]+\.conf"
+            r"|.*/kolla/ovn-[^/]+/config\.json|.*/ovn-chassis\.json|.*/openvswitch/system-id\.conf"
+            r"|.*/ovs-vsctl_[^/]*list_Open_vSwitch", lambda text, _: Entries(ovn.parse(text))),
+    "sbd": (r".*/(?:default|sysconfig)/sbd|/sbd", lambda text, _: Entries(sysconfig.parse(text))),
+    "swift": (r"(?:.*/swift[^/]*)?/(?:swift|object-expirer|(?:proxy|account|container|object)-server)\.conf"
+              r"|.*/swift/memcache\.conf", _swift),
     "oslo": (rf".*/{_SERVICE}/(?:.+/)?(?!logging|api-paste)[^/]+\.(?:conf|ini)"
              rf"|(?:.*/)?{_SERVICE}(?:[-_][a-z0-9_-]+)?\.conf"
              r"|.*/kolla/neutron-[^/]+/(?:ml2_conf|[a-z0-9_]+_agent)\.ini", _oslo),
@@ -163,7 +184,7 @@ _OTHER_PROGRAMS = re.compile(
     r"|dracut\.conf)\.d|logrotate|multipath|dbus-1)/.*"
     r"|/etc/(?:init|supervisor|supervisord\.d|ansible|puppet|openstack_deploy|collectd\.d|telegraf|zabbix"
     r"|netdata|nagios|kolla/(?:config|cron|fluentd))/.*"
-    r"|/etc/systemd/(?!system/memcached\.service).*\.conf")
+    r"|/etc/systemd/(?!system/(?:memcached\.service|ovn-)).*\.conf")
 """Directories of other programs, whose files are often named after the service that they concern."""
 
 _COPY = re.compile(rf"(?:{'|'.join(map(re.escape, BESIDE_ETC))})/[^/]+/.*")

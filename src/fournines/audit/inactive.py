@@ -52,6 +52,10 @@ _BY_PATH = tuple((re.compile(paths), _program(*program)) for paths, program in (
     (r".*/(?:mysql|my\.cnf\.d|mariadb)/.*|/etc/my\.cnf",
      ("mysql", "mysqld?.*|mariadb.*", "mysql|mariadb|galera")),
     (r".*/rabbitmq/.*", ("rabbitmq", "rabbitmq.*", "rabbitmq")),
+    (r".*/etcd(?:[./].*)?", ("etcd", "etcd.*", "etcd")),
+    (r".*/(?:ovn[^/]*(?:/.*)?|system-id\.conf)", ("ovn", ".*ovn.*", "ovn")),
+    (r".*/sbd", ("sbd", "sbd", "sbd|watchdog-timeout")),
+    (r".*/swift/.*", ("swift", ".*swift.*", "swift")),
 ))
 _SERVICES = {name: _program(name, rf"(?:openstack-)?{name}(?:-.*)?|{_WEB_SERVERS}", name)
              for name in SERVICES}

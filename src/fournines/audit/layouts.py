@@ -15,7 +15,13 @@ TREES = (*(f"{path}/*/etc" for path in GENERATED), "/var/snap/*/*/etc", "/sos_co
 """Globs of the directories outside /etc that are read with their subdirectories."""
 
 SINGLE_FILES = ("/var/snap/*/*/*.conf", "/var/snap/*/*/*.cfg", "/var/snap/*/*/*.cnf", "/installed-rpms",
-                "/installed-debs", "/sos_commands/dpkg/dpkg_-l", "/sos_commands/rpm/sh_-c_rpm_*")
+                "/installed-debs", "/sos_commands/dpkg/dpkg_-l", "/sos_commands/rpm/sh_-c_rpm_*",
+                "/sos_commands/openvswitch/ovs-vsctl_*list_Open_vSwitch")
+
+SYSTEM = frozenset(("bin", "boot", "dev", "etc", "home", "lib", "lib32", "lib64", "media", "mnt", "openstack",
+                    "opt", "proc", "root", "run", "sbin", "snap", "sos_commands", "sos_logs", "sos_reports",
+                    "sos_strings", "srv", "sys", "tmp", "usr", "var"))
+"""The directories at the root of a node. Only the places above are read in them."""
 
 MACHINES = ("/var/lib/lxc/*/rootfs", "/var/lib/machines/*")
 """Globs of system containers, as OpenStack-Ansible makes them. Each is audited as a node of its own."""

@@ -13,11 +13,13 @@ def assigned(files: Sequence[tuple[File, str]]) -> list[File]:
     """Give each (file, its folder) a node.
 
     The files stay on one node unless two of them cannot both be there, such as two corosync.conf. Then each
-    folder is a node, and files that still clash within a folder are nodes of their own.
+    folder is a node, and files that still clash within a folder are nodes of their own. Only such folders
+    show which host a file is from.
     """
-    found = [file for file, _ in files]
+    found = [replace(file, loose=True) for file, _ in files]
     if _clashing(found):
-        found = [replace(file, node=folder or file.node) for file, folder in files]
+        one_folder = len({folder for _, folder in files}) == 1
+        found = [replace(file, node=folder or file.node, loose=one_folder) for file, folder in files]
     clashing = _clashing(found)
     return [replace(file, node=file.shown) if file.shown in clashing else file for file in found]
 
@@ -45,5 +47,6 @@ def _unique(file: File) -> list[str]:
         case ini.Document(_, sections):
             return ["address" for section in sections for entry in section.entries
                     if entry.key.replace("-", "_") == "wsrep_cluster_address"]
-    whole = file.kind in ("corosync", "cib") or (file.kind == "rabbitmq" and "/conf.d/" not in file.path)
+    whole = file.kind in ("corosync", "cib", "etcd", "sbd") or (
+        file.kind == "rabbitmq" and "/conf.d/" not in file.path)
     return ["all"] if whole else []

@@ -18,6 +18,12 @@ _SIGNS = {kind: re.compile(pattern.replace(" ", r"[^\S\n]"), re.MULTILINE) for k
     "proxysql-yaml": r"^mysql_(?:variables|servers): *\n +[\w-]",
     "proxysql": r"^ *(?:admin_variables|mysql_variables|mysql_servers) *[=:]",
     "my-cnf": r"^ *(?:\[(?:mysqld|mariadbd?|galera|client-server)\]|!includedir )",
+    "horizon": r"^(?:OPENSTACK_(?:KEYSTONE_URL|HOST|API_VERSIONS) *=|HORIZON_CONFIG\b"
+               r"|from openstack_dashboard\b)",
+    "ceph": r"^ *(?:fsid|mon[_\s](?:host|initial[_\s]members)) *=",
+    "etcd": r"^(?:ETCD_(?:NAME|INITIAL_CLUSTER)=|initial-cluster:)",
+    "sbd": r"^SBD_(?:DEVICE|WATCHDOG_[A-Z]+)=",
+    "ovn": r"^(?:OVN_(?:CTL|NORTHD)_OPTS=|external_ids *: .*\bovn-remote=)",
     "oslo": r"^(?:\[(?:keystone_authtoken|oslo_[a-z_]+|api_database|fernet_tokens)\]|transport_url *=)",
     "rabbitmq-erlang": r"^[^%\n]*\{ *rabbit *,\s*\[",
     "rabbitmq-definitions": r'"rabbit(?:mq)?_version" *:',

@@ -73,6 +73,8 @@ class Rule:
     """The related errata of the 2014 HA Guide."""
     versions: str = ""
     """The affected versions, if not all are."""
+    shown_with: str = ""
+    """A rule whose findings are one with this rule's, where severity and remedy are the same."""
 
 
 RULES: dict[str, Rule] = {}
@@ -80,13 +82,14 @@ RULES: dict[str, Rule] = {}
 
 def rule(
     id: str, severity: Severity, effect: Effect, title: str, *, consequence: str, fix: str, source: str,
-    errata: tuple[str, ...] = (), versions: str = "",
+    errata: tuple[str, ...] = (), versions: str = "", shown_with: str = "",
 ) -> Callable[[Detect], Detect]:
     """Register the decorated function as a rule."""
     def register(detect: Detect) -> Detect:
         if id in RULES:
             raise ValueError(f"there are two rules {id}")
-        RULES[id] = Rule(id, severity, effect, title, consequence, fix, source, detect, errata, versions)
+        RULES[id] = Rule(id, severity, effect, title, consequence, fix, source, detect, errata, versions,
+                         shown_with)
         return detect
 
     return register

@@ -14,6 +14,7 @@ from fournines.audit.recognise import is_recognisable, resembles
 _ONE_PER_NODE = ("haproxy", "keepalived", "rabbitmq", "memcached", "proxysql")
 _TEMPLATED = ("haproxy", "keepalived", "corosync", "drbd", "my-cnf", "rabbitmq", "crm")
 _TEMPLATE = re.compile(r"""^[^#!"'\n]*?(?:\{%.{1,500}?%\}|\{\{[ \w.-]{1,200}[|\[(}]|<%[= -])""", re.MULTILINE)
+_GENERATOR = re.compile(r"^(?:namespace *= *[a-z_]+\.[\w.]+|output_file *=.*sample.*)\s*$", re.MULTILINE)
 _REVISION = re.compile(r"(/var/snap/[^/]+)/x?([0-9]{1,9})")
 _PACEMAKER = ("cib", "crm", "pcs")   # in order of preference
 
@@ -28,6 +29,12 @@ def without_unused(cloud: Cloud, declared: Collection[str] = ()) -> Cloud:
                  if file.kind in _TEMPLATED and _TEMPLATE.search(file.text or "")}
     reasons = {file.shown: f"its name suggests {file.kind}, but its content is something else"
                for file in doubted if file.shown not in templates and _is_foreign(file)}
+    reasons |= {file.shown: "it is input for oslo-config-generator" for file in doubted
+                if file.kind == "oslo" and _GENERATOR.search(file.text or "")
+                and re.search(r"^\[(?!DEFAULT\])", file.text or "", re.MULTILINE) is None}
+    of_nodes = {(file.kind, file.text): file for file in reversed(cloud.files) if not file.loose}
+    reasons |= {file.shown: f"it is a copy of {of_nodes[file.kind, file.text].shown}" for file in doubted
+                if file.loose and file.text and (file.kind, file.text) in of_nodes}
     by_node: dict[str, list[File]] = {}
     for file in cloud.files:
         if file.shown not in reasons and file.shown not in templates:
@@ -56,7 +63,8 @@ def _is_foreign(file: File) -> bool:
         main = name.startswith(project) and directory.endswith(f"/{project}")
         return not main and re.search(r"^\[[\w.:-]+\]", file.text, re.MULTILINE) is None
     home = "pacemaker" if file.kind in _PACEMAKER else file.kind.partition("-")[0]
-    return is_recognisable(file.kind) and directory not in ("", "/etc") and f"/{home}" not in directory
+    return (is_recognisable(file.kind) and file.kind != "horizon" and directory not in ("", "/etc")
+            and f"/{home}" not in directory)
 
 
 def _old_revisions(files: Sequence[File]) -> Iterator[tuple[File, str]]:

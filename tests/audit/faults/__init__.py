@@ -7,6 +7,7 @@ from . import (
     certificates,
     corosync,
     databases,
+    dependencies,
     drbd,
     formats,
     haproxy,
@@ -23,4 +24,4 @@ from . import (
 FAULTS = (*haproxy.FAULTS, *keepalived.FAULTS, *databases.FAULTS, *messaging.FAULTS, *corosync.FAULTS,
           *services.FAULTS, *pacemaker.FAULTS, *active_passive.FAULTS, *drbd.FAULTS, *scripts.FAULTS,
           *others.FAULTS, *recovery.FAULTS, *state.FAULTS, *certificates.FAULTS, *planted.FAULTS,
-          *formats.FAULTS)
+          *formats.FAULTS, *dependencies.FAULTS)

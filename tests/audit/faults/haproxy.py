@@ -30,9 +30,9 @@ FAULTS = (
           {"haproxy": "listen keystone\n bind :5000\n option httpchk GET /healthcheck\n server a "
                       "10.0.0.1:5000 check\n"}),
     Fault("HAP002",
-          {"haproxy": "frontend f\n bind :9292\n default_backend b\nbackend b\n option httpchk  <--\n"
+          {"haproxy": "frontend f\n bind :8774\n default_backend b\nbackend b\n option httpchk  <--\n"
                       " server a 10.0.0.1:80 check\n"},
-          {"haproxy": "frontend f\n bind :9292\n default_backend b\nbackend b\n option httpchk\n"
+          {"haproxy": "frontend f\n bind :8774\n default_backend b\nbackend b\n option httpchk\n"
                       " http-check send meth GET uri /healthcheck\n server a 10.0.0.1:80 check\n"}),
     Fault("HAP003",
           {"haproxy": "listen web\n bind :443\n option httpchk\n server a 10.0.0.1:443 check  <--\n"},

@@ -7,6 +7,7 @@ from tests.audit.planting import Fault
 VIP = "vrrp_instance a {\n virtual_ipaddress {\n 10.0.0.100/24\n }\n}\n"
 URL = "connection = mysql+pymysql://nova:x@"
 DB = "listen db\n bind 10.0.0.100:3306\n server a 10.0.0.1:3306\n server b 10.0.0.2:3306 backup\n"
+NOVA_API = "listen nova\n bind 10.0.0.100:8774\n"
 SLOW = DB.replace("listen db\n", "listen db\n timeout client 1h\n timeout server 3601s\n")
 BROKERS = "transport_url = rabbit://u:p@10.0.0.1:5672,u:p@10.0.0.2:5672,u:p@10.0.0.3:5672/"
 UWSGI = "[uwsgi]\nmaster\n"
@@ -45,8 +46,8 @@ FAULTS = (
     Fault("OSL004", {"haproxy": DB, "nova": f"[database]\n{URL}10.0.0.1/nova  <--\n"},
           {"haproxy": DB, "nova": f"[database]\n{URL}10.0.0.100/nova\n"}),
     Fault("OSL005",
-          {"haproxy": "defaults\n timeout client 1m  <--\n timeout server 2h\n" + DB},
-          {"haproxy": "defaults\n timeout client 2h\n timeout server 2h\n" + DB}),
+          {"haproxy": "defaults\n timeout client 1m  <--\n timeout server 2h\n" + DB + NOVA_API},
+          {"haproxy": "defaults\n timeout client 2h\n timeout server 2h\n" + DB + NOVA_API}),
     Fault("OSL005",
           {"haproxy": SLOW.replace("1h", "1h  <--"), "nova": f"[database]\n{URL}10.0.0.100/nova\n"},
           {"haproxy": SLOW,

@@ -1,67 +1,13 @@
 """The rules, one function each, in files by system. Importing this package registers them all.
 
-A new rule is a function below ``@rule`` in one of these files, with a planted fault in tests/audit.
+A new rule is a function below ``@rule`` in one of these files, with a planted fault in tests/audit. A rule
+about peers, identities or waits is a row in ``dependencies/table.py`` instead.
 """
 
-from fournines.audit.rules import (
-    active_passive,
-    addresses,
-    boot,
-    capacity,
-    certificates,
-    clocks,
-    constraints,
-    corosync,
-    corosync_nodelist,
-    drbd,
-    drbd_disks,
-    drbd_quorum,
-    fencing,
-    fencing_devices,
-    files,
-    galera,
-    galera_joining,
-    galera_limitations,
-    haproxy_checks,
-    haproxy_connections,
-    haproxy_listeners,
-    haproxy_reloads,
-    haproxy_resolvers,
-    haproxy_servers,
-    keepalived,
-    keepalived_adverts,
-    keepalived_tracking,
-    memcached,
-    mounts,
-    names,
-    operations,
-    options,
-    pacemaker,
-    pacemaker_placement,
-    pacemaker_storage,
-    pacemaker_upgrades,
-    projects,
-    quorum,
-    rabbitmq,
-    rabbitmq_limits,
-    rabbitmq_membership,
-    rabbitmq_upgrades,
-    recovery,
-    scripts,
-    secrets,
-    services,
-    shared_secrets,
-    state,
-    timers,
-    wsgi,
-)
+from importlib import import_module
+from pkgutil import iter_modules
 
-__all__ = ["active_passive", "addresses", "boot", "capacity", "certificates", "clocks", "constraints",
-           "corosync", "corosync_nodelist", "drbd", "drbd_disks", "drbd_quorum", "fencing", "fencing_devices",
-           "files", "galera", "galera_joining", "galera_limitations", "haproxy_checks", "haproxy_connections",
-           "haproxy_listeners", "haproxy_reloads", "haproxy_resolvers", "haproxy_servers", "keepalived",
-           "keepalived_adverts", "keepalived_tracking", "memcached", "mounts",
-           "names", "operations", "options",
-           "pacemaker", "pacemaker_placement", "pacemaker_storage", "pacemaker_upgrades", "projects",
-           "quorum", "rabbitmq", "rabbitmq_limits", "rabbitmq_membership", "rabbitmq_upgrades", "recovery",
-           "scripts", "secrets", "services", "shared_secrets", "state", "timers", "wsgi"]
+__all__ = sorted(module.name for module in iter_modules(__path__))
+
+for _name in __all__:
+    import_module(f"{__name__}.{_name}")

@@ -22,7 +22,7 @@ _WORKERS = ("workers", "api_workers", "rpc_workers", "osapi_compute_workers", "m
       source="oslo.db configuration options, max_pool_size and max_overflow; MariaDB Knowledge Base, "
              "max_connections")
 def too_many_connections(cloud: Cloud) -> Hits:
-    using = [service for service in services(cloud) if any(databases_of(service))]
+    using = [service for service in services(cloud) if any(databases_of(service)) and not service.is_command]
     needed = sum(_connections(service) for service in using)
     pooled = sum(_connections(service, overflowing=False) for service in using)
     for server in servers(cloud):

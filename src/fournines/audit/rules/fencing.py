@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 from fournines.audit.cloud import Cloud
+from fournines.audit.dependencies.checks import unmet
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.corosync import memberships
 from fournines.audit.systems.pacemaker import clusters
@@ -145,12 +146,7 @@ def impatient_fencing(cloud: Cloud) -> Hits:
       fix="set stonith-watchdog-timeout to twice SBD_WATCHDOG_TIMEOUT, and stonith-timeout above that",
       source="sbd(8)")
 def sbd_times(cloud: Cloud) -> Hits:
-    for cluster in clusters(cloud):
-        watchdog = cluster.setting("stonith-watchdog-timeout", "fencing-watchdog-timeout")
-        limit = cluster.setting("stonith-timeout", "fencing-timeout")
-        if watchdog is not None and limit is not None and 0 < seconds(limit) <= seconds(watchdog):
-            yield Hit(watchdog.at,
-                      f"the watchdog takes {watchdog.text}, but fencing times out after {limit.text}")
+    return unmet(cloud, "FEN006")
 
 
 @rule("FEN008", Severity.ERROR, Effect.OUTAGE, "Diskless SBD with only two nodes",

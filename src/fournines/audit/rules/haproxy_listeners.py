@@ -68,7 +68,7 @@ def nonlocal_bind(cloud: Cloud) -> Hits:
         on_vip = [bind for bind in fixed if bind.address in moved]
         if allowed == "1" or not fixed or runs_once(cloud, "haproxy"):
             continue
-        if on_vip and settings is not None:
+        if on_vip and settings is not None and balancer.node in cloud.hosts:
             yield Hit(at or on_vip[0].at,
                       f"HAProxy binds the VIP {on_vip[0].address}, but ip_nonlocal_bind is not enabled")
         elif on_vip or balancer.node not in tracked:

@@ -21,7 +21,7 @@ from fournines.audit.systems.haproxy import (
     balanced,
     balancers,
 )
-from fournines.audit.systems.services import HTTP_APIS
+from fournines.audit.systems.services import HTTP_APIS, is_loopback
 from fournines.findings import Severity
 
 MANUAL = "HAProxy configuration manual"
@@ -40,10 +40,15 @@ def no_check(cloud: Cloud) -> Hits:
         words = f"check inter 1s fall 2 rise 2{' on-marked-down shutdown-sessions' if tunnels else ''}"
         if len(proxy.servers) < 2 and proxy.health_check is None:
             continue
+        backups = sum(server.backup for server in proxy.servers)
         for server in proxy.servers:
-            if not server.checked and not {"track", "disabled", "agent-check"} & server.options.keys():
-                yield Hit(server.at, f"server {server.name} of {proxy.name} has no health check",
-                          None if len(proxy.servers) > 1 else Severity.INFO, change=Append(words))
+            last_resort = server.backup and backups == 1   # a check could not send its clients elsewhere
+            if (server.checked or {"track", "disabled", "agent-check"} & server.options.keys()
+                    or (last_resort and is_loopback(server.address))):   # a maintenance page
+                continue
+            yield Hit(server.at, f"server {server.name} of {proxy.name} has no health check",
+                      Severity.INFO if len(proxy.servers) < 2 else Severity.WARNING if last_resort else None,
+                      change=Append(words))
 
 
 _NO_HEALTHCHECK = frozenset(("https", "novnc", "spice"))

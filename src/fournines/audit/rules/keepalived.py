@@ -99,7 +99,7 @@ def _backup(instance: Instance) -> Change:
       fix="add a vrrp_script that checks HAProxy, and list it in the instance's track_script",
       source=MANUAL)
 def untracked(cloud: Cloud) -> Hits:
-    balancing = {balancer.node for balancer in balancers(cloud)}
+    balancing = {balancer.node for balancer in balancers(cloud)} & cloud.hosts
     for router in routers(cloud):
         synced = {member for block in router.blocks if block.kind == "vrrp_sync_group"
                   and (block.setting("track_script") or block.setting("track_process"))

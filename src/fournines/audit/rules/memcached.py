@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from fournines.audit.cloud import Cloud
+from fournines.audit.dependencies.checks import unmet
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.hosts import caches
 from fournines.audit.systems.services import Daemon, Endpoint, Option, caches_of, services
@@ -59,3 +60,14 @@ def tokens_in_the_clear(cloud: Cloud) -> Hits:
         strategy = service.option("keystone_authtoken", "memcache_security_strategy")
         if option is not None and (strategy is None or strategy.value.lower() in ("", "none")):
             yield Hit(option.at, f"{service.name} caches tokens without memcache_security_strategy")
+
+
+@rule("MEM004", Severity.WARNING, Effect.SLOW, "pymemcache waits for a lost server",
+      consequence="When one memcached is lost, requests that use its keys stall or fail until the client "
+                  "marks "
+                  "it as dead.",
+      fix="in [cache], set enable_retry_client = true, enable_socket_keepalive = true and a socket timeout "
+          "below one second",
+      source="oslo.cache, options of the dogpile.cache.pymemcache backend")
+def no_retry_client(cloud: Cloud) -> Hits:
+    return unmet(cloud, "MEM004")

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from fournines.audit.change import Below, new_value
 from fournines.audit.cloud import Cloud
+from fournines.audit.dependencies.checks import unmet
+from fournines.audit.dependencies.table import DHCP_AGENTS, L3_AGENTS
 from fournines.audit.rule import Effect, Hit, Hits, rule
-from fournines.audit.systems.pacemaker import moving, runs_once
+from fournines.audit.systems.pacemaker import runs_once
 from fournines.audit.systems.services import Daemon, Option, is_on, services
 from fournines.findings import Severity
 
 _GLANCE = ("glance-api", "openstack-glance-api")
-_DHCP_AGENTS = ("neutron-agent-dhcp", "neutron-dhcp-agent")
-_L3_AGENTS = ("neutron-agent-l3", "neutron-l3-agent")
 
 
 def _daemons(cloud: Cloud, name: str) -> tuple[Daemon, ...]:
@@ -53,31 +53,24 @@ def import_staging(cloud: Cloud) -> Hits:
     daemons = _daemons(cloud, "glance-api")
     if len({service.node for service in daemons}) < 2 or runs_once(cloud, *_GLANCE):
         return
-    taken: dict[str, Daemon] = {}
     for service in daemons:
-        option = service.option("DEFAULT", "worker_self_reference_url")
-        if option is None:
+        if service.option("DEFAULT", "worker_self_reference_url") is None:
             yield Hit(service.file.at(), "glance-api has no worker_self_reference_url")
-        elif (other := taken.setdefault(option.value, service)).node != service.node:
-            yield Hit(option.at, f"worker_self_reference_url is the same as on {other.node}")
+    yield from unmet(cloud, "GLA002")
 
 
 @rule("CIN001", Severity.ERROR, Effect.PERSON, "cinder-volume is not set up for failover",
-      consequence="Two services with one host name overwrite each other's changes. Without a shared lock "
-                  "service, so do the members of a cluster.",
+      consequence="With different host names, the volumes of a lost node cannot be managed. Services with "
+                  "one "
+                  "host name, or in a cluster without a shared lock service, overwrite each other's changes.",
       fix="set cluster = NAME and [coordination] backend_url (etcd or Redis) on all nodes, or run one "
           "instance under Pacemaker",
       source="Cinder contributor guide, high availability", errata=("E114",))
 def volume_owner(cloud: Cloud) -> Hits:
-    taken: dict[str, Daemon] = {}
+    yield from unmet(cloud, "CIN001")
     for service in () if runs_once(cloud, "openstack-cinder-volume", "cinder-volume") else _daemons(
             cloud, "cinder"):
-        host = service.option("DEFAULT", "backend_host") or service.option("DEFAULT", "host")
         cluster = service.option("DEFAULT", "cluster")
-        if cluster is None and host is not None:
-            other = taken.setdefault(host.value, service)
-            if other.node != service.node:
-                yield Hit(host.at, f"cinder-volume has the same host as on {other.node}, and no cluster")
         url = service.option("coordination", "backend_url")
         if cluster is not None and (url is None or url.value.startswith("file:")):
             yield Hit(url.at if url else cluster.at, "cluster is set without a shared coordination backend")
@@ -89,7 +82,7 @@ def volume_owner(cloud: Cloud) -> Hits:
       source="Neutron configuration reference, dhcp_agents_per_network", errata=("E132",),
       versions="ML2 with the agents of Open vSwitch or Linux bridge")
 def dhcp_agents(cloud: Cloud) -> Hits:
-    for service in () if runs_once(cloud, *_DHCP_AGENTS) else _daemons(cloud, "neutron"):
+    for service in () if runs_once(cloud, *DHCP_AGENTS.split()) else _daemons(cloud, "neutron"):
         option = service.option("DEFAULT", "dhcp_agents_per_network")
         if option is not None and service.number("DEFAULT", "dhcp_agents_per_network", 1) < 2:
             yield Hit(option.at, f"dhcp_agents_per_network is {option.value}",
@@ -105,7 +98,7 @@ def dhcp_agents(cloud: Cloud) -> Hits:
       fix="set l3_ha = true, and max_l3_agents_per_router to 2 or 3",
       source="Neutron configuration reference, l3_ha", errata=("E198",), versions="ML2 with the L3 agent")
 def routers_not_redundant(cloud: Cloud) -> Hits:
-    for service in () if runs_once(cloud, *_L3_AGENTS) else _daemons(cloud, "neutron"):
+    for service in () if runs_once(cloud, *L3_AGENTS.split()) else _daemons(cloud, "neutron"):
         available, moved = service.option("DEFAULT", "l3_ha"), service.option(
             "DEFAULT", "allow_automatic_l3agent_failover")
         if is_on(available):
@@ -135,18 +128,10 @@ def _plugins(service: Daemon) -> Option:
 
 @rule("NEU003", Severity.WARNING, Effect.OUTAGE, "Only one OVN database server is listed",
       consequence="When it fails or loses leadership, networks cannot be changed.",
-      fix="list all servers: tcp:ONE:6641,tcp:TWO:6641,tcp:THREE:6641", versions="Neutron with OVN",
+      fix="list all servers: tcp:ONE:PORT,tcp:TWO:PORT,tcp:THREE:PORT", versions="Neutron with OVN",
       source="Neutron configuration reference, ovn_nb_connection and ovn_sb_connection")
 def ovn_endpoints(cloud: Cloud) -> Hits:
-    for service in services(cloud):
-        for name in ("ovn_nb_connection", "ovn_sb_connection"):
-            option = service.option("ovn", name)
-            named = [part.strip() for part in option.value.split(",") if part.strip()] if option else []
-            if option is None or len(named) != 1 or len(cloud.nodes) < 2 or named[0].startswith("unix:"):
-                continue
-            host = named[0].partition(":")[2].rpartition(":")[0]
-            if host not in moving(cloud):
-                yield Hit(option.at, f"{name} lists only {host or named[0]}")
+    return unmet(cloud, "NEU003")
 
 
 @rule("NEU004", Severity.ERROR, Effect.SLOW,
@@ -156,21 +141,7 @@ def ovn_endpoints(cloud: Cloud) -> Hits:
       fix="set agent_down_time = 75 with report_interval = 30, and leave host at the node's name",
       source="Neutron configuration reference, agent_down_time")
 def agent_liveness(cloud: Cloud) -> Hits:
-    for service in _daemons(cloud, "neutron"):
-        down = service.option("DEFAULT", "agent_down_time")
-        interval_s = service.number("agent", "report_interval", 30)
-        down_s = service.number("DEFAULT", "agent_down_time", 75)
-        if down_s < 2 * interval_s:
-            at = down or service.option("agent", "report_interval")
-            longer = f"{max(75, 2.5 * interval_s):g}"
-            yield Hit(at.at if at else service.file.at(), f"agent_down_time {down_s:g} s is less than two "
-                                                          f"intervals of {interval_s:g} s",
-                      change=new_value(down.name, down.value, longer) if down else None)
-    taken: dict[str, Daemon] = {}
-    for service in () if runs_once(cloud, *_DHCP_AGENTS, *_L3_AGENTS) else _daemons(cloud, "neutron"):
-        host = service.option("DEFAULT", "host")
-        if host is not None and (other := taken.setdefault(host.value, service)).node != service.node:
-            yield Hit(host.at, f"host is the same as on {other.node}")
+    return unmet(cloud, "NEU004")
 
 
 @rule("NOV001", Severity.ERROR, Effect.SLOW, "Services are considered down between two reports",
@@ -178,13 +149,4 @@ def agent_liveness(cloud: Cloud) -> Hits:
       fix="set service_down_time = 60 with report_interval = 10",
       source="nova and cinder configuration references, service_down_time")
 def service_liveness(cloud: Cloud) -> Hits:
-    for service in (*_daemons(cloud, "nova"), *_daemons(cloud, "cinder")):
-        option = service.option("DEFAULT",
-                                "service_down_time") or service.option("DEFAULT", "report_interval")
-        down_s = service.number("DEFAULT", "service_down_time", 60)
-        interval_s = service.number("DEFAULT", "report_interval", 10)
-        if option is not None and down_s < 2 * interval_s:
-            longer = f"{max(60, 6 * interval_s):g}"
-            yield Hit(option.at, f"service_down_time {down_s:g} s is less than two intervals of "
-                                 f"{interval_s:g} s",
-                      change=new_value("service_down_time", option.value, longer))
+    return unmet(cloud, "NOV001")

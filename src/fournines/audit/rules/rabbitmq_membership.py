@@ -43,7 +43,9 @@ def long_names(cloud: Cloud) -> Hits:
 def node_cleanup(cloud: Cloud) -> Hits:
     for broker in brokers(cloud):
         setting = broker.setting("cluster_formation.node_cleanup.only_log_warning")
-        if setting is not None and setting.value == "false":
+        backend = broker.setting("cluster_formation.peer_discovery_backend")
+        static = "classic_config" in backend.value if backend else bool(broker.peers)   # lists absent ones
+        if setting is not None and setting.value == "false" and not static:
             yield Hit(setting.at, "node_cleanup removes brokers that peer discovery does not list")
 
 

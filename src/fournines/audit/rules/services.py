@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from fournines.audit.change import Below, Change, Remove, new_value
 from fournines.audit.cloud import Cloud, Pipeline
+from fournines.audit.dependencies.checks import unmet
 from fournines.audit.rule import Effect, Hit, Hits, rule
+from fournines.audit.rules.options import HARMLESS, bears_on_failover, of_older_release
 from fournines.audit.systems.haproxy import balanced
 from fournines.audit.systems.pacemaker import moving
-from fournines.audit.systems.rabbitmq import brokers
 from fournines.audit.systems.services import (
     Daemon,
     Option,
@@ -17,7 +18,7 @@ from fournines.audit.systems.services import (
     services,
     url_endpoints,
 )
-from fournines.distros.options import GONE, NOTHING_LOST
+from fournines.distros.options import GONE, NOTHING_LOST, releases
 from fournines.findings import Severity
 
 RABBIT = "oslo_messaging_rabbit"
@@ -32,26 +33,13 @@ DATABASE = "oslo.db, options"
           "use a load balancer that checks them",
       source="OpenStack HA guide, messaging", errata=("E087", "E163"))
 def not_all_brokers(cloud: Cloud) -> Hits:
-    behind = [len(proxy.servers) for balancer, proxy in balanced(cloud) if balancer.service(proxy) == "amqp"]
-    known = max([len(broker.peers) for broker in brokers(cloud)] + behind, default=0)
-    listed = {peer.value.rpartition("@")[2] for broker in brokers(cloud) for peer in broker.peers}
-    listed |= {setting.value.rpartition(":")[0] for broker in brokers(cloud)
-               for setting in broker.starting("listeners.")}   # any other host may be a load balancer
-    for service in services(cloud):
+    yield from unmet(cloud, "OSL001")
+    behind = any(balancer.service(proxy) == "amqp" for balancer, proxy in balanced(cloud))
+    for service in () if behind else services(cloud):
         named = brokers_of(service)
-        if named is None:
-            continue
-        option, endpoints = named
-        hosts = {endpoint.host for endpoint in endpoints}
-        if len(hosts) == 1 and hosts & moving(cloud):
-            if not behind:
-                yield Hit(option.at, f"{service.name} reaches its brokers through the VIP "
-                                     f"{endpoints[0].host}", Severity.INFO)
-        elif len(hosts) == 1 and known != 1:
-            yield Hit(option.at, f"{service.name} lists only one broker",
-                      None if known > 1 and hosts <= listed else Severity.WARNING)
-        elif known > len(hosts):
-            yield Hit(option.at, f"{service.name} lists {len(hosts)} of {known} brokers", Severity.WARNING)
+        if named is not None and len(named[1]) == 1 and named[1][0].host in moving(cloud):
+            yield Hit(named[0].at, f"{service.name} reaches its brokers through the VIP {named[1][0].host}",
+                      Severity.INFO)
 
 
 @rule("OSL002", Severity.WARNING, Effect.SLOW, "Messaging timers contradict each other",
@@ -65,12 +53,7 @@ def messaging_timers(cloud: Cloud) -> Hits:
         if beat is not None and service.number(RABBIT, "heartbeat_timeout_threshold", 60) == 0:
             yield Hit(beat.at, f"{service.name} sends no heartbeats",
                       change=new_value(beat.name, beat.value, "60"))
-        retry = service.option(RABBIT, "kombu_missing_consumer_retry_timeout")
-        patience_s = service.number("DEFAULT", "rpc_response_timeout", 60)
-        if retry is not None and service.number(RABBIT, retry.name, 60) > patience_s:
-            yield Hit(retry.at,
-                      f"{service.name} waits for a missing consumer longer than a call waits "
-                      f"({patience_s:g} s)")
+    yield from unmet(cloud, "OSL002")
 
 
 @rule("OSL003", Severity.ERROR, Effect.DATA, "Queue options contradict each other",
@@ -140,18 +123,28 @@ def without_effect(cloud: Cloud) -> Hits:
             for entry in section.entries if section.name.startswith("filter:") else ():
                 if entry.key in _OF_FILTERS:
                     yield Hit(file.at(entry.line), f"{entry.key} is read from [keystone_authtoken] of the "
-                                                   "service's file, and not from here")
+                                                   "service's file, and not from here", Severity.INFO,
+                              HARMLESS)
     for service in services(cloud):
+        older = (service.node, service.project) in of_older_release(cloud)
         seen: dict[tuple[str, str], Option] = {}
         for option in service.options:
             gone = GONE.get(option.name)
-            if gone is not None:
+            if gone is not None and older:
+                yield Hit(option.at,
+                          f"{service.name} is configured for a release older than {releases()[0]}, "
+                                     "the oldest that the audit knows", Severity.INFO,
+                          "option names were not checked; run oslo-config-validator on the node")
+            elif gone is not None:
+                matters = bears_on_failover(service, option)
                 yield Hit(option.at, f"{option.name} of {service.name} was removed: {gone}",
-                          change=Remove() if option.name in NOTHING_LOST else None)
+                          None if matters else Severity.INFO, "" if matters else HARMLESS,
+                          Remove() if option.name in NOTHING_LOST else None)
             first = seen.setdefault((option.section, option.name), option)
             if first is not option and first.at.file == option.at.file and option.name in _ONE_VALUE:
+                matters = first.value != option.value and option.name != "workers"
                 yield Hit(option.at, f"{option.name} is set twice in [{option.section}]; this line wins",
-                          Severity.WARNING if first.value != option.value else Severity.INFO)
+                          None if matters else Severity.INFO, "" if matters else HARMLESS)
         for option in service.named("glance_api_servers", "api_servers"):
             endpoints = url_endpoints(option.value)
             if not option.value.startswith("http") or any(endpoint.port is None for endpoint in endpoints):

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
 from fournines.audit.cloud import Cloud
+from fournines.audit.dependencies.checks import unmet
 from fournines.audit.rule import Effect, Hit, Hits, rule
-from fournines.audit.systems.galera import servers
 from fournines.audit.systems.haproxy import Proxy, balanced
 from fournines.audit.systems.services import Daemon, databases_of, services
 from fournines.findings import Place, Severity
@@ -31,6 +30,9 @@ def recycled_too_late(cloud: Cloud) -> Hits:
         listened = {(bind.address, bind.port) for front in balancer.fronts(proxy) for bind in front.binds}
         clients = [service for service in using for _, endpoint in databases_of(service)
                    if (endpoint.host, endpoint.port or MYSQL_PORT) in listened]
+        if not clients and not balancer.serves_openstack and not any(any(databases_of(each))
+                                                                     for each in using):
+            continue
         longest_s = max((_recycle_s(service) for service in clients), default=DEFAULT_RECYCLE_S)
         who = "" if clients else " by oslo.db's default"
         for name, cut_s, at in _cuts(proxy):
@@ -38,14 +40,7 @@ def recycled_too_late(cloud: Cloud) -> Hits:
                 yield Hit(at,
                           f"{proxy.name} closes connections idle for {cut_s:g} s (timeout {name}), and "
                           f"services keep them{who} for {longest_s:g} s")
-    for server in servers(cloud):
-        wait = server.option("wait_timeout")
-        for service in using:
-            if (wait is not None and re.fullmatch(r"[0-9]{1,9}", wait.value) and any(databases_of(service))
-                    and int(wait.value) <= _recycle_s(service)):
-                yield Hit(wait.at,
-                          f"the server closes connections idle for {wait.value} s, and {service.name} keeps "
-                          f"them for {_recycle_s(service):g} s")
+    yield from unmet(cloud, "OSL005")
 
 
 def _recycle_s(service: Daemon) -> float:

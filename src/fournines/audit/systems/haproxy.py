@@ -13,7 +13,7 @@ from functools import cached_property, lru_cache
 from fournines.artifacts import haproxy
 from fournines.audit.cloud import Cloud, File
 from fournines.audit.layouts import container_of
-from fournines.audit.systems.services import SHARED_PORTS, service_on
+from fournines.audit.systems.services import HTTP_APIS, SHARED_PORTS, service_on
 from fournines.findings import Place
 
 PROXY_KINDS = ("frontend", "backend", "listen")
@@ -191,6 +191,13 @@ class Balancer:
         return proxy.kind == "backend" and not self._computes_names and not self.fronts(proxy)
 
     @cached_property
+    def serves_openstack(self) -> bool:
+        """Whether a proxy uses a port that only an OpenStack API has."""
+        ports = {each.port for proxy in self.proxies for group in (proxy.servers, proxy.binds)
+                 for each in group}
+        return any(service_on(port) in HTTP_APIS - {"https"} for port in ports - SHARED_PORTS.keys())
+
+    @cached_property
     def _services(self) -> dict[Proxy, str]:
         return {proxy: self._service(proxy) for proxy in self.proxies}
 
@@ -216,7 +223,7 @@ class Balancer:
     def service_on(self, proxy: Proxy, port: int | None) -> str:
         """The service that a port stands for. A port that many programs use needs a second sign."""
         service = service_on(port)
-        if port not in SHARED_PORTS:
+        if port not in SHARED_PORTS or (service in ("keystone", "glance") and self.serves_openstack):
             return service
         names = " ".join(each.name.lower() for each in (proxy, *self.fronts(proxy)))
         return service if any(word in names for word in SHARED_PORTS[port]) else ""

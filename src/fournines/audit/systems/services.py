@@ -28,7 +28,8 @@ PORTS = {
 HTTP_APIS = frozenset(PORTS.values()) - {"mysql", "amqp", "memcached", "postgresql", "redis"}
 SHARED_PORTS: Mapping[int | None, tuple[str, ...]] = {
     5000: ("keystone", "identity"), 8000: ("heat", "cfn"), 8004: ("heat", "orchestration"),
-    8080: ("swift", "object", "rgw", "radosgw"), 9001: ("designate", "dns"), 9191: ("glance",)}
+    8080: ("swift", "object", "rgw", "radosgw"), 9001: ("designate", "dns"), 9191: ("glance",),
+    9292: ("glance", "image")}
 """Ports that many other programs use too, and the words in a proxy's name that confirm the service."""
 
 
@@ -70,6 +71,11 @@ class Daemon:
         """``neutron`` for /etc/neutron/plugins/ml2/ml2_conf.ini."""
         return project_of(self.file.path)
 
+    @property
+    def is_command(self) -> bool:
+        """Whether the file is for a command such as nova-manage, which does not keep running."""
+        return self.name.endswith("-manage")
+
     def option(self, section: str, name: str) -> Option | None:
         """The effective option."""
         return next((option for option in reversed(self.options)
@@ -108,6 +114,11 @@ def _options(file: File, document: ini.Document) -> Iterator[Option]:
     for section in document.sections:
         for entry in section.entries:
             yield Option(section.name, entry.key.replace("-", "_"), entry.value or "", file.at(entry.line))
+
+
+def is_loopback(host: str) -> bool:
+    """Whether a name or address means each node itself."""
+    return host in ("localhost", "::1") or host.startswith("127.")
 
 
 def are_addresses(hosts: Iterable[str]) -> bool:
@@ -181,6 +192,14 @@ def databases_of(service: Daemon) -> Iterator[tuple[Option, Endpoint]]:
         if option is not None and not option.value.startswith("sqlite"):
             for endpoint in url_endpoints(option.value)[:1]:
                 yield option, endpoint
+
+
+def several_cells(cloud: Cloud) -> bool:
+    """Whether Nova has more than one cell beside cell0: each has its own database and broker."""
+    connections = (service.option("database", "connection") for service in services(cloud)
+                   if service.project == "nova")
+    schemas = {each.value.partition("?")[0].rpartition("/")[2] for each in connections if each is not None}
+    return sum(not schema.endswith("cell0") for schema in schemas) > 1
 
 
 CACHE_OPTIONS = ("memcached_servers", "memcache_servers")

@@ -18,6 +18,7 @@ _STYLES = {Severity.ERROR: BAD, Severity.WARNING: DOUBTFUL, Severity.INFO: QUIET
 _NOUNS = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.INFO: "note"}
 _FIRST = 5    # rules in the list of what to fix first
 _LISTED = 3   # further findings of a group, and skipped files, that are listed without --verbose
+_NAMED = 10   # the same for skipped files that look like configuration
 
 
 def show_audit(console: Console, audit: Audit, *, verbose: bool = False) -> None:
@@ -62,8 +63,8 @@ def summary(audit: Audit, *, verbose: bool = False) -> str:
 
 def coverage_lines(coverage: Coverage, *, verbose: bool = False) -> Iterator[str]:
     """Say what was read, skipped, unreadable and not understood."""
-    def listed(items: Sequence[str]) -> Iterator[str]:
-        shown = items if verbose else items[:_LISTED]
+    def listed(items: Sequence[str], most: int = _LISTED) -> Iterator[str]:
+        shown = items if verbose else items[:most]
         yield from (f"  {_safe(item)}" for item in shown)
         if len(shown) < len(items):
             yield f"  and {len(items) - len(shown)} more (--verbose lists them)"
@@ -74,9 +75,10 @@ def coverage_lines(coverage: Coverage, *, verbose: bool = False) -> Iterator[str
         yield from listed([f"{shown}: {kind}" for shown, kind in coverage.read.items()])
     others = f", {len(coverage.other_files)} of them in no audited format" if coverage.other_files else ""
     yield f"skipped: {count(len(coverage.skipped) + len(coverage.other_files), 'file')}{others}"
-    named = coverage.other_files if verbose or len(coverage.other_files) <= _LISTED else ()
-    yield from listed([*(f"{each.shown}: {each.why}" for each in coverage.skipped),
-                       *(f"{shown}: not an audited format" for shown in named)])
+    every = verbose or len(coverage.other_files) <= _LISTED
+    yield from listed([f"{each.shown}: {each.why}" for each in coverage.skipped])
+    yield from listed([f"{shown}: not an audited format"
+                       for shown in (coverage.other_files if every else coverage.like_configuration)], _NAMED)
     if coverage.unread:
         yield f"could not be read: {count(len(coverage.unread), 'path')} (AUD001)"
     lines = sum(coverage.not_understood.values())
@@ -126,7 +128,8 @@ def _show_group(console: Console, group: Sequence[Violation], verbose: bool) -> 
         more = (more or list(group[1:]))[:0 if first.severity is Severity.INFO else _LISTED]
     for verdict in more:
         what = f": {_safe(verdict.what)}" if verdict.what != first.what else ""
-        console.print(line((f"         also {_safe(str(verdict.place))}{what}", QUIET)))
+        rule = f"{verdict.rule.id} " if verdict.rule is not first.rule else ""
+        console.print(line((f"         also {rule}{_safe(str(verdict.place))}{what}", QUIET)))
     console.print(line(("         fix: ", QUIET), (_safe(first.fix), GOOD)))
 
 

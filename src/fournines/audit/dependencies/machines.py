@@ -1,0 +1,192 @@
+"""Which machine has which address, what listens there, and the members of each clustered service."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from functools import lru_cache
+
+from fournines.artifacts import hosts
+from fournines.audit.cloud import Cloud
+from fournines.audit.dependencies.settings import Key, settings
+from fournines.audit.dependencies.table import ETCD_MEMBERS, OWN_ADDRESSES
+from fournines.audit.systems import galera
+from fournines.audit.systems.corosync import memberships
+from fournines.audit.systems.haproxy import balanced, balancers
+from fournines.audit.systems.hosts import caches
+from fournines.audit.systems.pacemaker import moving
+from fournines.audit.systems.proxysql import proxysql_listeners
+from fournines.audit.systems.rabbitmq import brokers
+from fournines.audit.systems.services import (
+    Endpoint,
+    databases_of,
+    endpoint,
+    is_loopback,
+    service_on,
+    services,
+    url_endpoints,
+)
+from fournines.findings import Place
+
+EVERYWHERE = frozenset(("0.0.0.0", "::", "*", "[::]"))  # noqa: S104  read, not bound
+_AROUND = re.compile(r"^(?:[\w.-]+=)?(?:[\w+]+://|\[?(?:tcp|ssl|v[12]|inet6?):)?|/.*|(?<=:[0-9]{4})\]$")
+_HOST = re.compile(r"[\w.-]+|[0-9a-fA-F]*:[0-9a-fA-F]*:[0-9a-fA-F:.]*")
+
+
+def endpoints_in(value: str) -> list[Endpoint]:
+    """The servers in a URL, or in a list in the notation of oslo.config, Ceph, OVSDB or etcd."""
+    if "://" in value and not re.match(r"[\w.-]+=|[^?]*,\s*\w+://", value):
+        found = [*url_endpoints(value), *map(endpoint, re.findall(r"[?&]\w*fallback=([^&]+)", value))]
+    elif "$" in value or "unix:" in value:
+        return []
+    else:
+        found = [endpoint(_AROUND.sub("", part)) for part in re.findall(r"[^,;\s]+", value)]
+    return [each for each in found if _HOST.fullmatch(each.host)]   # not a piece of a password
+
+
+@dataclass(frozen=True, slots=True)
+class Listener:
+    """A program other than HAProxy that binds a port. ``address`` is None for all addresses."""
+
+    node: str
+    service: str
+    what: str
+    address: str | None
+    port: int
+    at: Place
+
+
+_BOUND = {
+    "glance-api": (("DEFAULT", "bind_host", "bind_port", 9292),),
+    "neutron": (("DEFAULT", "bind_host", "bind_port", 9696),),
+    "cinder": (("DEFAULT", "osapi_volume_listen", "osapi_volume_listen_port", 8776),),
+    "nova": (("DEFAULT", "osapi_compute_listen", "osapi_compute_listen_port", 8774),
+             ("DEFAULT", "metadata_listen", "metadata_listen_port", 8775)),
+    "heat": (("heat_api", "bind_host", "bind_port", 8004),),
+}
+
+
+def listeners(cloud: Cloud) -> Iterator[Listener]:
+    """What the audited programs listen on."""
+    for service in services(cloud):
+        for section, host_name, port_name, port in _BOUND.get(service.name, ()):
+            host = service.option(section, host_name)
+            if host is not None:
+                yield Listener(service.node, service_on(port), service.name, _one(host.value),
+                               int(service.number(section, port_name, port)), host.at)
+    for server in galera.servers(cloud):
+        bound, port_option = server.option("bind_address"), server.option("port")
+        taken = _port(port_option.value if port_option else "") or 3306
+        if bound is not None:
+            yield Listener(server.node, "mysql", "the database", _one(bound.value), taken, bound.at)
+        elif server.whole and server.options:
+            yield Listener(server.node, "mysql", "the database (no bind_address)", None, taken, server.at)
+    for broker in brokers(cloud):
+        for setting in (*broker.starting("listeners.tcp"), *broker.starting("listeners.ssl")):
+            address, _, text = setting.value.rpartition(":")
+            if _port(text):
+                yield Listener(broker.node, "amqp", "the broker", _one(address), _port(text), setting.at)
+        if not broker.starting("listeners.tcp") and broker.settings:
+            yield Listener(broker.node, "amqp", "the broker (no listeners.tcp)", None, 5672, broker.at)
+    for node, listener, at in proxysql_listeners(cloud):
+        yield Listener(node, "proxy", "ProxySQL", _one(listener.host), listener.port or 0, at)
+    for cache in caches(cloud):
+        port = next((_port(value) for value, _ in reversed(cache.values("p"))), 11211)
+        for value, at in cache.values("l") or (("", cache.at),):
+            for each in (endpoint(part.removeprefix("notls:")) for part in value.split(",")):
+                yield Listener(cache.node, "memcached", "memcached", _one(each.host), each.port or port, at)
+    for urls in settings(cloud, Key("etcd", "", "listen-client-urls", "localhost:2379"), defaults=True):
+        for each in endpoints_in(urls.value):
+            yield Listener(urls.instance.node, "etcd", "etcd", _one(each.host), each.port or 0, urls.at)
+
+
+def _one(address: str) -> str | None:
+    return None if address in EVERYWHERE or not address else address
+
+
+def _port(text: str) -> int:
+    return int(text) if re.fullmatch(r"[0-9]{1,5}", text) else 0
+
+
+class Machines:
+    """The machines of a cloud. One is named by its node if that was audited, or else by an address."""
+
+    def __init__(self, cloud: Cloud) -> None:
+        self.vips = moving(cloud)
+        self.listeners: dict[str, dict[str, list[Listener]]] = {}
+        """Service -> node -> its listeners."""
+        for each in listeners(cloud):
+            self.listeners.setdefault(each.service, {}).setdefault(each.node, []).append(each)
+        self._proxies = {(each.node, "*" if bind.everywhere else bind.address, bind.port)
+                         for each in balancers(cloud) for proxy in each.proxies for bind in proxy.binds
+                         if not proxy.answers_itself}
+        self._proxies |= {(each.node, each.address or "*", each.port)
+                          for found in self.listeners.get("proxy", {}).values() for each in found}
+        self._proxied = {(address, port) for _, address, port in self._proxies}
+        self._owners = self._owned(cloud)
+        self.members: dict[str, list[frozenset[str]]] = {}
+        """Service -> the machines of each cluster, as its own configuration lists them."""
+        self.backends: dict[str, list[frozenset[str]]] = {}
+        """The same, as HAProxy lists them."""
+        for server in galera.servers(cloud):
+            self._add(self.members, "mysql", server.members)
+        for broker in brokers(cloud):
+            self._add(self.members, "amqp", (peer.value.rpartition("@")[2] for peer in broker.peers))
+        for listed in settings(cloud, ETCD_MEMBERS):
+            named = dict(part.strip().partition("=")[::2] for part in listed.value.split(","))
+            self._add(self.members, "etcd",
+                      (each.host for url in named.values() for each in endpoints_in(url)))
+        for balancer, proxy in balanced(cloud):
+            if len(proxy.servers) > 1 and (service := balancer.service(proxy)):
+                self._add(self.backends, service, (server.address for server in proxy.servers))
+        self._known = {*self._owners.values(), *(machine for groups in (self.members, self.backends)
+                                                 for each in groups.values() for group in each
+                                                 for machine in group)}
+        servers = {(each.project, each.node) for each in services(cloud) if any(databases_of(each))}
+        self.is_redundant = len(servers) > len({project for project, _ in servers})
+        """Whether an OpenStack service runs on several controllers."""
+
+    def of(self, host: str) -> str:
+        """The machine that a name or address stands for."""
+        return self._owners.get(host) or self._owners.get(host.partition(".")[0]) or host
+
+    def is_machine(self, host: str) -> bool:
+        """Whether it is known to be one machine, and so no VIP."""
+        return self.of(host) in self._known and host not in self.vips
+
+    def is_balanced(self, host: str, port: int | None, client: str) -> bool:
+        """Whether a VIP or a proxy is there, for a client on that node."""
+        node = client if is_loopback(host) else self.of(host)
+        local = "127.0.0.1" if host == "localhost" else host
+        return host in self.vips or (local, port) in self._proxied or (node, "*", port) in self._proxies
+
+    def _add(self, groups: dict[str, list[frozenset[str]]], service: str, named: Iterable[str]) -> None:
+        group = frozenset(map(self.of, named))
+        if group and group not in groups.setdefault(service, []):
+            groups[service].append(group)
+
+    def _owned(self, cloud: Cloud) -> dict[str, str]:
+        """Name or address -> the only audited node that claims it."""
+        pairs = [(node.rpartition("/")[2].partition(".")[0], node) for node in cloud.hosts]
+        pairs += [(each.host, setting.instance.node) for key in OWN_ADDRESSES
+                  for setting in settings(cloud, key) for each in endpoints_in(setting.value)]
+        pairs += [(each.address, node) for service, nodes in self.listeners.items() if service != "proxy"
+                  for node, found in nodes.items() for each in found if each.address]
+        claims: dict[str, set[str]] = {}
+        for host, node in pairs:
+            if not is_loopback(host) and host not in self.vips and not host.isdecimal():
+                claims.setdefault(host, set()).add(node)
+        owners = {host: min(nodes) for host, nodes in claims.items()
+                  if len(nodes) == 1 and nodes <= cloud.hosts}
+        aliases = [(str(entry.address), *entry.names) for _, table in cloud.documents(hosts.Document)
+                   for entry in table.entries if not entry.address.is_loopback]
+        aliases += [tuple(each.value for each in node.entries if each.key.endswith(("name", "_addr")))
+                    for membership in memberships(cloud) for node in membership.nodes]
+        for names in aliases:
+            if (owner := next((owners[name] for name in names if name in owners), None)) is not None:
+                owners |= {name: owner for name in names if name not in owners}
+        return owners
+
+
+machines = lru_cache(maxsize=1)(Machines)

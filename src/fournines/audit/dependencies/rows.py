@@ -1,0 +1,75 @@
+"""The kinds of rows in the table of dependencies."""
+
+from __future__ import annotations
+
+from dataclasses import KW_ONLY, dataclass
+from typing import Literal
+
+from fournines.audit.dependencies.settings import Key
+from fournines.findings import Severity
+
+
+@dataclass(frozen=True, eq=False)
+class Row:
+    """What all rows have. ``severity`` and ``fix`` override those of the rule."""
+
+    rule: str
+    key: Key
+    _: KW_ONLY
+    fix: str = ""
+    severity: Severity | None = None
+    when: tuple[tuple[Key, str], ...] = ()
+    """It applies on a node where each of these options, or its default, matches the pattern."""
+    unless_once: str = ""
+    """It does not apply if Pacemaker runs one of these agents on one node at a time."""
+
+
+@dataclass(frozen=True, eq=False)
+class Peers(Row):
+    """An option that names the servers of a service."""
+
+    service: str = ""
+    """Empty if the scheme of the URL tells it."""
+    is_list: bool = False
+    """Whether clients are meant to list all servers, rather than use a VIP."""
+
+
+@dataclass(frozen=True, eq=False)
+class Shared(Row):
+    """An option that must be equal on all nodes. The default ``$node`` stands for the node's own name."""
+
+    per: Key | None = None
+    """Only nodes that agree on this option are compared."""
+    across: bool = False
+    """Whether it is compared between all files, not only between those of one name."""
+
+
+@dataclass(frozen=True, eq=False)
+class Unique(Row):
+    """An option that must differ between any two nodes."""
+
+
+@dataclass(frozen=True, eq=False)
+class Wait(Row):
+    """A wait that must be at least ``times`` as long as another. Zero or less switches either off."""
+
+    outlasts: Key
+    times: float = 1.0
+    strict: bool = False
+    """Whether equality is too short."""
+    advised: float = 0.0
+    """A larger factor, below which it is a warning."""
+    corrected: float = 0.0
+    """The factor that ``--fix`` uses, if it may change the wait."""
+    scope: Literal["file", "node", "cloud"] = "file"
+    """Where the other wait is set. ``node`` falls back on the other nodes."""
+
+
+@dataclass(frozen=True, eq=False)
+class Unsafe(Row):
+    """A value with which the loss of one node is not survived."""
+
+    pattern: str
+    what: str
+    nodes: int = 1
+    """How many nodes must have such a value."""
