@@ -93,6 +93,16 @@ FAULTS = (
     fault("DEP005", octavia=f"[controller_worker]\namp_flavor_id = 7{M}\n"
                             "<<||loadbalancer_topology = ACTIVE_STANDBY\n>>"),
     fault("DEP005", etcd=f"ETCD_FORCE_NEW_CLUSTER=<<true||false>>{M}\n"),
+    fault("DEP006", neutron=f"[DEFAULT]\nl3_ha = true\nagent_mode = legacy{M}\n"
+                            "<<||ha_vrrp_health_check_interval = 5\n>>"),
+    fault("DEP006", octavia=f"[controller_worker]\namp_flavor_id = 7{M}\n"
+                            "<<||[task_flow]\njobboard_enabled = true\n>>"),
+    fault("DEP006", neutron=f"[ovn]\novsdb_probe_interval = <<0||60000>>{M}\n"),
+    fault("OSL003", nova=f"[oslo_messaging_rabbit]\nrabbit_stream_fanout = true{M}\n"
+                         "rabbit_transient_quorum_queue = true\n<<||rabbit_qos_prefetch_count = 1\n>>"),
+    fault("MEM004", horizon=f"{SESSIONS}memcached.PyMemcacheCache',{M}\n  'LOCATION': ['a:11211', "
+                            "'b:11211'],\n"
+                            "<<||  'OPTIONS': {'ignore_exc': True},\n>> },\n}\n"),
     fault("MEM004", heat=f"[cache]\nenabled = true\nbackend = dogpile.cache.pymemcache{M}\n"
                          "memcache_servers = a,b\n<<||enable_retry_client = true\n>>"),
 )

@@ -30,6 +30,7 @@ _MIN_SIZE = Key("ceph", "", "osd_pool_default_min_size")
 _SBD_TIMEOUT = Key("sbd", "", "SBD_WATCHDOG_TIMEOUT", "5")
 _DISKLESS = (Key("sbd", "", "SBD_DEVICE"), UNSET)   # a disk's header has its own timeout
 _WATCHDOG_WAIT = Key("pacemaker", "", "stonith-watchdog-timeout fencing-watchdog-timeout")
+_AMPHORAE = (Key("octavia", "", "amp_flavor_id"), SET)
 _VOLUME_AGENTS = "openstack-cinder-volume cinder-volume"
 _SHARED_SESSIONS = "keep sessions in the database, or in the same memcached servers on all nodes"
 
@@ -160,6 +161,27 @@ UNSAFE = (
     Unsafe("MEM004", _CACHE_BACKEND, r"dogpile\.cache\.pymemcache", "has no retry client",
            when=(_CACHE_ON, (Key(OPENSTACK, "cache", "enable_retry_client", "false"), OFF),
                  (Key(OPENSTACK, "cache", "memcache_servers"), ".+,.+"))),
+    Unsafe("MEM004", Key("horizon", "", "CACHES.default.BACKEND"), r".*\.PyMemcacheCache",
+           "answers 500 while one memcached is down", fix="add 'OPTIONS': {'ignore_exc': True} to the cache",
+           when=((Key("horizon", "", "CACHES.default.OPTIONS.ignore_exc", "false"), OFF),
+                 (Key("horizon", "", "CACHES.default.LOCATION"), ".+,.+"))),
+    *(Unsafe("DEP006", key, pattern, what, when=when, fix=fix) for key, pattern, what, when, fix in (
+        (Key("neutron", "DEFAULT", "ha_vrrp_health_check_interval", "0"), "0",
+         "leaves a router on a node that has lost its gateway",
+         ((Key("neutron", "DEFAULT", "agent_mode"), "legacy|dvr_snat"),
+          (Key("neutron", "DEFAULT", "l3_ha"), ON)), "set ha_vrrp_health_check_interval = 5 in l3_agent.ini"),
+        (Key("neutron", "DEFAULT", "allow_automatic_dhcp_failover"), OFF, "leaves networks on a lost agent",
+         ((Key("neutron", "DEFAULT", "dhcp_agents_per_network", "1"), "1"),), "remove the option"),
+        (Key("octavia", "task_flow", "jobboard_enabled", "false"), OFF,
+         "leaves load balancers pending when their controller fails", (_AMPHORAE,),
+         "set jobboard_enabled = true, with Redis, etcd or ZooKeeper"),
+        (Key("neutron octavia ovn", "", "ovsdb_probe_interval ovn-remote-probe-interval"), "0",
+         "does not notice a silent database server", (), "remove the option, or set 60000"),
+        (Key("nova neutron", RABBIT, "heartbeat_in_pthread"), ON, "may hang outside a WSGI server",
+         ((_DATABASE, UNSET),), "remove heartbeat_in_pthread on computes and network nodes"))),
+    *(Unsafe("OSL003", Key(OPENSTACK, RABBIT, "rabbit_stream_fanout"), ON, f"does not start without {name}",
+             when=((Key(OPENSTACK, RABBIT, name, "0"), OFF),), fix=f"set {name}")
+      for name in ("rabbit_qos_prefetch_count", "rabbit_transient_quorum_queue")),
     Unsafe("DEP005", Key("keystone", "cache", "backend"), r"dogpile\.cache\.memory.*|oslo_cache\.dict",
            "caches in each process, so other nodes miss revocations", nodes=2, when=(_CACHE_ON,),
            fix="use the same memcached servers on all nodes"),
@@ -176,7 +198,7 @@ UNSAFE = (
     Unsafe("DEP005", Key("gnocchi", "storage", "driver"), "file", "keeps measures in a directory", nodes=2,
            severity=NOTE, fix="make sure that the directory is shared, or use Ceph"),
     Unsafe("DEP005", Key("octavia", "controller_worker", "loadbalancer_topology", "SINGLE"), "SINGLE",
-           "gives each load balancer one amphora", when=((Key("octavia", "", "amp_flavor_id"), SET),),
+           "gives each load balancer one amphora", when=(_AMPHORAE,),
            fix="set loadbalancer_topology = ACTIVE_STANDBY"),
     *(Unsafe("DEP005", key, pattern, what, when=when, severity=severity,
              fix="give pools size 3 and min_size 2, with replicas on different hosts")

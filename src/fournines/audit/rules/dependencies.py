@@ -48,3 +48,10 @@ def same_identity(cloud: Cloud) -> Hits:
       fix="keep it where all nodes share it", source=SOURCE)
 def on_one_node(cloud: Cloud) -> Hits:
     return unmet(cloud, "DEP005")
+
+
+@rule("DEP006", Severity.WARNING, Effect.PERSON, "A failure is not noticed, or nothing takes over",
+      consequence="The other nodes are up, but the work of the failed one stays where it is.",
+      fix="switch the program's failover on", source=SOURCE)
+def no_takeover(cloud: Cloud) -> Hits:
+    return unmet(cloud, "DEP006")

@@ -62,6 +62,7 @@ def messaging_timers(cloud: Cloud) -> Hits:
       fix="set rabbit_quorum_queue = true everywhere, and remove rabbit_ha_queues",
       source=MESSAGING, errata=("E165",))
 def queue_options(cloud: Cloud) -> Hits:
+    yield from unmet(cloud, "OSL003")
     chosen: dict[bool, tuple[Daemon, Option]] = {}
     for service in services(cloud):
         quorum, mirrored = service.option(RABBIT,
