@@ -61,8 +61,11 @@ def test_one_monitor_is_an_error_only_if_it_is_known_to_be_one_node():
 
 
 def test_a_cloud_with_one_controller_may_name_it():
-    assert not severities("DEP001", {"nova": controller(1),
-                                     "cmp1 nova": "[placement]\nauth_url = http://10.0.0.1:5000\n"})
+    texts = {"nova": controller(1).replace("10.0.0.100", "10.0.0.1"),
+             "neutron": "[DEFAULT]\nservice_plugins = router\ntransport_url = rabbit://10.0.0.1/\n",
+             "cmp1 nova": f"[placement]\nauth_url = http://10.0.0.1:5000\n[libvirt]\nvirt_type = kvm\n{DB}"}
+    assert not severities("DEP001", texts)
+    assert [severities(rule, texts) for rule in ("OSL001", "NEU001", "NEU002")] == [[Severity.INFO]] * 3
 
 
 @pytest.mark.parametrize(("more", "expected"), [

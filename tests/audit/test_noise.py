@@ -85,3 +85,12 @@ def test_loose_files_share_a_host_only_in_a_folder_per_node(tmp_path, pack, fold
     folder = tree(tmp_path / "input", {each + name: text for each in folders for name, text in files.items()})
     found = judge(collect([packed(folder) if pack else folder]), [RULES["OSL007"]]).open
     assert {verdict.severity for verdict in found} == {severity}
+
+
+@pytest.mark.parametrize(("rule", "texts"), [
+    ("AUD002", {"rabbitmq-env": "ulimit -n 8192\nNODENAME=rabbit@a\n"}),
+    ("AUD002", {"ceph": "SECRET-ceph.external.conf"}),
+    ("GAL016", {"script": "mysqld --wsrep-cluster-address=gcomm://$members\n"}),
+    ("MEM001", {"nova": "[DEFAULT]\nmemcached_servers = a\n[keystone_authtoken]\nmemcached_servers = b\n"})])
+def test_valid_files_are_not_reported(rule, texts):
+    assert not groups(texts, rule)

@@ -39,7 +39,8 @@ def test_an_example_passes_without_a_warning(folder, name, capsys):
     assert cli.run(["check", file, "--json"]) == 0
     assert [each for each in json.loads(capsys.readouterr().out) if each["severity"] != "info"] == []
     assert cli.run(["render", file, "--out", out]) == 0
-    assert cli.run(["audit", out]) == 0, capsys.readouterr().out
+    assert cli.run(["audit", out, "--fail-on", "warning"]) == 0, capsys.readouterr().out
+    assert "GAL013" not in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("name", NAMES)

@@ -81,6 +81,11 @@ def _wsgi(text: str, complain: Complain) -> Wsgi:
     return Wsgi(ini.parse(text, Dialect.UWSGI, complain))
 
 
+def _variables(text: str, complain: Complain) -> environment.Document:
+    return environment.document({entry.key: entry.value
+                                 for entry in sysconfig.parse(text)})   # a shell script
+
+
 def _swift(text: str, complain: Complain) -> Entries:
     sections = ini.parse(text, Dialect.PASTE, lambda _: None).sections   # values may continue over lines
     return Entries(tuple(Entry(f"{section.name}.{entry.key}", entry.value or "", entry.line)
@@ -140,7 +145,7 @@ _FORMATS: Mapping[str, tuple[str, Reader]] = {
     "my-cnf": (r"(?:.*/)?(?:my|mariadb|galera|wsrep)\.cnf|.*/(?:mysql|my\.cnf\.d|mariadb)/(?:.+/)?[^/]+\.cnf",
                _my_cnf),
     "rabbitmq": (r"(?:.*/)?rabbitmq\.conf|.*/rabbitmq/conf\.d/[^/]+\.conf", rabbitmq.parse),
-    "rabbitmq-env": (r"(?:.*/)?rabbitmq-env\.conf", _whole(environment.parse)),
+    "rabbitmq-env": (r"(?:.*/)?rabbitmq-env\.conf", _variables),
     "rabbitmq-erlang": (r"(?:.*/)?(?:advanced|rabbitmq)\.config", _whole(erlang.parse)),
     "rabbitmq-definitions": (r".*/rabbitmq/definitions\.json", _whole(rabbitmq.parse_definitions)),
     "memcached": (r"(?:.*/)?memcached[^/]*\.conf", memcached.parse),
@@ -156,7 +161,7 @@ _FORMATS: Mapping[str, tuple[str, Reader]] = {
     "uwsgi": (rf".*/{_SERVICE}/[^/]*uwsgi[^/]*\.ini", _wsgi),
     "horizon": (r".*/[\w-]*local_settings(?:\.py|\.d/[^/]+\.py)?"
                 r"|.*/(?:openstack-dashboard|horizon)/[\w-]*settings[\w-]*(?:\.py)?", settings_file.parse),
-    "ceph": (r"(?:.*/)?ceph\.conf|.*/ceph/[^/]+\.conf",
+    "ceph": (r"(?:.*/)?(?<!/alternatives/)ceph\.conf|.*/ceph/[^/]+\.conf",
              lambda text, complain: Entries(ceph_conf.parse(text, complain))),
     "etcd": (r".*/(?:default|sysconfig)/etcd|.*/etcd(?:\.conf|\.env|(?:\.conf(?:ig)?)?\.ya?ml)"
              r"|.*/etcd/conf(?:ig)?\.ya?ml", lambda text, _: Entries(etcd.parse(text))),
@@ -226,6 +231,8 @@ def read(node: str, path: str, shown: str, content: bytes, mode: int | None = No
         return None
     problems: list[Unparsable] = []
     text = decoded(content)
+    if kind not in _BY_PATH_ALONE and re.fullmatch(r"SECRET-[\w.-]+", text):
+        text = ""   # what ``fournines render`` writes in place of a secret file
     reader = _FORMATS[kind][1]
     document = secret_file.of_bytes(content) if kind == "authkey" else reader(text, problems.append)
     if kind in _BY_PATH_ALONE:   # their text is not kept

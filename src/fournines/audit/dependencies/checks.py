@@ -133,8 +133,9 @@ def _too_few(cloud: Cloud, row: Peers) -> Hits:
         if (known.is_machine(host) and (size > 1 or known.is_redundant)) or (own and size > 1):
             yield Hit(setting.at, f"{_named(setting)} names only the single node {host}")
         elif row.is_list and size != 1:   # the host may be a load balancer that was not audited
+            alone = (known.has_one_controller and service != "ceph") or (own and len(cloud.nodes) < 2)
             yield Hit(setting.at, f"{_named(setting)} lists only {host}",
-                      Severity.INFO if own and len(cloud.nodes) < 2 else Severity.WARNING)
+                      Severity.INFO if alone else Severity.WARNING)
 
 
 def small_clusters(cloud: Cloud, key: Key) -> Hits:

@@ -31,6 +31,8 @@ from fournines.findings import Place
 
 EVERYWHERE = frozenset(("0.0.0.0", "::", "*", "[::]"))  # noqa: S104  read, not bound
 _AROUND = re.compile(r"^(?:[\w.-]+=)?(?:[\w+]+://|\[?(?:tcp|ssl|v[12]|inet6?):)?|/.*|(?<=:[0-9]{4})\]$")
+_OF_COMPUTES = Key("nova", "", "compute_driver virt_type server_proxyclient_address "
+                               "vncserver_proxyclient_address novncproxy_base_url")
 _HOST = re.compile(r"[\w.-]+|[0-9a-fA-F]*:[0-9a-fA-F]*:[0-9a-fA-F:.]*")
 
 
@@ -143,9 +145,18 @@ class Machines:
         self._known = {*self._owners.values(), *(machine for groups in (self.members, self.backends)
                                                  for each in groups.values() for group in each
                                                  for machine in group)}
-        servers = {(each.project, each.node) for each in services(cloud) if any(databases_of(each))}
-        self.is_redundant = len(servers) > len({project for project, _ in servers})
+        computes = {each.instance.node for each in settings(cloud, _OF_COMPUTES)}
+        servers = [each for each in services(cloud) if any(databases_of(each))   # a compute's is a leftover
+                   and not (each.node in computes and each.project in ("nova", "neutron"))]
+        self.is_redundant = len({(each.project, each.node) for each in servers}) > len(
+            {each.project for each in servers})
         """Whether an OpenStack service runs on several controllers."""
+        clustered = any(len(group) > 1 for groups in (*self.members.values(), *self.backends.values())
+                        for group in groups)
+        self.has_one_controller = not (self.is_redundant or clustered or self.vips) and any(
+            is_loopback(server.host) or self.of(server.host) == each.node
+            for each in servers for _, server in databases_of(each))
+        """Whether the cloud is known to have no second controller: its database is on the only one."""
 
     def of(self, host: str) -> str:
         """The machine that a name or address stands for."""

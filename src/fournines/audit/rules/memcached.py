@@ -18,7 +18,7 @@ LOOPBACK = frozenset(("localhost", "127.0.0.1", "::1"))
       fix="list the same servers in the same order on every node",
       source="oslo.cache, memcache_servers")
 def lists_differ(cloud: Cloud) -> Hits:
-    first: dict[tuple[str, str], tuple[Daemon, Option, tuple[Endpoint, ...]]] = {}
+    first: dict[tuple[str, str, str], tuple[Daemon, Option, tuple[Endpoint, ...]]] = {}
     for service in services(cloud):
         for option, endpoints in caches_of(service):
             local = [endpoint.host for endpoint in endpoints if endpoint.host in LOOPBACK]
@@ -26,7 +26,8 @@ def lists_differ(cloud: Cloud) -> Hits:
                 yield Hit(option.at, f"{service.name} uses the memcached of its own node only ({local[0]})",
                           Severity.INFO)
                 continue
-            peer, _, listed = first.setdefault((service.project, option.name), (service, option, endpoints))
+            key = service.project, option.section, option.name
+            peer, _, listed = first.setdefault(key, (service, option, endpoints))
             if listed != endpoints:
                 yield Hit(option.at,
                           f"{option.name} of {service.name} differs from that of {peer.name} on {peer.node}")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from fournines.audit.change import Below, new_value
 from fournines.audit.cloud import Cloud
 from fournines.audit.dependencies.checks import unmet
+from fournines.audit.dependencies.machines import machines
 from fournines.audit.dependencies.table import DHCP_AGENTS, L3_AGENTS
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.pacemaker import runs_once
@@ -89,6 +90,7 @@ def dhcp_agents(cloud: Cloud) -> Hits:
                       change=new_value(option.name, option.value, "2"))
         elif option is None and _has_routers(service):
             yield Hit(_plugins(service).at, "dhcp_agents_per_network is not set and defaults to 1",
+                      _unless_alone(cloud),
                       change=Below(("dhcp_agents_per_network = 2",)))
 
 
@@ -108,8 +110,14 @@ def routers_not_redundant(cloud: Cloud) -> Hits:
         elif _has_routers(service) and not is_on(moved):
             yield Hit((available or _plugins(service)).at, "l3_ha is off, and so is "
                                                            "allow_automatic_l3agent_failover",
+                      _unless_alone(cloud),
                       change=new_value("l3_ha", available.value, "true") if available
                       else Below(("l3_ha = true",)))
+
+
+def _unless_alone(cloud: Cloud) -> Severity | None:
+    """A note in a cloud that is not built to survive the loss of its controller."""
+    return Severity.INFO if machines(cloud).has_one_controller else None
 
 
 def _has_routers(service: Daemon) -> bool:

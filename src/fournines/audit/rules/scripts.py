@@ -238,6 +238,8 @@ def started_with_one(cloud: Cloud) -> Hits:
         if not members:
             yield Hit(at, "an empty gcomm:// bootstraps a new cluster every time this runs", Severity.WARNING,
                       "run galera_new_cluster once, by hand")
+        if "$" in "".join(members):
+            continue
         if len(members) == 1:
             yield Hit(at, f"{members[0]} is the only listed node")
         for member in members:
