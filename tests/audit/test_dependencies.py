@@ -64,6 +64,7 @@ def test_a_cloud_with_one_controller_may_name_it():
     texts = {"nova": controller(1).replace("10.0.0.100", "10.0.0.1"),
              "neutron": "[DEFAULT]\nservice_plugins = router\ntransport_url = rabbit://10.0.0.1/\n",
              "cmp1 nova": f"[placement]\nauth_url = http://10.0.0.1:5000\n[libvirt]\nvirt_type = kvm\n{DB}"}
+    texts |= dict.fromkeys(("cinder", "sto1 cinder"), DB)
     assert not severities("DEP001", texts)
     assert [severities(rule, texts) for rule in ("OSL001", "NEU001", "NEU002")] == [[Severity.INFO]] * 3
 

@@ -147,6 +147,7 @@ class Machines:
                                                  for machine in group)}
         computes = {each.instance.node for each in settings(cloud, _OF_COMPUTES)}
         servers = [each for each in services(cloud) if any(databases_of(each))   # a compute's is a leftover
+                   and each.project not in ("cinder", "manila", "ceilometer")   # storage nodes have one too
                    and not (each.node in computes and each.project in ("nova", "neutron"))]
         self.is_redundant = len({(each.project, each.node) for each in servers}) > len(
             {each.project for each in servers})
