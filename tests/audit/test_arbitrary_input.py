@@ -48,6 +48,7 @@ def test_a_mutated_fault_is_evaluated(data: st.DataObject) -> None:
     ("haproxy", "".join(f"backend b{n}\n server a 10.0.0.1:{n % 60000}\nfrontend f{n}\n default_backend "
                         f"b{n}\n"
                         for n in range(10_000))),
+    ("haproxy", "".join(f"backend b{n}\n server a a{n}:8774\n server b b{n}:8774\n" for n in range(20_000))),
     ("haproxy", "# fournines: ignore HAP001 because x\n" * 50_000),
     ("nova", "[DEFAULT]\na = 1\n" + " more\n" * 300_000),
     ("keepalived", "a {\n" * 50_000),

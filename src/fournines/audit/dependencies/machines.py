@@ -127,9 +127,9 @@ class Machines:
                           for found in self.listeners.get("proxy", {}).values() for each in found}
         self._proxied = {(address, port) for _, address, port in self._proxies}
         self._owners = self._owned(cloud)
-        self.members: dict[str, list[frozenset[str]]] = {}
+        self.members: dict[str, set[frozenset[str]]] = {}
         """Service -> the machines of each cluster, as its own configuration lists them."""
-        self.backends: dict[str, list[frozenset[str]]] = {}
+        self.backends: dict[str, set[frozenset[str]]] = {}
         """The same, as HAProxy lists them."""
         for server in galera.servers(cloud):
             self._add(self.members, "mysql", server.members)
@@ -173,10 +173,9 @@ class Machines:
         local = "127.0.0.1" if host == "localhost" else host
         return host in self.vips or (local, port) in self._proxied or (node, "*", port) in self._proxies
 
-    def _add(self, groups: dict[str, list[frozenset[str]]], service: str, named: Iterable[str]) -> None:
-        group = frozenset(map(self.of, named))
-        if group and group not in groups.setdefault(service, []):
-            groups[service].append(group)
+    def _add(self, groups: dict[str, set[frozenset[str]]], service: str, named: Iterable[str]) -> None:
+        if group := frozenset(map(self.of, named)):
+            groups.setdefault(service, set()).add(group)
 
     def _owned(self, cloud: Cloud) -> dict[str, str]:
         """Name or address -> the only audited node that claims it."""
