@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from fournines.audit.cloud import Cloud
+from fournines.audit.dependencies.checks import unmet
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.hosts import caches
 from fournines.audit.systems.services import Daemon, Endpoint, Option, caches_of, services
@@ -17,7 +18,7 @@ LOOPBACK = frozenset(("localhost", "127.0.0.1", "::1"))
       fix="list the same servers in the same order on every node",
       source="oslo.cache, memcache_servers")
 def lists_differ(cloud: Cloud) -> Hits:
-    first: dict[tuple[str, str], tuple[Daemon, Option, tuple[Endpoint, ...]]] = {}
+    first: dict[tuple[str, str, str], tuple[Daemon, Option, tuple[Endpoint, ...]]] = {}
     for service in services(cloud):
         for option, endpoints in caches_of(service):
             local = [endpoint.host for endpoint in endpoints if endpoint.host in LOOPBACK]
@@ -25,7 +26,8 @@ def lists_differ(cloud: Cloud) -> Hits:
                 yield Hit(option.at, f"{service.name} uses the memcached of its own node only ({local[0]})",
                           Severity.INFO)
                 continue
-            peer, _, listed = first.setdefault((service.project, option.name), (service, option, endpoints))
+            key = service.project, option.section, option.name
+            peer, _, listed = first.setdefault(key, (service, option, endpoints))
             if listed != endpoints:
                 yield Hit(option.at,
                           f"{option.name} of {service.name} differs from that of {peer.name} on {peer.node}")
@@ -59,3 +61,14 @@ def tokens_in_the_clear(cloud: Cloud) -> Hits:
         strategy = service.option("keystone_authtoken", "memcache_security_strategy")
         if option is not None and (strategy is None or strategy.value.lower() in ("", "none")):
             yield Hit(option.at, f"{service.name} caches tokens without memcache_security_strategy")
+
+
+@rule("MEM004", Severity.WARNING, Effect.SLOW, "pymemcache waits for a lost server",
+      consequence="When one memcached is lost, requests that use its keys stall or fail until the client "
+                  "marks "
+                  "it as dead.",
+      fix="in [cache], set enable_retry_client = true, enable_socket_keepalive = true and a socket timeout "
+          "below one second",
+      source="oslo.cache, options of the dogpile.cache.pymemcache backend")
+def no_retry_client(cloud: Cloud) -> Hits:
+    return unmet(cloud, "MEM004")
