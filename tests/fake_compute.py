@@ -14,7 +14,7 @@ from fournines.blueprint.contribution import Contribution, Exchange
 from fournines.blueprint.files import NodeFile
 from fournines.layers.layer import Layer, Site
 from fournines.nodes.fake import FakeNode
-from store_cluster import FrontSpec, World
+from store_cluster import FrontSpec, World, idle
 
 
 @dataclass(frozen=True)
@@ -26,7 +26,7 @@ def add_compute(file: Path, world: World, monkeypatch: pytest.MonkeyPatch,
                 files: Callable[[Site], tuple[NodeFile, ...]] = lambda _: ()) -> FakeNode:
     """Add the node cmp1 with these files, and apply."""
     layer = Layer("compute", ComputeSpec, (), lambda cluster, timers: Exchange(),
-                  lambda site: Contribution(files={"cmp1": files(site)}))
+                  lambda site: Contribution(files={"cmp1": files(site)}), lifecycle=idle)
     monkeypatch.setattr("fournines.layers.LAYERS", (*fournines.layers.LAYERS, layer))
     monkeypatch.setattr("fournines.layers.SPECS", {**fournines.layers.SPECS, "compute": ComputeSpec})
     entry = "  - {name: cmp1, roles: [compute], management: 192.0.2.21}\nlayers:\n  compute: {}"

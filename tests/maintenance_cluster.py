@@ -13,7 +13,7 @@ from fournines.blueprint.contribution import Contribution, Exchange
 from fournines.blueprint.requests import Reply
 from fournines.layers.host import maintenance as host
 from fournines.layers.layer import Layer
-from store_cluster import FRONT, NODES, STORE, FrontSpec, World
+from store_cluster import FRONT, NODES, STORE, FrontSpec, World, idle
 
 
 @dataclass(frozen=True)
@@ -22,7 +22,8 @@ class HostSpec(FrontSpec):
 
 
 HOST = Layer("host", HostSpec, (), lambda cluster, timers: Exchange(),
-             lambda site: Contribution(probes=(drained.probe(NODES),), invariants=(host.invariant(NODES),)))
+             lambda site: Contribution(probes=(drained.probe(NODES),), invariants=(host.invariant(NODES),)),
+             lifecycle=idle)
 
 
 @dataclass

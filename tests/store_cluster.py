@@ -23,6 +23,7 @@ from fournines.engine.observe import observe
 from fournines.engine.plan import Plan
 from fournines.engine.planner import make_plan
 from fournines.layers.layer import Layer, Site
+from fournines.layers.lifecycle import Lifecycle, Skip, Stop, Upgrade
 from fournines.nodes.fake import FakeNode, FakeUnit
 
 NODES = ("ctl1", "ctl2", "ctl3")
@@ -93,8 +94,14 @@ def front(site: Site) -> Contribution:
         services=(Service(FRONT_UNIT, NODES, ("/etc/front.conf",), ready=Gate(up, 5.0)),))
 
 
-STORE = Layer("store", StoreSpec, (), lambda cluster, timers: Exchange(), store)
-FRONT = Layer("front", FrontSpec, ("store",), lambda cluster, timers: Exchange(), front)
+def idle(**entries) -> Lifecycle:
+    """A lifecycle with only these entries."""
+    skipped = dict.fromkeys(("drain", "resume", "depart", "restore", "availability"), Skip("a test's layer"))
+    return Lifecycle(**{**skipped, "stop": Stop(), "upgrade": Upgrade(), **entries})
+
+
+STORE = Layer("store", StoreSpec, (), lambda cluster, timers: Exchange(), store, lifecycle=idle)
+FRONT = Layer("front", FrontSpec, ("store",), lambda cluster, timers: Exchange(), front, lifecycle=idle)
 
 
 def make_cluster(spec: StoreSpec | None = None) -> Cluster:

@@ -132,6 +132,9 @@ MODULES = {
     "lab.uml_start": "lab.drivers.uml_start",
     "lab.wires": "lab.network.bridges",
     # layers
+    "layers.api.departure": "layers.api.lifecycle.departure",
+    "layers.api.instances": "layers.api.lifecycle.instances",
+    "layers.api.rolling_upgrade": "layers.api.lifecycle.rolling_upgrade",
     "layers.api.errands": "layers.api.agent_check",
     "layers.api.leaving": "layers.api.drain",
     "layers.api.services.ceilometer": "layers.api.services.telemetry.ceilometer",

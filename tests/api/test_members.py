@@ -23,8 +23,9 @@ from fournines.blueprint.unit_active import active
 from fournines.lab.paths import Places
 from fournines.layers.departure import Departure
 from fournines.layers.layer import Layer, Site
+from fournines.layers.lifecycle import Forget
 from fournines.nodes.fake import FakeFile, FakeNode, FakeUnit
-from store_cluster import FrontSpec, text_at
+from store_cluster import FrontSpec, idle, text_at
 
 UNIT, LIST = "ring.service", Run(("ring", "list"))
 RUNS = Fact("ring.runs")
@@ -108,11 +109,11 @@ def machines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys) -> Machine
         """Fake nodes have none of the preflight's tools."""
 
     made = Machines(tmp_path / "cluster.yaml")
-    layers = (Layer("ring", FrontSpec, (), lambda cluster, timers: Exchange(), ring),)
+    layers = (Layer("ring", FrontSpec, (), lambda cluster, timers: Exchange(), ring,
+                    lifecycle=lambda: idle(depart={Forget.MEMBERS: forget})),)
     monkeypatch.setattr("fournines.nodes.pipe.PipeNode", lambda door: made.nodes[door.name])
     monkeypatch.setattr("fournines.engine.preflight.facts.gather", no_facts)
     monkeypatch.setattr("fournines.api.operations.shutdown.LAYERS", layers)
-    monkeypatch.setattr("fournines.api.operations.members.FORGET", {"ring": forget})
     monkeypatch.setattr("fournines.layers.LAYERS", layers)
     monkeypatch.setattr("fournines.layers.SPECS", {"ring": FrontSpec})
     monkeypatch.setattr("fournines.api.context.Places", lambda: Places(labs=tmp_path / "labs"))

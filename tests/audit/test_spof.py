@@ -21,7 +21,7 @@ from fournines.cluster.topology import Cluster
 from fournines.report.audit.spof_picture import picture
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "three-controllers.yaml"
-EVERY = ("the database", "messaging", "images", "the cache", "the address of clients", "keystone", "glance")
+EVERY = ("the database", "messaging", "the cache", "the address of clients", "images", "keystone", "glance")
 CLUSTERED = ("the database", "messaging", "images", "keystone", "glance")
 
 

@@ -12,7 +12,8 @@ from pathlib import Path
 import pytest
 
 from fournines.api.context import Opened, _placeholder, load
-from fournines.api.operations.members import FORGET, PREPARE
+from fournines.api.operations import members
+from fournines.api.operations.operation import Context
 from fournines.api.operations.shutdown import stop_services
 from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import Run
@@ -22,12 +23,13 @@ from fournines.engine import graph
 from fournines.engine.compile import Blueprint, compile, exchange
 from fournines.engine.observe import consulted, consulted_by
 from fournines.layers import LAYERS
-from fournines.layers.api import departure as api
+from fournines.layers.api.lifecycle import departure as api
 from fournines.layers.ceph import lost_osds
 from fournines.layers.departure import Departure
 from fournines.layers.etcd import departure as etcd
 from fournines.layers.etcd import joining
 from fournines.layers.etcd.health import STATUS, EtcdStatus
+from fournines.layers.images import departure as bricks
 from fournines.layers.images import health as images
 from fournines.layers.images import procedures
 from fournines.layers.layer import Site
@@ -61,11 +63,10 @@ def departing(before: Opened, *names: str, returns: bool) -> tuple[Site, Work]:
     staying = [node for node in before.cluster.nodes if node.name not in names]
     smaller = replace(before, cluster=replace(before.cluster, nodes=tuple(staying)))
     site = site_of(before if returns else smaller)
-    departure, work = Departure(before.cluster, names, tuple(node.name for node in staying), returns), Work()
-    for layer, contribute in (*PREPARE.items(), *FORGET.items()):
-        if layer in before.cluster.layers:
-            work = work.then(contribute(site, departure))
-    return site, work
+    context = Context(before, {})
+    context.site = site
+    return site, members.departing(
+        context, Departure(before.cluster, names, tuple(node.name for node in staying), returns))
 
 
 def commands(steps: Iterable[Step]) -> str:
@@ -204,7 +205,7 @@ def test_a_brick_is_removed_by_its_former_address() -> None:
     first, *others = before.cluster.nodes
     moved = replace(first, addresses={**first.addresses, "replication": IPv4Address("10.0.42.51")})
     site = site_of(replace(before, cluster=replace(before.cluster, nodes=(moved, *others))))
-    work = FORGET["images"](site, Departure(before.cluster, ("ctl1",), ("ctl2", "ctl3"), returns=True))
+    work = bricks.forget(site, Departure(before.cluster, ("ctl1",), ("ctl2", "ctl3"), returns=True))
     command = work.steps[0].do["ctl2"][-1]
     assert isinstance(command, Run)
     assert command.argv[-5:] == ("keep", "10.0.42.12", "192.168.42.12", "10.0.42.13", "192.168.42.13")

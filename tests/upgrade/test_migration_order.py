@@ -11,7 +11,7 @@ from fournines.api.context import _placeholder
 from fournines.engine import graph
 from fournines.engine.compile import compile, exchange
 from fournines.layers import LAYERS
-from fournines.layers.api import rolling_upgrade
+from fournines.layers.api.lifecycle import rolling_upgrade
 from fournines.layers.layer import Site
 
 

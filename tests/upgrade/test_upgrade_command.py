@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import pytest
@@ -17,10 +17,11 @@ from fournines.api.operations.upgrade import _Turn, _turn
 from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import Failed, Reply, Request, Run, RunInUnit
 from fournines.layers.layer import Site
+from fournines.layers.lifecycle import Upgrade
 from fournines.nodes.fake import FakeUnit
 from maintenance_cluster import HOST, Boots
 from maintenance_cluster import boots as boots
-from store_cluster import FRONT, FRONT_UNIT, NODES, STORE, STORE_UNIT
+from store_cluster import FRONT, FRONT_UNIT, NODES, STORE, STORE_UNIT, idle
 
 STORE_UPDATE = ["store-server", "1.0-1", "1.0-2", ["store"]]
 OTHER_UPDATE = ["openssh-server", "9-1", "9-2", []]
@@ -80,7 +81,8 @@ def test_each_node_is_drained_alone_and_restarts_only_what_uses_the_update(apt, 
 
 
 def test_servers_that_load_code_late_stop_before_the_installation(apt, world, monkeypatch):
-    monkeypatch.setattr("fournines.api.operations.upgrade._STOPPED_FIRST", ("front", "store"))
+    monkeypatch.setattr("fournines.layers.LAYERS", (HOST, *(
+        replace(each, lifecycle=lambda: idle(upgrade=Upgrade(stop_first=True))) for each in (STORE, FRONT))))
     apt.offer(["libc6", "2.41-1", "2.41-2", ["store", "front"]])
     assert run("upgrade", "--yes", "--node", "ctl2") == 0
     assert world.events == [f"ctl2 stop {FRONT_UNIT}", f"ctl2 stop {STORE_UNIT}", f"ctl2 start {STORE_UNIT}",

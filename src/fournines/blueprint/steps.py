@@ -53,6 +53,8 @@ class Step:
     """Never run at the same time as another such step or a rolling step."""
     trailing: bool = False
     """Later layers do not wait for it, so it may need their steps."""
+    unit: str = ""
+    """The unit of a ``Service`` that it restarts or reloads, if it writes that unit's stamp."""
 
 
 class OnChange(StrEnum):

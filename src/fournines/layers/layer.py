@@ -13,6 +13,7 @@ from fournines.cluster.rotation import Login, Rotation
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster, Vip
 from fournines.distros import DISTROS, Distro
+from fournines.layers.lifecycle import Lifecycle
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -72,10 +73,10 @@ class Site:
 
 @dataclass(frozen=True, slots=True)
 class Layer:
-    """One part of the control plane, such as the database. Both of its functions are pure.
+    """One part of the control plane, such as the database. All of its functions are pure.
 
-    Every command imports every layer's package to get its spec. Import what only one pattern needs inside
-    the functions."""
+    Every command imports every layer's package to get its spec. Import what only one pattern or only
+    operations need inside the functions."""
 
     name: str
     spec: type
@@ -92,3 +93,16 @@ class Layer:
     """Between the phases: every port that it listens on."""
     datasets: Callable[[Cluster, Exchange], Iterable[Dataset]] | None = None
     """Between the phases: its data that a backup holds."""
+    lifecycle: Callable[[], Lifecycle] | None = None
+    """Its part in operations. Without it the layer can be applied, but operations and the audit refuse."""
+
+
+def lifecycles(cluster: Cluster, layers: Iterable[Layer]) -> dict[str, Lifecycle]:
+    """Of the layers in the cluster file, by name and in start order. Raises ValueError if one has none."""
+    found = {}
+    for layer in layers:
+        if layer.name in cluster.layers:
+            if layer.lifecycle is None:
+                raise ValueError(f"layer {layer.name} has no lifecycle")
+            found[layer.name] = layer.lifecycle()
+    return found

@@ -5,7 +5,7 @@ A drained node keeps its services running and its votes, but has no role and get
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from fournines.api.operations.operation import Context, Operation, Stage, Steps
@@ -21,25 +21,10 @@ from fournines.engine.observe import consulted
 from fournines.engine.steps.desired_state import FilesAsWanted, PathState
 from fournines.engine.verify import verify_one
 from fournines.errors import Refused
-from fournines.layers.api import instances
-from fournines.layers.ceph import maintenance as ceph
 from fournines.layers.host import maintenance as host
-from fournines.layers.images import maintenance as images
-from fournines.layers.instances import maintenance as recovery
-from fournines.layers.layer import Site
-from fournines.layers.loadbalancer import maintenance as loadbalancer
-from fournines.layers.membership import maintenance as membership
-from fournines.layers.messaging import maintenance as messaging
-from fournines.layers.ovn import maintenance as ovn
+from fournines.layers.lifecycle import Drain, Resume
 
 BOOT_WITHIN_S = 900.0
-_Table = dict[str, Callable[[Site, str], Work]]
-_HAND_OVER: _Table = {"loadbalancer": loadbalancer.hand_over}
-_DRAIN: _Table = {"loadbalancer": loadbalancer.drain, "compute": instances.drain, "ovn": ovn.drain,
-                  "messaging": messaging.drain, "images": images.drain, "ceph": ceph.drain,
-                  "membership": membership.drain, "instances": recovery.drain}
-_RESUME: _Table = {"membership": membership.resume, "ceph": ceph.resume, "messaging": messaging.resume,
-                   "ovn": ovn.resume, "instances": recovery.resume, "compute": instances.resume}
 
 
 def drain(node: str) -> Operation:
@@ -104,10 +89,11 @@ async def drained(context: Context) -> tuple[str, ...]:
 
 def drain_stages(context: Context, node: str) -> list[Stage]:
     """The stages that drain the node. They are refused unless the cluster could lose it at that time."""
-    site = context.site
+    site, (first, *later) = context.site, Drain
     work = (Work(requires=(*_can_spare(context, node), *_reads_mark(context, node)))
-            .then(context.of_layers(_HAND_OVER, node)).then(host.begin_drain(site, node))
-            .then(context.of_layers(_DRAIN, node)).then(host.end_drain(site, node)))
+            .then(context.in_phases((first,), lambda life: life.drain, node))
+            .then(host.begin_drain(site, node))
+            .then(context.in_phases(later, lambda life: life.drain, node)).then(host.end_drain(site, node)))
     steps = tuple(replace(step, unless=step.unless and mark.DoneOrStopped(node, step.unless))
                   for step in work.steps)
     return [Steps(f"drain {node}", replace(work, steps=steps))]
@@ -116,7 +102,7 @@ def drain_stages(context: Context, node: str) -> list[Stage]:
 def resume_stages(context: Context, node: str, healthy_within_s: float = COMES_LATE_S) -> list[Stage]:
     """The stages that undo a drain. They end when every invariant holds."""
     site = context.site
-    work = (host.begin_resume(site, node).then(context.of_layers(_RESUME, node))
+    work = (host.begin_resume(site, node).then(context.in_phases(Resume, lambda life: life.resume, node))
             .then(host.end_resume(site, node)))
     return [Steps(f"resume {node}", work, healthy_within_s)]
 

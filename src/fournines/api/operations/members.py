@@ -7,7 +7,7 @@ changes last, so a repeated run knows from it whether only the apply is left.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -23,28 +23,8 @@ from fournines.blueprint.predicate import Fact
 from fournines.blueprint.steps import On, Step
 from fournines.cluster.wording import proposal
 from fournines.errors import Refused
-from fournines.layers.api import departure as api
-from fournines.layers.ceph import departure as ceph
-from fournines.layers.database import departure as database
 from fournines.layers.departure import Departure
-from fournines.layers.etcd import departure as etcd
-from fournines.layers.images import departure as images
-from fournines.layers.instances import departure as instances
-from fournines.layers.layer import Site
-from fournines.layers.membership import departure as membership
-from fournines.layers.messaging import departure as messaging
-from fournines.layers.ovn import departure as ovn
-from fournines.layers.storage import departure as storage
-from fournines.layers.swift import departure as swift
-
-Table = Mapping[str, Callable[[Site, Departure], Work]]
-PREPARE: Table = {"swift": swift.prepare, "api": api.prepare, "instances": instances.prepare,
-                  "ceph": ceph.prepare}
-"""By layer, in order: what to do while a removed node still runs."""
-FORGET: Table = {"membership": membership.forget, "storage": storage.forget,
-                 "database": database.forget, "messaging": messaging.forget, "images": images.forget,
-                 "etcd": etcd.forget, "ovn": ovn.forget, "ceph": ceph.forget, "api": api.forget}
-"""By layer, in order: what to do once the node's services have stopped."""
+from fournines.layers.lifecycle import Forget, Prepare
 
 
 def replace_nodes(*names: str) -> Operation:
@@ -132,12 +112,19 @@ def _departure(found: Survey, names: tuple[str, ...], *, returns: bool) -> Depar
     return Departure(replace(found.cluster, nodes=found.roster.nodes), names, staying, returns)
 
 
+def departing(context: Context, departure: Departure) -> Work:
+    """All that the layers do for the departure."""
+    def work(phases: Iterable[Prepare | Forget]) -> Work:
+        return context.in_phases(phases, lambda life: life.depart, departure)
+
+    return work(Prepare).then(stop_services(context.site, departure)).then(work(Forget))
+
+
 def _stages(context: Context, found: Survey, after: Roster, departure: Departure,
             *between: Stage) -> list[Stage]:
     stages: list[Stage] = []
     if departure.names:
-        work = (context.of_layers(PREPARE, departure).then(stop_services(context.site, departure))
-                .then(context.of_layers(FORGET, departure)).then(_record(found, after)))
+        work = departing(context, departure).then(_record(found, after))
         lost = () if departure.returns else (f"the membership of {name_list(departure.names)}: only a "
                                              "reinstalled node can join again",)
         stages.append(Steps(f"forget {name_list(departure.names)}", work + Work(destroys=lost)))

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Concatenate, ParamSpec, TypeAlias, TypeVar, cast
 
+from fournines import layers
 from fournines.api.connection import Via
 from fournines.api.context import Notify, Opened, ignore
 from fournines.blueprint.node_names import name_list
@@ -20,7 +21,8 @@ from fournines.engine.observe import Asked, observe_twice
 from fournines.engine.verify import missing
 from fournines.engine.wait_healthy import check
 from fournines.errors import Refused
-from fournines.layers.layer import Site
+from fournines.layers.layer import Site, lifecycles
+from fournines.layers.lifecycle import Lifecycle, Skip
 
 if TYPE_CHECKING:
     from fournines.blueprint.contribution import Invariant
@@ -30,6 +32,7 @@ if TYPE_CHECKING:
 
 Arguments = ParamSpec("Arguments")
 Value = TypeVar("Value")
+Phase = TypeVar("Phase")
 
 
 @dataclass
@@ -72,6 +75,11 @@ class Context:
         blueprint = self.opened.blueprint_with_placeholders()
         return replace(blueprint, files=dict.fromkeys(blueprint.nodes, ()))
 
+    @property
+    def lifecycles(self) -> dict[str, Lifecycle]:
+        """Of the cluster's layers, by name and in start order."""
+        return lifecycles(self.opened.cluster, layers.LAYERS)
+
     def mask(self, text: str) -> str:
         """The text with every secret hidden."""
         return self.store.mask(text) if self.uses_secrets else text
@@ -88,6 +96,19 @@ class Context:
         for layer, contribute in table.items():
             if layer in self.opened.cluster.layers:
                 work = work.then(contribute(self.site, *arguments, **keywords))
+        return work
+
+    def in_phases(self, phases: Iterable[Phase],
+                  entry: Callable[[Lifecycle], Mapping[Phase, Callable[Concatenate[Site, Arguments], Work]]
+                                  | Skip], /,
+                  *arguments: Arguments.args, **keywords: Arguments.kwargs) -> Work:
+        """The work that one entry of the layers' lifecycles has for these phases, one after the other."""
+        entries = {layer: entry(life) for layer, life in self.lifecycles.items()}
+        work = Work()
+        for phase in phases:
+            table = {layer: each[phase] for layer, each in entries.items()
+                     if not isinstance(each, Skip) and phase in each}
+            work = work.then(self.of_layers(table, *arguments, **keywords))
         return work
 
     def remember(self, key: str, value: Value) -> Value:

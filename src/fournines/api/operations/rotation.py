@@ -105,8 +105,9 @@ def _restarts(context: Context, names: Collection[str]) -> str:
     """The end of a stage's title: the units whose files have one of these passwords."""
     site = context.site
     other = compile(site.cluster, site.timers, {**site.secrets, **dict.fromkeys(names, "other")}, LAYERS)
-    units = [step.partition(": restart ")[2].removesuffix(".service")
-             for step, stamps in context.blueprint.stamps.items() if stamps != other.stamps[step]]
+    units = dict.fromkeys(other.step(step).unit.removesuffix(".service")
+                          for step, stamps in context.blueprint.stamps.items()
+                          if stamps != other.stamps[step])
     return f", restarting {', '.join(units)} on one node at a time" if units else ""
 
 

@@ -14,17 +14,13 @@ from fournines.blueprint.predicate import Fact
 from fournines.blueprint.requests import JsonValue, Run, UnitFacts
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, On, Step
-from fournines.engine.compile import chosen
 from fournines.errors import LabError
 from fournines.layers import LAYERS
 from fournines.layers.departure import Departure
-from fournines.layers.layer import Site
-from fournines.layers.loadbalancer.artifacts import KEEPALIVED_UNIT
-from fournines.layers.ovn.chassis import SETUP_UNIT, SWITCH_UNIT
+from fournines.layers.layer import Site, lifecycles
+from fournines.layers.lifecycle import Stop
 
 _HOST_NAME = "members.host name"
-_STAY = ("firewall", "host")
-_NETWORK_UNITS = (SWITCH_UNIT, SETUP_UNIT)   # the node's address may be on one of their bridges
 _STOP_S = 600.0
 # One transaction, so that systemd stops the units in the order of a shutdown. Other units start some of them
 # even if they are disabled, so they are masked too. That fails for a unit file in /etc.
@@ -69,13 +65,17 @@ def stop_services(site: Site, departure: Departure) -> Work:
 
 
 def _groups(site: Site) -> Iterator[tuple[str, tuple[str, ...]]]:
-    if "loadbalancer" in site.cluster.layers:
-        yield "loadbalancer: hand over the VIPs", (KEEPALIVED_UNIT,)
-    for layer in reversed(chosen(site.cluster, LAYERS)):
-        units = tuple(service.unit for service in layer.contribute(site).services
-                      if service.unit not in (KEEPALIVED_UNIT, *_NETWORK_UNITS))
-        if units and layer.name not in _STAY:
-            yield f"{layer.name}: stop the services", units
+    stops = {name: life.stop for name, life in lifecycles(site.cluster, LAYERS).items()
+             if isinstance(life.stop, Stop)}
+    for stop in stops.values():
+        yield from stop.first.items()
+    for layer in reversed(LAYERS):
+        if layer.name in stops:
+            stop = stops[layer.name]
+            others = {*stop.keep, *(unit for units in stop.first.values() for unit in units)}
+            if units := tuple(each.unit for each in layer.contribute(site).services
+                              if each.unit not in others):
+                yield f"{layer.name}: stop the services", units
 
 
 def _parse_host_name(reply: JsonValue) -> str:

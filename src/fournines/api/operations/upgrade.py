@@ -15,7 +15,7 @@ from typing import NamedTuple
 from fournines.api.operations.maintenance import drain_stages, drained, reboot_stages, resume_stages
 from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage, Steps
 from fournines.api.operations.settled import pending_changes, require_settled
-from fournines.blueprint.contribution import Contribution
+from fournines.blueprint.contribution import Contribution, Invariant
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work, can_spare
 from fournines.blueprint.predicate import All
@@ -28,14 +28,11 @@ from fournines.engine.compile import Blueprint, chosen
 from fournines.engine.steps.desired_state import Phase, UnitIn, When
 from fournines.errors import Refused
 from fournines.layers import LAYERS
-from fournines.layers.api import rolling_upgrade
 from fournines.layers.host import updates
 from fournines.layers.host.updates import Update, Updates, UpToDate
 from fournines.layers.layer import Site
+from fournines.layers.lifecycle import Migrations
 
-# These load code long after their start, so their files must not change while they run. The others keep
-# running until their restart: Open vSwitch, for one, may carry the connection to the node.
-_STOPPED_FIRST = ("api", "messaging", "database")
 _STOP_S = 900.0
 _TURN = "turn"
 
@@ -83,19 +80,21 @@ class _Upgrade:
         _refuse_new_series(pending)
         if not is_resumed:
             await require_settled(context, await pending_changes(context))
-        stages = [replace(each, awaits=rolling_upgrade.holds_meanwhile) if isinstance(each, Steps) else each
+        awaits = partial(_holds_meanwhile, _migrations(context))
+        stages = [replace(each, awaits=awaits) if isinstance(each, Steps) else each
                   for each in await _node_stages(context, parts, pending)]
         return [*_download(pending), *stages, *self._last_stages(context, pending)]
 
     def _last_stages(self, context: Context, pending: Mapping[str, Sequence[Update]]) -> list[Stage]:
         """Migrations are completed by the run that leaves no node with old OpenStack code."""
+        users = {layer for layer, life in context.lifecycles.items() if life.upgrade.uses_schemas}
         openstack = {name for name, found in self.found.items()
-                     if any({"api", "compute"} & set(each.layers) for each in found.packages)}
+                     if any(users & set(each.layers) for each in found.packages)}
         changed = bool(context.remembered.get("openstack") or openstack & pending.keys())
         context.remembered["openstack"] = changed
         if not changed or openstack - pending.keys():
             return []
-        data = rolling_upgrade.online_migrations(context.site)
+        data = sum((each.finish(context.site) for each in _migrations(context)), Work())
         return [Apply("complete the schema migrations"),
                 *([Steps("run the online data migrations", data)] if data.steps else [])]
 
@@ -184,10 +183,10 @@ async def _turn(context: Context, turn: _Turn, install: Sequence[Stage]) -> list
     node = turn.node
     begin = [Local(f"begin with {node}", note), *drain_stages(context, node), *install]
     restart = Apply(f"restart the services of {node}", every_node=True,
-                    adapt=partial(_while_mixed, context.site, node))
+                    adapt=partial(_while_mixed, context.site, _migrations(context), node))
     reboot = await reboot_stages(context, node) if turn.reboots else []
     resume = [] if turn.stays_drained else resume_stages(context, node)
-    if "membership" not in context.opened.cluster.layers:
+    if not any(life.upgrade.resume_first for life in context.lifecycles.values()):
         return [*begin, restart, *reboot, *resume]
     # An apply refuses a member in standby. The node gets no resource back, so its restarts disturb none. The
     # apply precedes the reboot, because a package may have enabled a unit that only Pacemaker may start.
@@ -198,9 +197,11 @@ async def _turn(context: Context, turn: _Turn, install: Sequence[Stage]) -> list
 def _install(context: Context, parts: Mapping[str, Contribution], node: str,
              packages: Sequence[Update]) -> Stage:
     """``parts`` are the layers that use one of the packages."""
+    units = {service.unit for part in parts.values() for service in part.services}
     stamps = [RemoveFile(by_node[node].path) for step, by_node in context.blueprint.stamps.items()
-              if node in by_node and step.partition(": ")[0] in parts]
-    stopped = [services for layer in _STOPPED_FIRST if layer in parts
+              if node in by_node and context.blueprint.step(step).unit in units]
+    stopped = [services for layer, life in reversed(context.lifecycles.items())
+               if layer in parts and life.upgrade.stop_first
                if (services := [each for each in parts[layer].services if node in each.nodes])]
     stops = [Run(("systemctl", "stop", *(each.unit for each in services)), timeout_s=_STOP_S)
              for services in stopped]
@@ -215,9 +216,17 @@ def _install(context: Context, parts: Mapping[str, Contribution], node: str,
     return Steps(f"install the updates on {node}", Work((step,), (updates.probe((node,)),), requires=spared))
 
 
-def _while_mixed(site: Site, node: str, blueprint: Blueprint) -> Blueprint:
+def _migrations(context: Context) -> list[Migrations]:
+    return [life.upgrade.migrations for life in context.lifecycles.values() if life.upgrade.migrations]
+
+
+def _holds_meanwhile(migrations: Sequence[Migrations], invariant: Invariant) -> bool:
+    return all(each.holds_meanwhile(invariant) for each in migrations)
+
+
+def _while_mixed(site: Site, migrations: Sequence[Migrations], node: str, blueprint: Blueprint) -> Blueprint:
     """The blueprint for the time in which old and new servers run."""
-    if "api" not in site.cluster.layers:
-        return blueprint
-    return replace(blueprint, steps=rolling_upgrade.expanding(site, node, blueprint.steps),
-                   invariants=tuple(filter(rolling_upgrade.holds_meanwhile, blueprint.invariants)))
+    for each in migrations:
+        blueprint = replace(blueprint, steps=each.expand(site, node, blueprint.steps),
+                            invariants=tuple(filter(each.holds_meanwhile, blueprint.invariants)))
+    return blueprint

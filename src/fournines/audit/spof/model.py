@@ -8,21 +8,20 @@ link between those switches can fail too.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
 from enum import StrEnum
 
-from fournines.cluster.topology import COMPUTE, GATEWAY, Cluster
-from fournines.layers import backends
-from fournines.layers.api.services import descriptions
-from fournines.layers.ceph import topology as ceph
-from fournines.layers.ceph.spec import CephSpec
-from fournines.layers.swift import topology as swift
+from fournines.cluster.topology import COMPUTE, Cluster
+from fournines.layers import LAYERS
+from fournines.layers.availability import HYPERVISORS as HYPERVISORS
+from fournines.layers.availability import VIP as VIP
+from fournines.layers.availability import ModelService as ModelService
+from fournines.layers.availability import Way as Way
+from fournines.layers.layer import lifecycles
+from fournines.layers.lifecycle import Skip
 
 MOST_FAILURES = 2
-HYPERVISORS = "all hypervisors"
-VIP = "the address of clients"
-"""The service VIP's name in JSON."""
 ON_BOARD = frozenset(("fence_redfish", "fence_ipmilan", "fence_ipmilanplus", "fence_idrac", "fence_ilo",
                       "fence_ilo3", "fence_ilo4", "fence_ilo5", "fence_imm"))
 OUTLETS = frozenset(("fence_apc", "fence_apc_snmp", "fence_eaton_snmp", "fence_raritan", "fence_wti",
@@ -41,38 +40,6 @@ class Component:
         if self.kind in ("node", "supply", "link", "connection"):
             return self.name
         return f"{self.kind} {self.name}"
-
-
-class Way(StrEnum):
-    """How a service is made redundant."""
-
-    ANY = "any"             # any one instance serves
-    HELD = "held"           # each partition elects one holder, without a quorum
-    MAJORITY = "majority"   # more than half of the voters must be connected
-    ONE = "one"             # Pacemaker runs it on exactly one node, and fails it over
-    REPLICAS = "replicas"   # Ceph spreads three replicas over failure domains, and needs two
-
-
-@dataclass(frozen=True, slots=True)
-class ModelService:
-    """A service whose availability is analysed."""
-
-    name: str
-    way: Way
-    hosts: tuple[str, ...]
-    """The nodes that can run it."""
-    voters: tuple[str, ...]
-    """The nodes that form its quorum. For Pacemaker resources, Corosync's members."""
-    networks: tuple[str, ...]
-    """The networks on any of which its members communicate."""
-    needs: tuple[str, ...] = ()
-    """The services that it depends on."""
-    copies: tuple[str, ...] = ()
-    """The nodes that hold its data, if it has any."""
-    access: tuple[str, ...] = ("management",)
-    """The networks that a host needs in order to serve."""
-    domains: Mapping[str, str] = field(default_factory=dict)
-    """For ``Way.REPLICAS``: the failure domain of each host."""
 
 
 class Hangs(StrEnum):
@@ -183,90 +150,12 @@ def _choice(kind: str, value: str) -> frozenset[Component]:
 
 
 def _services(cluster: Cluster) -> list[ModelService]:
-    controllers = tuple(node.name for node in cluster.controllers)
-    voters = tuple(node.name for node in cluster.voters)
-    replication = ("replication" if "replication" in cluster.networks else "management",)
-    heartbeats = tuple(cluster.networks)
-    found: list[ModelService] = []
-    for layer, name in (("database", "the database"), ("messaging", "messaging")):
-        if layer not in cluster.layers:
-            continue
-        if getattr(cluster.layers[layer], "pattern", "active-active") == "active-passive":
-            hosts = _storage_hosts(cluster)
-            found.append(ModelService(name, Way.ONE, hosts, voters, heartbeats, (), hosts))
-        else:
-            found.append(ModelService(name, Way.MAJORITY, controllers, controllers, replication, (),
-                                      controllers))
-    if "images" in cluster.layers:
-        found.append(ModelService("images", Way.MAJORITY, controllers[:3], controllers[:3], replication, (),
-                             controllers[:3]))
-    if "cache" in cluster.layers:
-        found.append(ModelService("the cache", Way.ANY, controllers, (), ("management",)))
-    if "loadbalancer" in cluster.layers:
-        found.append(ModelService(VIP, Way.HELD, controllers, (), ("management",)))
-    below = tuple(service.name for service in found if service.name != "images")
-    found += _backends(cluster, replication)
-    present = {service.name for service in found}
-    api = cluster.layers.get("api")
-    for each in getattr(api, "services", ()):
-        own = dict.fromkeys((*(("images",) if each == "glance" else ()), *_backends_of(each)))
-        needs = (*below, *(name for name in own if name in present))
-        one = getattr(api, "pattern", "active-active") == "active-passive"
-        found.append(ModelService(str(each), Way.ONE if one else Way.ANY, controllers, voters if one else (),
-                                  heartbeats if one else ("management",), needs))
-    return [*found, *_tenant_services(cluster, present)]
-
-
-_OF_LAYER = {"ceph": "ceph", "etcd": "etcd", "ovn": "the OVN databases", "swift": "the Swift storage nodes"}
-
-
-def _backends_of(name: str) -> Iterator[str]:
-    """What an API declares that it needs, and what the APIs need that it calls."""
-    for service in descriptions(name):
-        yield from (_OF_LAYER[layer] for layer in service.needs_layers if layer in _OF_LAYER)
-        for other in service.needs_services:
-            yield from _backends_of(other)
-
-
-def _backends(cluster: Cluster, replication: tuple[str, ...]) -> Iterator[ModelService]:
-    """etcd, OVN's databases, Swift and a built-in Ceph. An external Ceph is assumed not to fail."""
-    raft = tuple(node.name for node in backends.raft_members(cluster))
-    if "etcd" in cluster.layers:
-        yield ModelService("etcd", Way.MAJORITY, raft, raft, replication, (VIP,))
-    if "ovn" in cluster.layers:
-        yield ModelService("the OVN databases", Way.MAJORITY, raft, raft, replication, (), raft)
-    if "swift" in cluster.layers:
-        zones = swift.topology(cluster).zones
-        yield ModelService("the Swift storage nodes", Way.REPLICAS, tuple(zones), (), ("management",),
-                           domains={name: zone or name for name, zone in zones.items()})
-    spec = cluster.spec(CephSpec)
-    if spec is not None and spec.external is None:
-        store = ceph.topology(cluster, spec, "")
-        yield ModelService("the Ceph monitors", Way.MAJORITY, store.monitors, store.monitors, ("management",),
-                           (), store.monitors)
-        yield ModelService("ceph", Way.REPLICAS, store.storage, (), ("management",), ("the Ceph monitors",),
-                           access=("management", *replication),
-                           domains={name: store.racks.get(name, name) for name in store.storage})
-
-
-def _tenant_services(cluster: Cluster, present: set[str]) -> Iterator[ModelService]:
-    """What users reach from outside. Running instances and routers need no API and no OVN database."""
-    if (public := cluster.public_vip) is not None:
-        yield ModelService("the public VIP", Way.HELD, tuple(node.name for node in cluster.controllers), (),
-                           (public.network,), access=("management", public.network))
-    ovn = cluster.layers.get("ovn")
-    tunnel = getattr(ovn, "tunnel_network", "management")
-    if ovn is not None:
-        yield ModelService("floating IPs", Way.ANY, tuple(node.name for node in cluster.with_role(GATEWAY)),
-                           (), (), access=(tunnel, getattr(ovn, "external_network", "external")))
-    if "compute" in cluster.layers:
-        yield ModelService(HYPERVISORS, Way.ANY, tuple(node.name for node in cluster.with_role(COMPUTE)), (),
-                           (), ("ceph",) if "ceph" in present else (), access=("management", tunnel))
-
-
-def _storage_hosts(cluster: Cluster) -> tuple[str, ...]:
-    """The two nodes with DRBD disks: the first two controllers."""
-    return tuple(node.name for node in cluster.controllers)[:2]
+    """Each comes after those that it needs."""
+    found: dict[str, Sequence[ModelService]] = {}
+    for layer, life in lifecycles(cluster, LAYERS).items():
+        if not isinstance(life.availability, Skip):
+            found[layer] = life.availability(cluster, found)
+    return sorted((each for services in found.values() for each in services), key=lambda each: each.tier)
 
 
 def _fences(cluster: Cluster) -> list[Fence]:

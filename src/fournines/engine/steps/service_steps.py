@@ -242,7 +242,7 @@ def _change(layer: str, service: Service, wanted: _StartFiles, owned: Mapping[st
         only_if=All(guards) if guards else None,
         refusal=f"bring the other members back first (fournines status), then apply again; "
                 f"{service.unit} is unchanged" + (f"; {service.refusal}" if service.refusal else ""),
-        until=until, needs=(after, *service.before_change))
+        until=until, needs=(after, *service.before_change), unit=service.unit)
 
 
 def _owned(layer: str, service: Service, node: str, files: Sequence[NodeFile]) -> tuple[NodeFile, ...]:

@@ -29,6 +29,7 @@ from fournines.layers.api.services import chosen
 from fournines.layers.api.services.service import ApiService
 from fournines.layers.api.spec import ApiSpec
 from fournines.layers.layer import Layer, Site
+from fournines.layers.lifecycle import Lifecycle
 from fournines.layers.resource_agents import shipped
 from fournines.layers.shipped_library import library, script
 
@@ -92,6 +93,12 @@ def _contribute(site: Site) -> Contribution:
         members=health.members(site))
 
 
+def _lifecycle() -> Lifecycle:
+    from fournines.layers.api.lifecycle import LIFECYCLE
+
+    return LIFECYCLE
+
+
 LAYER = Layer("api", ApiSpec, after=("database", "messaging", "cache", "images", "ceph", "etcd", "ovn",
                                      "swift", "loadbalancer"),
-              exchange=_exchange, contribute=_contribute, ports=ports.ports)
+              exchange=_exchange, contribute=_contribute, ports=ports.ports, lifecycle=_lifecycle)

@@ -14,7 +14,6 @@ from fournines.layers.api.services import chosen
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import run_once
 
-_SERVICES = ("nova", "placement", "neutron", "cinder")
 _COMMAND_S, _PER_INSTANCE_S = 900.0, 60.0
 
 
@@ -22,7 +21,7 @@ def requests(site: Site, command: str, controller: str, *, timeout_s: float = _C
              **arguments: object) -> tuple[Request, ...]:
     """The script uses the controller's own APIs, as the administrator unless ``login`` is given."""
     node = site.cluster.node(controller)
-    urls = {each.name: each.member_url(site, node) for each in chosen(site.cluster) if each.name in _SERVICES}
+    urls = {each.name: each.member_url(site, node) for each in chosen(site.cluster) if each.hosts}
     return run_once("api", "host_records.py", command, timeout_s=timeout_s,
                     stdin=json.dumps({"login": cloud.login(site, node), "urls": urls, **arguments}))
 

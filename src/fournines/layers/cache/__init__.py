@@ -10,9 +10,11 @@ from fournines.blueprint.steps import Gate, Service
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers import backends
+from fournines.layers.availability import ModelService, Tier, Way, controllers
 from fournines.layers.cache import artifacts, health, ports
 from fournines.layers.cache.spec import CacheSpec
 from fournines.layers.layer import Layer, Site
+from fournines.layers.lifecycle import Below, Lifecycle, Skip, Stop, Upgrade
 
 _READY_S = 20.0
 
@@ -55,5 +57,20 @@ def _contribute(site: Site) -> Contribution:
         members=(health.members(site),))
 
 
+def _availability(cluster: Cluster, below: Below) -> list[ModelService]:
+    return [ModelService("the cache", Way.ANY, controllers(cluster), (), ("management",), tier=Tier.SHARED)]
+
+
+def _lifecycle() -> Lifecycle:
+    return Lifecycle(
+        drain=Skip("the load balancer moves the active cache"),
+        resume=Skip("the active cache does not move back"),
+        depart=Skip("the members do not know each other"),
+        stop=Stop(),
+        restore=Skip("it starts empty"),
+        upgrade=Upgrade(),
+        availability=_availability)
+
+
 LAYER = Layer("cache", CacheSpec, after=("host",), exchange=_exchange, contribute=_contribute,
-              ports=ports.ports)
+              ports=ports.ports, lifecycle=_lifecycle)

@@ -8,6 +8,7 @@ from fournines.blueprint.preconditions import precondition
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.errors import ClusterFileError
+from fournines.layers.availability import ModelService, Way, replication
 from fournines.layers.ceph import (
     artifacts,
     backup,
@@ -22,6 +23,17 @@ from fournines.layers.ceph import (
 )
 from fournines.layers.ceph.spec import CephSpec
 from fournines.layers.layer import Layer, Site
+from fournines.layers.lifecycle import (
+    Below,
+    Drain,
+    Forget,
+    Lifecycle,
+    Prepare,
+    Restore,
+    Resume,
+    Stop,
+    Upgrade,
+)
 
 
 def _spec(cluster: Cluster) -> CephSpec:
@@ -95,5 +107,30 @@ def _client_keyrings(site: Site) -> dict[str, list[NodeFile]]:
     return by_node
 
 
+def _availability(cluster: Cluster, below: Below) -> list[ModelService]:
+    """An external Ceph is assumed not to fail."""
+    if _spec(cluster).external:
+        return []
+    ceph = topology.topology(cluster, _spec(cluster), "")
+    monitors = ModelService("the Ceph monitors", Way.MAJORITY, ceph.monitors, ceph.monitors, ("management",),
+                            copies=ceph.monitors)
+    return [monitors, ModelService("ceph", Way.REPLICAS, ceph.storage, (), ("management",), (monitors.name,),
+                                   access=("management", *replication(cluster)),
+                                   domains={name: ceph.racks.get(name, name) for name in ceph.storage})]
+
+
+def _lifecycle() -> Lifecycle:
+    from fournines.layers.ceph import departure, maintenance
+
+    return Lifecycle(
+        drain={Drain.DATA: maintenance.drain},
+        resume={Resume.DISKS: maintenance.resume},
+        depart={Prepare.DATA: departure.prepare, Forget.DISKS: departure.forget},
+        stop=Stop(),
+        restore=Restore(after=backup.after_restore),
+        upgrade=Upgrade(),
+        availability=_availability)
+
+
 LAYER = Layer("ceph", CephSpec, after=("host",), exchange=exchange, contribute=contribute, secrets=secrets,
-              ports=ports.ports, datasets=backup.datasets)
+              ports=ports.ports, datasets=backup.datasets, lifecycle=_lifecycle)

@@ -11,9 +11,11 @@ from fournines.cluster.topology import COMPUTE, CONTROLLER, Cluster
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 from fournines.layers import backends, remote_nodes
+from fournines.layers.availability import HYPERVISORS, ModelService, Tier, Way
 from fournines.layers.compute import artifacts, encryption, health, identity, migration, ports, telemetry
 from fournines.layers.compute.spec import ComputeSpec
 from fournines.layers.layer import Layer, Site
+from fournines.layers.lifecycle import Below, Lifecycle, Reset, Restore, Skip, Stop, Upgrade
 
 _READY_S, _REGISTERED_S = 120.0, 600.0
 _CHECK_KVM = "compute: check that KVM is available"
@@ -82,5 +84,26 @@ def _contribute(site: Site) -> Contribution:
         members=(health.members(site, nodes),))
 
 
+def _availability(cluster: Cluster, below: Below) -> list[ModelService]:
+    """Running instances need their disks, but no API and no OVN database."""
+    disks = tuple(each.name for each in below.get("ceph", ())[-1:])
+    tunnel = getattr(cluster.layers.get("ovn"), "tunnel_network", "management")
+    return [ModelService(HYPERVISORS, Way.ANY, _nodes(cluster), (), (), disks, access=("management", tunnel),
+                         tier=Tier.TENANT)]
+
+
+def _lifecycle() -> Lifecycle:
+    from fournines.layers.compute import restore
+
+    return Lifecycle(
+        drain=Skip("the layer api migrates the instances"),
+        resume=Skip("the layer api enables the compute service"),
+        depart=Skip("the layer api checks for instances, and deletes the records"),
+        stop=Stop(),
+        restore=Restore(before={Reset.AGENTS: restore.before_restore}),
+        upgrade=Upgrade(uses_schemas=True),
+        availability=_availability)
+
+
 LAYER = Layer("compute", ComputeSpec, after=("membership", "ceph", "ovn", "api"), exchange=_exchange,
-              contribute=_contribute, ports=ports.ports)
+              contribute=_contribute, ports=ports.ports, lifecycle=_lifecycle)

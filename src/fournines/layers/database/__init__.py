@@ -13,9 +13,11 @@ from fournines.blueprint.contribution import (
 )
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
+from fournines.layers.availability import ModelService, on_controllers
 from fournines.layers.database import artifacts, backup, encryption, foreign_data, health, ports, procedures
 from fournines.layers.database.spec import DatabaseSpec
 from fournines.layers.layer import Layer, Site
+from fournines.layers.lifecycle import Below, Forget, Lifecycle, Skip, Stop, Upgrade
 
 DRILL = SqlAccount("fournines_drill", "fournines_drill", "database.drill")
 
@@ -60,5 +62,22 @@ def contribute(site: Site) -> Contribution:
         members=(health.membership(members),))
 
 
+def _availability(cluster: Cluster, below: Below) -> list[ModelService]:
+    return [on_controllers(cluster, "database", "the database")]
+
+
+def _lifecycle() -> Lifecycle:
+    from fournines.layers.database import departure
+
+    return Lifecycle(
+        drain=Skip("the load balancer or Pacemaker moves the writer"),
+        resume=Skip("the writer does not move back"),
+        depart={Forget.MEMBERS: departure.forget},
+        stop=Stop(),
+        restore=Skip("its dataset is enough"),
+        upgrade=Upgrade(stop_first=True),
+        availability=_availability)
+
+
 LAYER = Layer("database", DatabaseSpec, after=("host", "storage", "san"), exchange=exchange,
-              contribute=contribute, ports=ports.ports, datasets=backup.datasets)
+              contribute=contribute, ports=ports.ports, datasets=backup.datasets, lifecycle=_lifecycle)

@@ -8,9 +8,11 @@ from fournines.blueprint.steps import Gate, Service
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import CONTROLLER, Cluster
 from fournines.layers import backends
+from fournines.layers.availability import VIP, ModelService, Way, replication
 from fournines.layers.etcd import artifacts, encryption, health, joining, ports
 from fournines.layers.etcd.spec import EtcdSpec
 from fournines.layers.layer import Layer, Site
+from fournines.layers.lifecycle import Below, Forget, Lifecycle, Skip, Stop, Upgrade
 
 _READY_S = 120.0
 
@@ -45,5 +47,23 @@ def _contribute(site: Site) -> Contribution:
         members=(health.members(members),))
 
 
+def _availability(cluster: Cluster, below: Below) -> list[ModelService]:
+    members = _members(cluster)
+    return [ModelService("etcd", Way.MAJORITY, members, members, replication(cluster), (VIP,))]
+
+
+def _lifecycle() -> Lifecycle:
+    from fournines.layers.etcd import departure
+
+    return Lifecycle(
+        drain=Skip("a leader hands over by itself when it stops"),
+        resume=Skip("the member kept its vote"),
+        depart={Forget.MEMBERS: departure.forget},
+        stop=Stop(),
+        restore=Skip("it holds only locks"),
+        upgrade=Upgrade(),
+        availability=_availability)
+
+
 LAYER = Layer("etcd", EtcdSpec, after=("host",), exchange=_exchange, contribute=_contribute,
-              ports=ports.ports)
+              ports=ports.ports, lifecycle=_lifecycle)

@@ -13,6 +13,7 @@ from fournines.blueprint.steps import Gate, OnChange, Service
 from fournines.layers.firewall import ruleset
 from fournines.layers.firewall.spec import FirewallSpec
 from fournines.layers.layer import Layer, Site
+from fournines.layers.lifecycle import Lifecycle, Skip, Upgrade
 from fournines.layers.shipped_library import script
 
 UNIT = "fournines-firewall.service"
@@ -67,6 +68,17 @@ def _parse_state(reply: JsonValue) -> str:
     return printed.strip()
 
 
+def _lifecycle() -> Lifecycle:
+    return Lifecycle(
+        drain=Skip("it has no role"),
+        resume=Skip("it has no role"),
+        depart=Skip("the apply that follows takes the node out of the rules"),
+        stop=Skip("the node stays protected"),
+        restore=Skip("it has no data"),
+        upgrade=Upgrade(),
+        availability=Skip("it fails only with its node"))
+
+
 # Every other layer comes after it, so a new node or port is admitted before it is used.
 LAYER = Layer("firewall", FirewallSpec, after=(), exchange=lambda cluster, timers: Exchange(),
-              contribute=_contribute)
+              contribute=_contribute, lifecycle=_lifecycle)

@@ -23,6 +23,7 @@ from fournines.layers.host import (
 )
 from fournines.layers.host.spec import HostSpec
 from fournines.layers.layer import Layer, Site
+from fournines.layers.lifecycle import Lifecycle, Skip, Upgrade
 
 
 def exchange(cluster: Cluster, timers: Timers) -> Exchange:
@@ -57,5 +58,16 @@ def contribute(site: Site) -> Contribution:
                     *unfinished_rotation.invariants(site)))
 
 
+def _lifecycle() -> Lifecycle:
+    return Lifecycle(
+        drain=Skip("the operation itself marks the node"),
+        resume=Skip("the operation itself removes the mark"),
+        depart=Skip("the apply that follows takes the node out of /etc/hosts"),
+        stop=Skip("the node keeps its clock"),
+        restore=Skip("it has no data"),
+        upgrade=Upgrade(),
+        availability=Skip("nodes are components of the model, and not services"))
+
+
 LAYER = Layer("host", HostSpec, after=("firewall",), exchange=exchange, contribute=contribute,
-              ports=ports.ports)
+              ports=ports.ports, lifecycle=_lifecycle)

@@ -6,9 +6,11 @@ from fournines.blueprint.contribution import Contribution, Exchange
 from fournines.blueprint.preconditions import first_entry
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
+from fournines.layers.availability import ModelService, Way, replication
 from fournines.layers.images import artifacts, backup, health, ports, procedures
 from fournines.layers.images.spec import ImagesSpec
 from fournines.layers.layer import Layer, Site
+from fournines.layers.lifecycle import Below, Drain, Forget, Lifecycle, Skip, Stop, Upgrade
 
 
 def exchange(cluster: Cluster, timers: Timers) -> Exchange:
@@ -32,5 +34,23 @@ def contribute(site: Site) -> Contribution:
         members=(health.membership(members, len(members)),))
 
 
+def _availability(cluster: Cluster, below: Below) -> list[ModelService]:
+    bricks = tuple(node.name for node in artifacts.copies(cluster))
+    return [ModelService("images", Way.MAJORITY, bricks, bricks, replication(cluster), copies=bricks)]
+
+
+def _lifecycle() -> Lifecycle:
+    from fournines.layers.images import departure, maintenance
+
+    return Lifecycle(
+        drain={Drain.DATA: maintenance.drain},
+        resume=Skip("the brick kept running, and self-heal fills it after a reboot"),
+        depart={Forget.MEMBERS: departure.forget},
+        stop=Stop(),
+        restore=Skip("its dataset is enough"),
+        upgrade=Upgrade(),
+        availability=_availability)
+
+
 LAYER = Layer("images", ImagesSpec, after=("host",), exchange=exchange, contribute=contribute,
-              ports=ports.ports, datasets=backup.datasets)
+              ports=ports.ports, datasets=backup.datasets, lifecycle=_lifecycle)

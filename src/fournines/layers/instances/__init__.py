@@ -19,6 +19,7 @@ from fournines.layers.instances import artifacts, health, maintenance, ports, ru
 from fournines.layers.instances.artifacts import AGENT, RECORDS
 from fournines.layers.instances.spec import InstancesSpec
 from fournines.layers.layer import Layer, Site
+from fournines.layers.lifecycle import Drain, Lifecycle, Prepare, Resume, Skip, Stop, Upgrade
 
 _PACKAGES = ("pacemaker-cli-utils", "pacemaker-remote")
 _READY_S = 120.0
@@ -65,5 +66,18 @@ def _contribute(site: Site) -> Contribution:
         members=(health.members(site),))
 
 
+def _lifecycle() -> Lifecycle:
+    from fournines.layers.instances import departure
+
+    return Lifecycle(
+        drain={Drain.PACEMAKER: maintenance.drain},
+        resume={Resume.RECOVERY: maintenance.resume},
+        depart={Prepare.INSTANCES: departure.prepare},
+        stop=Stop(),
+        restore=Skip("Masakari's records are in the databases"),
+        upgrade=Upgrade(),
+        availability=Skip("the model does not follow single instances"))
+
+
 LAYER = Layer("instances", InstancesSpec, after=("host",), exchange=_exchange, contribute=_contribute,
-              ports=ports.ports)
+              ports=ports.ports, lifecycle=_lifecycle)

@@ -5,7 +5,9 @@ from __future__ import annotations
 from fournines.blueprint.contribution import Contribution, Exchange
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
+from fournines.layers.availability import VIP, ModelService, Tier, Way, controllers
 from fournines.layers.layer import Layer, Site
+from fournines.layers.lifecycle import Below, Drain, Lifecycle, Skip, Stop, Upgrade
 from fournines.layers.loadbalancer import artifacts, health, ports, procedures, tls_config, witness
 from fournines.layers.loadbalancer.spec import LoadbalancerSpec
 
@@ -31,5 +33,26 @@ def _contribute(site: Site) -> Contribution:
         members=(health.members(site),))
 
 
+def _availability(cluster: Cluster, below: Below) -> list[ModelService]:
+    found = [ModelService(VIP, Way.HELD, controllers(cluster), (), ("management",), tier=Tier.SHARED)]
+    if (public := cluster.public_vip) is not None:
+        found.append(ModelService("the public VIP", Way.HELD, controllers(cluster), (), (public.network,),
+                                  access=("management", public.network), tier=Tier.TENANT))
+    return found
+
+
+def _lifecycle() -> Lifecycle:
+    from fournines.layers.loadbalancer import maintenance
+
+    return Lifecycle(
+        drain={Drain.HAND_OVER: maintenance.hand_over, Drain.REQUESTS: maintenance.drain},
+        resume=Skip("its health checks read the node's mark"),
+        depart=Skip("the apply that follows takes the node out of the peers and backends"),
+        stop=Stop(first={"loadbalancer: hand over the VIPs": (artifacts.KEEPALIVED_UNIT,)}),
+        restore=Skip("it has no data"),
+        upgrade=Upgrade(),
+        availability=_availability)
+
+
 LAYER = Layer("loadbalancer", LoadbalancerSpec, after=("host", "database", "messaging", "cache", "etcd"),
-              exchange=_exchange, contribute=_contribute, ports=ports.ports)
+              exchange=_exchange, contribute=_contribute, ports=ports.ports, lifecycle=_lifecycle)

@@ -10,6 +10,7 @@ from fournines.blueprint.hardware import Hardware
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers.layer import Layer, Site
+from fournines.layers.lifecycle import Drain, Forget, Lifecycle, Resume, Skip, Stop, Upgrade
 from fournines.layers.membership import ports
 from fournines.layers.membership.spec import MembershipSpec
 
@@ -59,5 +60,18 @@ def _contribute(site: Site) -> Contribution:
         proofs=health.proofs(site))
 
 
+def _lifecycle() -> Lifecycle:
+    from fournines.layers.membership import departure, maintenance
+
+    return Lifecycle(
+        drain={Drain.PACEMAKER: maintenance.drain},
+        resume={Resume.PACEMAKER: maintenance.resume},
+        depart={Forget.MEMBERS: departure.forget},
+        stop=Stop(),
+        restore=Skip("an apply loads Pacemaker's whole configuration"),
+        upgrade=Upgrade(resume_first=True),
+        availability=Skip("its quorum is part of each service that Pacemaker runs"))
+
+
 LAYER = Layer("membership", MembershipSpec, after=("host",), exchange=_exchange, contribute=_contribute,
-              ports=ports.ports)
+              ports=ports.ports, lifecycle=_lifecycle)

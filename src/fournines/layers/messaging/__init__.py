@@ -12,7 +12,9 @@ from fournines.blueprint.contribution import Contribution, Exchange, Listener, S
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers import backends
+from fournines.layers.availability import ModelService, on_controllers
 from fournines.layers.layer import Layer, Site
+from fournines.layers.lifecycle import Below, Drain, Forget, Lifecycle, Resume, Skip, Stop, Upgrade
 from fournines.layers.messaging import artifacts, backup, encryption, health, ports, procedures
 from fournines.layers.messaging.accounts import DRILL_ACCOUNT
 from fournines.layers.messaging.spec import MessagingSpec
@@ -57,5 +59,22 @@ def _contribute(site: Site) -> Contribution:
     return encryption.added_to(plain, site) if site.cluster.tls.backends else plain
 
 
+def _availability(cluster: Cluster, below: Below) -> list[ModelService]:
+    return [on_controllers(cluster, "messaging", "messaging")]
+
+
+def _lifecycle() -> Lifecycle:
+    from fournines.layers.messaging import departure, maintenance
+
+    return Lifecycle(
+        drain={Drain.DATA: maintenance.drain},
+        resume={Resume.CLIENTS: maintenance.resume},
+        depart={Forget.MEMBERS: departure.forget},
+        stop=Stop(),
+        restore=Skip("its dataset is enough"),
+        upgrade=Upgrade(stop_first=True),
+        availability=_availability)
+
+
 LAYER = Layer("messaging", MessagingSpec, after=("host", "storage", "san"), exchange=_exchange,
-              contribute=_contribute, ports=ports.ports, datasets=backup.datasets)
+              contribute=_contribute, ports=ports.ports, datasets=backup.datasets, lifecycle=_lifecycle)

@@ -15,6 +15,7 @@ from fournines.cluster.topology import Cluster
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 from fournines.layers.layer import Layer, Site
+from fournines.layers.lifecycle import Lifecycle, Skip, Stop, Upgrade
 from fournines.layers.network import artifacts, ports
 from fournines.layers.network.artifacts import AGENTS, Agent
 from fournines.layers.network.spec import NetworkSpec
@@ -73,5 +74,16 @@ def _contribute(site: Site) -> Contribution:
             left.invariant("the network agents are disabled at boot")))
 
 
+def _lifecycle() -> Lifecycle:
+    return Lifecycle(
+        drain=Skip("Pacemaker's standby moves the agents"),
+        resume=Skip("no agent moves back"),
+        depart=Skip("the agents have one host name on all nodes"),
+        stop=Stop(),
+        restore=Skip("the agents read their state from Neutron"),
+        upgrade=Upgrade(),
+        availability=Skip("the model does not have Neutron's agents"))
+
+
 LAYER = Layer("network", NetworkSpec, after=("messaging",), exchange=_exchange, contribute=_contribute,
-              ports=ports.ports)
+              ports=ports.ports, lifecycle=_lifecycle)

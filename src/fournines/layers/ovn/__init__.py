@@ -8,9 +8,11 @@ from __future__ import annotations
 from fournines.blueprint.contribution import Contribution, Exchange
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.timers import Timers
-from fournines.cluster.topology import Cluster
+from fournines.cluster.topology import GATEWAY, Cluster
 from fournines.layers import backends
+from fournines.layers.availability import ModelService, Tier, Way, replication
 from fournines.layers.layer import Layer, Site
+from fournines.layers.lifecycle import Below, Drain, Forget, Lifecycle, Reset, Restore, Resume, Stop, Upgrade
 from fournines.layers.ovn import backup, central, chassis, health, ports, procedures, rules
 from fournines.layers.ovn.spec import OvnSpec
 
@@ -44,5 +46,28 @@ def _contribute(site: Site) -> Contribution:
         members=health.members(site))
 
 
+def _availability(cluster: Cluster, below: Below) -> list[ModelService]:
+    """Routers that exist need no database."""
+    spec, raft = _spec(cluster), tuple(node.name for node in backends.raft_members(cluster))
+    gateways = tuple(node.name for node in cluster.with_role(GATEWAY))
+    return [ModelService("the OVN databases", Way.MAJORITY, raft, raft, replication(cluster), copies=raft),
+            ModelService("floating IPs", Way.ANY, gateways, (), (),
+                         access=(spec.tunnel_network, spec.external_network), tier=Tier.TENANT)]
+
+
+def _lifecycle() -> Lifecycle:
+    from fournines.layers.ovn import departure, maintenance
+
+    return Lifecycle(
+        drain={Drain.ROUTERS: maintenance.drain},
+        resume={Resume.CLIENTS: maintenance.resume},
+        depart={Forget.MEMBERS: departure.forget},
+        # The node's address may be on one of their bridges, so these do not stop for an upgrade either.
+        stop=Stop(keep=(chassis.SWITCH_UNIT, chassis.SETUP_UNIT)),
+        restore=Restore(before={Reset.SWITCHES: backup.before_restore}),
+        upgrade=Upgrade(),
+        availability=_availability)
+
+
 LAYER = Layer("ovn", OvnSpec, after=("host",), exchange=_exchange, contribute=_contribute,
-              ports=ports.ports, datasets=backup.datasets)
+              ports=ports.ports, datasets=backup.datasets, lifecycle=_lifecycle)

@@ -9,6 +9,7 @@ from fournines.blueprint.volumes import file_system
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers.layer import Layer, Site
+from fournines.layers.lifecycle import Lifecycle, Skip, Stop, Upgrade
 from fournines.layers.san.spec import SanSpec
 
 PACKAGES = ("util-linux", "xfsprogs")
@@ -45,4 +46,16 @@ def _spec(cluster: Cluster) -> SanSpec:
     return spec
 
 
-LAYER = Layer("san", SanSpec, after=("host",), exchange=_exchange, contribute=_contribute)
+def _lifecycle() -> Lifecycle:
+    return Lifecycle(
+        drain=Skip("Pacemaker's standby moves the mounts"),
+        resume=Skip("no mount moves back"),
+        depart=Skip("the disks keep no list of nodes"),
+        stop=Stop(),
+        restore=Skip("the layers that use the volumes have the datasets"),
+        upgrade=Upgrade(),
+        availability=Skip("the shared disks are assumed not to fail"))
+
+
+LAYER = Layer("san", SanSpec, after=("host",), exchange=_exchange, contribute=_contribute,
+              lifecycle=_lifecycle)

@@ -9,6 +9,7 @@ from fournines.cluster.topology import Cluster
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 from fournines.layers.layer import Layer, Site
+from fournines.layers.lifecycle import Forget, Lifecycle, Skip, Stop, Upgrade
 from fournines.layers.storage import ports
 from fournines.layers.storage.spec import StorageSpec
 
@@ -79,5 +80,18 @@ def _spec(cluster: Cluster) -> StorageSpec:
     return spec
 
 
+def _lifecycle() -> Lifecycle:
+    from fournines.layers.storage import departure
+
+    return Lifecycle(
+        drain=Skip("Pacemaker's standby moves the volumes"),
+        resume=Skip("Pacemaker starts the replicas again"),
+        depart={Forget.MEMBERS: departure.forget},
+        stop=Stop(),
+        restore=Skip("the layers that use the volumes have the datasets"),
+        upgrade=Upgrade(),
+        availability=Skip("its replicas are part of the services that use them"))
+
+
 LAYER = Layer("storage", StorageSpec, after=("host",), exchange=_exchange, contribute=_contribute,
-              ports=ports.ports)
+              ports=ports.ports, lifecycle=_lifecycle)

@@ -9,7 +9,9 @@ from fournines.blueprint.requests import NODE_PYTHON
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.errors import ClusterFileError
+from fournines.layers.availability import ModelService, Way
 from fournines.layers.layer import Layer, Site
+from fournines.layers.lifecycle import Below, Lifecycle, Prepare, Skip, Stop, Upgrade
 from fournines.layers.swift import artifacts, health, ports, procedures, topology
 from fournines.layers.swift.spec import SwiftSpec
 from fournines.layers.swift.topology import names
@@ -53,6 +55,25 @@ def _contribute(site: Site) -> Contribution:
         members=(health.members(swift),))
 
 
+def _availability(cluster: Cluster, below: Below) -> list[ModelService]:
+    zones = topology.topology(cluster).zones
+    return [ModelService("the Swift storage nodes", Way.REPLICAS, tuple(zones), (), ("management",),
+                         domains={name: zone or name for name, zone in zones.items()})]
+
+
+def _lifecycle() -> Lifecycle:
+    from fournines.layers.swift import departure
+
+    return Lifecycle(
+        drain=Skip("the proxies use the other replicas while a node is down"),
+        resume=Skip("the replicators bring it up to date"),
+        depart={Prepare.CHECK: departure.prepare},
+        stop=Stop(),
+        restore=Skip("its dataset is enough"),
+        upgrade=Upgrade(),
+        availability=_availability)
+
+
 # After Ceph, so that a disk that both layers name by different paths is no longer blank.
 LAYER = Layer("swift", SwiftSpec, after=("host", "ceph"), exchange=_exchange, contribute=_contribute,
-              ports=ports.ports, datasets=_datasets)
+              ports=ports.ports, datasets=_datasets, lifecycle=_lifecycle)

@@ -11,10 +11,12 @@ from fournines.blueprint.node_names import name_list
 from fournines.blueprint.preconditions import first_entry
 from fournines.blueprint.snapshot import Absent, Gone
 from fournines.errors import Refused
+from fournines.layers.api.services import SERVICES
 from fournines.layers.backup import contents
 from fournines.layers.layer import Site
 
-MIGRATIONS = {("zed", "2025.1"): ("keystone", "glance")}
+MIGRATIONS = {pair: tuple(each.name for each in SERVICES if pair in each.migrates)
+              for service in SERVICES for pair in service.migrates}
 """For a pair of releases, the services whose schema migrations can go from one to the other in one run."""
 
 

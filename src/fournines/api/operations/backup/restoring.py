@@ -25,14 +25,9 @@ from fournines.blueprint.steps import On, Step
 from fournines.engine import graph
 from fournines.engine.compile import Blueprint
 from fournines.errors import Refused, RequestFailed
-from fournines.layers.api import procedures as api_steps
-from fournines.layers.ceph import backup as ceph
-from fournines.layers.compute import restore as compute
-from fournines.layers.layer import Site
-from fournines.layers.ovn import backup as ovn
-
-_BEFORE_RESTORE = {"compute": compute.before_restore, "ovn": ovn.before_restore}
-_AFTER_RESTORE = {"ceph": ceph.after_restore}
+from fournines.layers import LAYERS
+from fournines.layers.layer import Site, lifecycles
+from fournines.layers.lifecycle import Reset, Restore
 
 
 def restore(archive: Archive, *, empty_ceph: bool = False, via: Via = Via.AUTO,
@@ -51,7 +46,8 @@ def restore(archive: Archive, *, empty_ceph: bool = False, via: Via = Via.AUTO,
 def held_back(site: Site) -> set[str]:
     """The steps that would create data, or change a schema, before the backup is loaded."""
     return {*(name for each in site.exchange.datasets for name in each.before),
-            *(api_steps.before_start(site.cluster) if "api" in site.cluster.layers else ())}
+            *(name for each in _entries(site).values() if each.held_back
+              for name in each.held_back(site.cluster))}
 
 
 def up_to(steps: Collection[str], blueprint: Blueprint) -> Blueprint:
@@ -62,10 +58,20 @@ def up_to(steps: Collection[str], blueprint: Blueprint) -> Blueprint:
     return replace(blueprint, invariants=(), steps=tuple(kept))
 
 
-def _with_bootstrap(blueprint: Blueprint) -> Blueprint:
-    """Keystone's bootstrap sets the administrator's current password, and adds a newer release's roles."""
-    return replace(blueprint, steps=tuple(replace(step, unless=None) if step.name == api_steps.BOOTSTRAP
-                                          else step for step in blueprint.steps))
+def _entries(site: Site) -> dict[str, Restore]:
+    return {layer: life.restore for layer, life in lifecycles(site.cluster, LAYERS).items()
+            if isinstance(life.restore, Restore)}
+
+
+def _reset(context: Context) -> Work:
+    return context.in_phases(Reset, lambda life: life.restore.before if isinstance(life.restore, Restore)
+                             else life.restore)
+
+
+def _repeating(site: Site, blueprint: Blueprint) -> Blueprint:
+    repeated = {name for each in _entries(site).values() for name in each.repeated}
+    return replace(blueprint, steps=tuple(replace(step, unless=None) if step.name in repeated else step
+                                          for step in blueprint.steps))
 
 
 @dataclass(slots=True)
@@ -97,16 +103,17 @@ class _Restore:
                    ] if self.progress.phase is Phase.LOADING else []
         upgrade = "" if header.release == context.site.distro.release else (
             f"migrate the schemas from {header.release} to {context.site.distro.release}, and ")
-        last = context.of_layers(_AFTER_RESTORE)
+        last = context.of_layers({layer: each.after for layer, each in _entries(context.site).items()
+                                  if each.after})
         return [*loading, Local("record that all data are loaded", partial(self._enter, Phase.LOADED)),
-                Apply(f"{upgrade}start the services", adapt=_with_bootstrap),
+                Apply(f"{upgrade}start the services", adapt=partial(_repeating, context.site)),
                 *([Steps("load what needs the running services", last)] if last.steps else []),
                 *(self.instances.after_nova() if has_instances else ()),
                 Local("record the restore as finished", partial(self._enter, Phase.FINISHED))]
 
     def _late_computes(self, context: Context) -> list[Stage]:
         """What an earlier run could not do, because these computes did not answer."""
-        late, work = self.progress.unchecked, context.of_layers(_BEFORE_RESTORE)
+        late, work = self.progress.unchecked, _reset(context)
         steps = tuple(replace(step, do={node: each for node, each in step.do.items() if node in late})
                       for step in work.steps)
         return [Steps(f"prepare {name_list(late)} for the restored controllers", replace(work, steps=steps),
@@ -119,7 +126,7 @@ class _Restore:
         rebuild = await ceph_monitors.stages(context, self.empty_ceph, self.via, self.ssh_config)
         return [
             Steps("reserve the controllers for this restore",
-                  self._reserve(site.controllers).then(context.of_layers(_BEFORE_RESTORE)), batched=True),
+                  self._reserve(site.controllers).then(_reset(context)), batched=True),
             Apply("install, and start what holds the data", adapt=partial(up_to, held_back(site))),
             *(Local(f"load {each.title}, {size_text(self.archive.sizes[each.name])}",
                     partial(self._load, each)) for each in datasets if each.name not in self.progress.loaded),

@@ -7,7 +7,7 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Node
 from fournines.layers.api import settings, units, uwsgi
-from fournines.layers.api.services.service import ApiService, Endpoint
+from fournines.layers.api.services.service import ApiService, Endpoint, Registry
 from fournines.layers.layer import Site
 from fournines.layers.oslo import Section
 
@@ -55,6 +55,7 @@ def sections(site: Site, node: Node) -> dict[str, Section]:
 
 SERVICE = ApiService(
     name="cinder", unit=UNIT, agent="cinder-api", port=PORT, packages=("cinder-api",),
+    hosts=Registry("api.former hosts in cinder", "/v3/{project}/os-services", "services", ("host",)),
     endpoint=Endpoint("volumev3", "OpenStack Block Storage", "/v3/%(project_id)s"),
     errand="/v3/{project}/types?limit=1", config=CONFIG,
     migrate=Run(("cinder-manage", "db", "sync"), user="cinder", timeout_s=600.0),

@@ -96,6 +96,7 @@ def _config(site: Site) -> ini.Document:
 # because Keystone answers most other requests from its cache.
 SERVICE = ApiService(
     name="keystone", unit=UNIT, agent="keystone", port=settings.IDENTITY_PORT,
+    migrates=(("zed", "2025.1"),),
     repeatable_post="/v3/auth/tokens", errand="/v3/users/{user}/application_credentials",
     packages=("keystone",), releases=("2025.1", "zed"),
     endpoint=Endpoint("identity", "OpenStack Identity", "/v3"), config=CONFIG,

@@ -11,7 +11,7 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Node
 from fournines.layers.api import settings, units, uwsgi
-from fournines.layers.api.services.service import ApiService, Endpoint
+from fournines.layers.api.services.service import ApiService, Endpoint, Registry
 from fournines.layers.layer import Site
 
 HOST = "neutron-server"
@@ -83,6 +83,7 @@ def _ml2() -> ini.Document:
 
 SERVICE = ApiService(
     name="neutron", unit=UNIT, companions=(RPC_UNIT,), agent="neutron-server", port=PORT,
+    hosts=Registry("api.former hosts in neutron", "/v2.0/agents", "agents", ("host",)),
     packages=("neutron-api", "neutron-rpc-server"),
     endpoint=Endpoint("network", "OpenStack Networking"), errand="/v2.0/networks?limit=1", config=CONFIG,
     migrate=Run(("neutron-db-manage", *ARGUMENTS, "upgrade", "heads"), user="neutron", timeout_s=900.0),

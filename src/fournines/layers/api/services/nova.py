@@ -115,6 +115,7 @@ _MICROVERSION = {"OpenStack-API-Version": "compute 2.53"}
 
 SERVICE = ApiService(
     name="nova", releases=("2025.1",), unit=UNIT, agent="", port=PORT, config=CONFIG, files=files,
+    hosts=Registry("api.former hosts in nova", "/v2.1/os-services", "services", ("host",)),
     wsgi=API_WSGI, packages=("nova-api", "nova-conductor", "nova-consoleproxy", "nova-scheduler"),
     needs_layers=("compute", "messaging"), needs_services=("glance", "neutron", "placement"),
     companions=(CONDUCTOR_UNIT, SCHEDULER_UNIT, METADATA_UNIT, CONSOLE_UNIT, SPICE_UNIT),

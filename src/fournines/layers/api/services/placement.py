@@ -7,7 +7,7 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Node
 from fournines.layers.api import settings, units, uwsgi
-from fournines.layers.api.services.service import ApiService, Database, Endpoint
+from fournines.layers.api.services.service import ApiService, Database, Endpoint, Registry
 from fournines.layers.layer import Site
 
 UNIT = "placement-api.service"
@@ -42,6 +42,7 @@ def _config(site: Site) -> ini.Document:
 
 SERVICE = ApiService(
     name="placement", releases=("2025.1",), packages=("placement-api",), unit=UNIT, agent="", port=PORT,
+    hosts=Registry("api.former hosts in placement", "/resource_providers", "resource_providers", ("name",)),
     config=CONFIG, files=files, wsgi=PLACEMENT_WSGI, uses_broker=False,
     databases=(Database("placement", (_SYNC,), "db/sqlalchemy/alembic/versions",
                         section="placement_database"),),

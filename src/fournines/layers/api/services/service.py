@@ -186,6 +186,12 @@ class ApiService:
     """The description for one cluster, if its units, ports or packages depend on the cluster file."""
     admin_check: str = ""
     """For an API that only administrators may use: the path that ``status`` GETs instead of ``errand``."""
+    uses_layers: tuple[str, ...] = ()
+    """The layers that it depends on if the cluster has them, besides ``needs_layers``."""
+    hosts: Registry | None = None
+    """The list in which it records nodes, with the host as its only field. A removed node's rows go."""
+    migrates: tuple[tuple[str, str], ...] = ()
+    """The pairs of releases between which its schema migrations can go in one run."""
 
     def __post_init__(self) -> None:
         if self.migrate and not self.databases:

@@ -19,11 +19,6 @@ from fournines.layers.api.services.service import ApiService, Registry
 from fournines.layers.departure import Departure
 from fournines.layers.layer import Site
 
-# For each service: the path, key and host field of the list that records hosts.
-_RECORDS = {"nova": ("/v2.1/os-services", "services", "host"),
-            "placement": ("/resource_providers", "resource_providers", "name"),
-            "neutron": ("/v2.0/agents", "agents", "host"),
-            "cinder": ("/v3/{project}/os-services", "services", "host")}
 _ENABLED = Registry("api.enabled computes", "/v2.1/os-services?binary=nova-compute", "services",
                     ("host", "status"))
 _MOVE = ("put the node back into the cluster file and run fournines node drain, or if it is dead, run "
@@ -80,13 +75,11 @@ def forget(site: Site, departure: Departure) -> Work:
 
 
 def _services(site: Site) -> dict[str, ApiService]:
-    return {service.name: service for service in chosen(site.cluster) if service.name in _RECORDS}
+    return {service.name: service for service in chosen(site.cluster) if service.hosts}
 
 
 def _lists(site: Site) -> Iterator[tuple[str, Registry]]:
-    for name in _services(site):
-        path, key, field = _RECORDS[name]
-        yield name, Registry(f"api.former hosts in {name}", path, key, (field,))
+    return ((name, service.hosts) for name, service in _services(site).items() if service.hosts)
 
 
 def _probe(site: Site, nodes: tuple[str, ...], service: str, registry: Registry,

@@ -75,9 +75,13 @@ def _probes(site: Site, node: str) -> tuple[Probe, ...]:
     return (Probe(HOST, _requests(site, "facts", node), parse_host),)
 
 
+def _is_hypervisor(site: Site, node: str) -> bool:
+    return "compute" in site.cluster.layers and site.cluster.node(node).has(COMPUTE)
+
+
 def drain(site: Site, node: str) -> Work:
     """Stopped instances stay, and cannot be started while the node is down."""
-    if not site.cluster.node(node).has(COMPUTE):
+    if not _is_hypervisor(site, node):
         return Work()
     empty, idle = _has(site, "instances", ()), _has(site, "busy", ())
     room = Invariant(f"another compute can take the instances of {node}",
@@ -105,7 +109,7 @@ def drain(site: Site, node: str) -> Work:
 
 def resume(site: Site, node: str) -> Work:
     """No instance moves back."""
-    if not site.cluster.node(node).has(COMPUTE):
+    if not _is_hypervisor(site, node):
         return Work()
     return Work(probes=_probes(site, node)) + _step(
         site, node, "enable", "enable the compute service", "Nova schedules instances to it again",

@@ -1,0 +1,28 @@
+"""What the APIs do in operations. That includes the computes' part, which goes through Nova's API."""
+
+from __future__ import annotations
+
+from fournines.layers.api import procedures
+from fournines.layers.api.lifecycle import availability, departure, instances, rolling_upgrade
+from fournines.layers.lifecycle import (
+    Drain,
+    Forget,
+    Lifecycle,
+    Migrations,
+    Prepare,
+    Restore,
+    Resume,
+    Stop,
+    Upgrade,
+)
+
+LIFECYCLE = Lifecycle(
+    drain={Drain.INSTANCES: instances.drain},
+    resume={Resume.INSTANCES: instances.resume},
+    depart={Prepare.INSTANCES: departure.prepare, Forget.RECORDS: departure.forget},
+    stop=Stop(),
+    # Keystone's bootstrap sets the administrator's current password, and adds a newer release's roles.
+    restore=Restore(held_back=procedures.before_start, repeated=(procedures.BOOTSTRAP,)),
+    upgrade=Upgrade(stop_first=True, uses_schemas=True, migrations=Migrations(
+        rolling_upgrade.expanding, rolling_upgrade.holds_meanwhile, rolling_upgrade.online_migrations)),
+    availability=availability.services)
