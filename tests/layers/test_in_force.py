@@ -9,10 +9,11 @@ from pathlib import Path
 import pytest
 
 from fournines.blueprint.files import NodeFile
-from fournines.blueprint.in_force import Configuration, InForce, changed, parse_configuration, restart_of
+from fournines.blueprint.in_force import Configuration, InForce, changed, parse_configuration
 from fournines.blueprint.requests import Run, RunInUnit
 from fournines.blueprint.resources import LOAD_SERVICES, RESOURCES, Placed, Placements
 from fournines.blueprint.snapshot import Gone, Snapshot, Unreadable
+from fournines.blueprint.steps import restart_of
 from fournines.engine.steps.decide import DecisionKind, decide
 
 STARTED_S = 1_700_000_000.25

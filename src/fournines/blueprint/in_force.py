@@ -15,7 +15,7 @@ from fournines.blueprint.predicate import All, Fact, Not, OnExactly, Predicate
 from fournines.blueprint.requests import JsonValue, Request, Run, RunInUnit
 from fournines.blueprint.resources import runs_on_one
 from fournines.blueprint.snapshot import Probe, Unreadable
-from fournines.blueprint.steps import Gate, On, Step
+from fournines.blueprint.steps import Gate, On, Step, restart_of
 
 _RESTARTING = "fournines-restart.service"
 _RESTART_S = 600.0   # RabbitMQ reads all its queues before it answers
@@ -140,8 +140,3 @@ class InForce:
 
     def _nowhere(self, field: str) -> OnExactly:
         return OnExactly(0, self.nodes, Fact(self.probe, field))
-
-
-def restart_of(layer: str, resource: str) -> str:
-    """The name of the step that restarts a resource of a layer."""
-    return f"{layer}: restart {resource}"

@@ -23,6 +23,7 @@ from fournines.artifacts.pacemaker import Resources as Resources
 from fournines.artifacts.pacemaker import Restriction as Restriction
 from fournines.blueprint.predicate import Judgement, OnExactly
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
+from fournines.blueprint.steps import late_start_of
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 
@@ -35,7 +36,7 @@ PACEMAKER_UNIT: Final = "pacemaker.service"
 LOAD_RESOURCES: Final = "membership: load the cluster's resources"
 """The step that loads ``Exchange.resources`` into Pacemaker."""
 
-JOIN_PACEMAKER: Final = "membership: start pacemaker.service on the joining nodes"
+JOIN_PACEMAKER: Final = late_start_of("membership", "pacemaker.service")
 """The step after which Pacemaker runs resources on new and reinstalled controllers, if there are any."""
 
 LOAD_SERVICES: Final = "membership: load the services' resources"

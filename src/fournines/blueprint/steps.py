@@ -33,7 +33,7 @@ class Step:
     ``until``."""
 
     name: str
-    """Unique, and starts with the layer: ``database: start the first member``."""
+    """Its identifier in plans and journals. It starts with the layer: ``database: create the user``."""
     on: On
     do: Mapping[str, tuple[Request, ...]]
     """The requests for each node. Its order is the order of the nodes."""
@@ -55,6 +55,28 @@ class Step:
     """Later layers do not wait for it, so it may need their steps."""
     unit: str = ""
     """The unit of a ``Service`` that it restarts or reloads, if it writes that unit's stamp."""
+
+
+# The names of the steps that the engine derives. Layers refer to those steps only through these functions,
+# and to any other step through the constant or function that names it.
+def files_of(layer: str) -> str:
+    """The step that writes the layer's files that belong to no service."""
+    return f"{layer}: write files"
+
+
+def start_of(layer: str, unit: str) -> str:
+    """The step that starts a service."""
+    return f"{layer}: start {unit}"
+
+
+def restart_of(layer: str, resource: str) -> str:
+    """The step that restarts or reloads a service, or a resource of Pacemaker."""
+    return f"{layer}: restart {resource}"
+
+
+def late_start_of(layer: str, unit: str) -> str:
+    """The step that starts a service on the nodes in its ``starts_last``."""
+    return f"{start_of(layer, unit)} on the joining nodes"
 
 
 class OnChange(StrEnum):
@@ -93,8 +115,8 @@ class LiveChange:
 class Service:
     """A systemd unit that is kept enabled and running with its current files.
 
-    The engine derives its steps, including ``LAYER: start UNIT`` and the rolling ``LAYER: restart UNIT``. If
-    the latter only reloads, ``LAYER: restart UNIT for its unit files`` precedes it.
+    The engine derives its steps, including ``start_of`` and the rolling ``restart_of``. If the latter only
+    reloads, a restart for its unit files precedes it.
     """
 
     unit: str

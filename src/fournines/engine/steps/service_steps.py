@@ -21,7 +21,17 @@ from typing import Self
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.predicate import All, Either, Not, Predicate, Surely
 from fournines.blueprint.requests import MakeDirectory, RemoveFile, Request, Run, Unit, WriteFile
-from fournines.blueprint.steps import Gate, LiveChange, On, OnChange, Service, Step
+from fournines.blueprint.steps import (
+    Gate,
+    LiveChange,
+    On,
+    OnChange,
+    Service,
+    Step,
+    late_start_of,
+    restart_of,
+    start_of,
+)
 from fournines.engine.steps.desired_state import (
     FilesAsWanted,
     PathState,
@@ -147,7 +157,7 @@ def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[Nod
     joint = _restart_jointly(layer, service, install, ready, correct.name)
     live = _change_live(layer, service, every, correct.name)
     start = Step(
-        f"{layer}: start {service.unit}", On.ROLLING if service.start_rolling else On.EACH,
+        start_of(layer, service.unit), On.ROLLING if service.start_rolling else On.EACH,
         {node: _start(service) for node in service.nodes if node not in service.starts_last},
         why="it must be running, enabled at boot and ready",
         # A member with outdated files is left to the restart step: they may be why it is not ready.
@@ -157,7 +167,7 @@ def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[Nod
     changes: list[Step] = []
     for each in wanted:
         changes.append(_change(layer, service, each, owned, ready, (changes or [start])[-1].name))
-    last = replace(start, name=f"{start.name} on the joining nodes",
+    last = replace(start, name=late_start_of(layer, service.unit),
                    needs=(changes[-1].name, *service.before_last),
                    do=dict.fromkeys(service.starts_last, _start(service)))
     return ServiceSteps(
@@ -233,7 +243,7 @@ def _change(layer: str, service: Service, wanted: _StartFiles, owned: Mapping[st
         current = Either((current, _is_live(service.live_change, wanted)))
     verb = "reload" if service.on_change is OnChange.RELOAD and not for_unit_files else "restart"
     return Step(
-        f"{layer}: restart {service.unit}" + (" for its unit files" if for_unit_files else ""), On.ROLLING,
+        restart_of(layer, service.unit) + (" for its unit files" if for_unit_files else ""), On.ROLLING,
         {node: (RemoveFile(wanted.stamps[node].path), *writes(items),
                 Unit(verb, service.unit, _systemctl_timeout_s(service)))
          for node, items in owned.items()},

@@ -8,7 +8,7 @@ from dataclasses import replace
 from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.requests import InstallPackages
-from fournines.blueprint.steps import On, Step
+from fournines.blueprint.steps import On, Step, files_of
 from fournines.engine import graph
 from fournines.engine.steps.desired_state import FilesAsWanted, PackagesInstalled, PathState
 from fournines.engine.steps.service_steps import ServiceSteps, writes
@@ -106,7 +106,7 @@ def _write_step(layer: str, part: Contribution) -> Step | None:
     if not items:
         return None
     wanted = {node: tuple(PathState.wanted(item) for item in plain) for node, plain in items.items()}
-    return Step(f"{layer}: write files", On.EACH, {node: writes(plain) for node, plain in items.items()},
+    return Step(files_of(layer), On.EACH, {node: writes(plain) for node, plain in items.items()},
                 why="its directories, and the files whose change needs no restart",
                 unless=FilesAsWanted(wanted))
 

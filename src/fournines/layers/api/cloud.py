@@ -15,7 +15,7 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import Fact, OnAny, OnEvery, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
-from fournines.blueprint.steps import Gate, On, Step
+from fournines.blueprint.steps import Gate, On, Step, restart_of
 from fournines.cluster.topology import Node
 from fournines.layers import backends
 from fournines.layers.api import records
@@ -126,7 +126,7 @@ def steps(site: Site) -> Iterator[Step]:
     yield Step("api: create the external network", On.FIRST, requests,
                why="routers and floating IPs take their addresses from it",
                unless=_has_external_network(site),
-               until=Gate(_has_external_network(site), _SEEN_S), needs=(f"api: restart {neutron.UNIT}",))
+               until=Gate(_has_external_network(site), _SEEN_S), needs=(restart_of("api", neutron.UNIT),))
 
 
 def invariants(site: Site) -> Iterator[Invariant]:

@@ -5,10 +5,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from fournines.blueprint.in_force import restart_of
 from fournines.blueprint.predicate import Fact, OnAny, OnOthers
 from fournines.blueprint.requests import Request, RunInUnit
-from fournines.blueprint.steps import Gate, On, Service, Step
+from fournines.blueprint.steps import Gate, On, Service, Step, restart_of, start_of
 from fournines.cluster.topology import Cluster, Node
 from fournines.layers.api import active_passive, agent_check, health, records, settings, units
 from fournines.layers.api.services import chosen
@@ -78,7 +77,7 @@ def _files_of(site: Site, service: ApiService, unit: str) -> tuple[str, ...]:
 
 def _started(site: Site, names: tuple[str, ...]) -> tuple[str, ...]:
     """The steps that start the APIs of these services. Nova's daemons exit if Placement does not answer."""
-    return tuple(f"api: start {service.unit}" for service in chosen(site.cluster) if service.name in names)
+    return tuple(start_of("api", service.unit) for service in chosen(site.cluster) if service.name in names)
 
 
 def services(site: Site) -> tuple[Service, ...]:
@@ -100,7 +99,7 @@ def steps(site: Site) -> tuple[Step, ...]:
     migrations = (step for service in chosen(site.cluster) for step in _migrations(site, service))
     is_active_passive = settings.is_active_passive(site.cluster)
     keystone_runs = (restart_of("api", active_passive.resource(KEYSTONE)) if is_active_passive else
-                     f"api: start {KEYSTONE.unit}")
+                     start_of("api", KEYSTONE.unit))
     bootstrapped = OnAny(site.controllers, records.bootstrapped(site))
     complete = OnAny(site.controllers, records.complete(site))
     applying: dict[str, tuple[Request, ...]] = {

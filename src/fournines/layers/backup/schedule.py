@@ -12,7 +12,7 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import Fact, OnAny, OnEvery, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, Unit
 from fournines.blueprint.snapshot import Probe, Unreadable
-from fournines.blueprint.steps import Gate, On, Service, Step
+from fournines.blueprint.steps import Gate, On, Service, Step, start_of
 from fournines.blueprint.unit_active import active
 from fournines.cluster.topology import Cluster
 from fournines.cluster.wording import proposal
@@ -130,7 +130,7 @@ def contribute(site: Site) -> Contribution:
         steps=(Step("backup: take the first backup", On.FIRST,
                     dict.fromkeys(nodes, (Unit("start", UNIT, timeout_s=_LONGEST_S),)),
                     why="a wrong setting should fail now, not at night", unless=has_one,
-                    until=Gate(has_one, 30.0), needs=(f"backup: start {TIMER}",)),),
+                    until=Gate(has_one, 30.0), needs=(start_of("backup", TIMER),)),),
         probes=(Probe(LAST, dict.fromkeys(nodes, Run(("sh", "-c", _PRINT_LAST, "sh", UNIT, LAST_SUCCESS))),
                       parse_last), active(TIMER_ACTIVE, TIMER, nodes)),
         invariants=(

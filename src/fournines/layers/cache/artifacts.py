@@ -6,6 +6,7 @@ from fournines.artifacts import systemd
 from fournines.artifacts.document import Scalar
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
+from fournines.blueprint.steps import restart_of
 from fournines.cluster.topology import Cluster, Node
 from fournines.layers import backends, tls
 from fournines.layers.cache.spec import CacheSpec
@@ -40,7 +41,7 @@ def reloads(site: Site) -> tuple[tls.Reload, ...]:
     refresh = {node.name: (Run(("bash", "-c", _REFRESH, local_address(site.cluster, node), str(PORT))),)
                for node in site.cluster.controllers}
     return (tls.Reload("cache", "memcached", _identity(site), site.controllers, refresh,
-                       needs=(f"cache: restart {UNIT}",)),)
+                       needs=(restart_of("cache", UNIT),)),)
 
 
 def _identity(site: Site) -> tls.Identity:

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from fournines.blueprint.predicate import All, Fact, FirstKnown, OnEvery, Predicate
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
-from fournines.blueprint.steps import Gate, On, Step
+from fournines.blueprint.steps import Gate, On, Step, start_of
 from fournines.layers.ceph import health
 from fournines.layers.ceph.procedures import COMMAND_S, MANAGERS, OSDS, START_S
 from fournines.layers.ceph.topology import Topology
@@ -97,7 +97,7 @@ def steps(ceph: Topology, joining: tuple[str, ...]) -> Iterator[Step]:
 
     serving = All((started, all_active(first)))
     peered = wait("ceph: wait for the new OSDs", "an OSD that is down may have the only copy of an object",
-                  serving, START_S, f"ceph: start {OSDS}", f"ceph: start {MANAGERS}")
+                  serving, START_S, start_of("ceph", OSDS), start_of("ceph", MANAGERS))
     none_down = All((started, *(Fact(host_name(node), "down", wanted=()) for node in joining)))
     purge = Step("ceph: purge lost OSDs", On.FIRST,
                  dict.fromkeys(first, tuple(Run(("sh", "-c", _PURGE_DOWN, "sh", node), timeout_s=START_S)

@@ -19,7 +19,7 @@ from fournines.blueprint.predicate import (
     Test,
 )
 from fournines.blueprint.requests import NODE_PYTHON, Request, Run, RunInUnit, Unit
-from fournines.blueprint.steps import Gate, On, Service, Step
+from fournines.blueprint.steps import Gate, On, Service, Step, restart_of, start_of
 from fournines.cluster.topology import Cluster
 from fournines.layers.ceph import artifacts, health
 from fournines.layers.ceph.existing_data import DATA
@@ -55,10 +55,10 @@ def services(ceph: Topology, before_osds: tuple[str, ...] = ()) -> tuple[Service
         Service(OSDS, ceph.storage, (artifacts.drop_in_path("osd"),), Gate(health.OSDS_ACTIVE, RECOVERY_S),
                 others_ok=health.MAY_STOP_OSDS, refusal="`ceph status` shows the recovery",
                 needs=(CREATE_OSDS,),
-                before_change=(f"ceph: restart {MONITORS}", f"ceph: start {MANAGERS}", *before_osds)),
+                before_change=(restart_of("ceph", MONITORS), start_of("ceph", MANAGERS), *before_osds)),
         Service(MANAGERS, ceph.monitors, (artifacts.drop_in_path("mgr"),),
                 Gate(All((Answers(health.MANAGER), health.MANAGER_ACTIVE)), START_S),
-                needs=(ENABLE_MANAGERS,), before_change=(f"ceph: restart {OSDS}",)),
+                needs=(ENABLE_MANAGERS,), before_change=(restart_of("ceph", OSDS),)),
     )
 
 
@@ -95,7 +95,7 @@ def daemon_steps(ceph: Topology, keyring: str, has_users: Predicate) -> tuple[St
     prepared = Fact(health.DISKS, "prepared")
     return (
         _on_a_monitor(ceph, USERS, "daemons and clients authenticate with cephx", has_users,
-                      (_ceph("auth", "import", "-i", "-", stdin=keyring),), f"ceph: start {MONITORS}"),
+                      (_ceph("auth", "import", "-i", "-", stdin=keyring),), start_of("ceph", MONITORS)),
         Step(ENABLE_MANAGERS, On.EACH, {node: _start("mgr", node) for node in ceph.monitors},
              "one is active and the others stand by", unless=Answers(health.MANAGER), needs=(USERS,)),
         Step(CREATE_OSDS, On.EACH,
@@ -116,12 +116,12 @@ def pool_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
     racks = [_on_a_monitor(ceph, f"ceph: move {node} to its rack", "replicas go to different racks",
                            health.placed(ceph, node),
                            (_ceph("osd", "crush", "move", node, *artifacts.crush_parents(ceph, node)),),
-                           f"ceph: start {OSDS}") for node in ceph.racks]
+                           start_of("ceph", OSDS)) for node in ceph.racks]
     rule = _on_a_monitor(
         ceph, RULE, f"replicas go to different {ceph.failure_domain}s",
         Fact(health.CLUSTER, "rules", Test.HAS, ceph.rule),
         (_ceph("osd", "crush", "rule", "create-replicated", ceph.rule, "default", ceph.failure_domain),),
-        f"ceph: start {OSDS}", *(step.name for step in racks))
+        start_of("ceph", OSDS), *(step.name for step in racks))
     settings = {"crush_rule": ceph.rule, "size": str(REPLICAS), "min_size": str(MIN_SIZE)}
     return (*racks, rule, *(
         _on_a_monitor(ceph, f"ceph: create pool {pool}", "a client stores its RBD images there",
@@ -129,7 +129,7 @@ def pool_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
                       (_ceph("osd", "pool", "create", pool, str(ceph.placement_groups(len(pools)))),
                        *(_ceph("osd", "pool", "set", pool, *setting) for setting in settings.items()),
                        Run(("rbd", "pool", "init", pool), timeout_s=START_S)),
-                      RULE, f"ceph: start {MANAGERS}") for pool in pools))
+                      RULE, start_of("ceph", MANAGERS)) for pool in pools))
 
 
 def _on_a_monitor(ceph: Topology, name: str, why: str, done: Predicate, requests: tuple[Request, ...],

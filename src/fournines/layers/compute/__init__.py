@@ -5,7 +5,7 @@ from __future__ import annotations
 from fournines.blueprint.contribution import Contribution, Exchange, RbdClient, SecretKind, SecretNeed
 from fournines.blueprint.preconditions import precondition
 from fournines.blueprint.predicate import All, Fact
-from fournines.blueprint.steps import Gate, Service, Step
+from fournines.blueprint.steps import Gate, Service, Step, start_of
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import COMPUTE, CONTROLLER, Cluster
 from fournines.errors import ClusterFileError
@@ -46,7 +46,7 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 def _services(site: Site, steps: tuple[Step, ...]) -> tuple[Service, ...]:
     """Restarting any of these leaves running instances alone."""
     nodes = _nodes(site.cluster)
-    before_nova = (f"compute: start {artifacts.LIBVIRT_UNIT}", f"compute: start {migration.UNIT}",
+    before_nova = (start_of("compute", artifacts.LIBVIRT_UNIT), start_of("compute", migration.UNIT),
                    *(step.name for step in steps))
     up = remote_nodes.or_held_down(site.cluster, health.hypervisor_up(site))
     return (

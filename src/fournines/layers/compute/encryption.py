@@ -9,7 +9,7 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import Fact
 from fournines.blueprint.requests import Run, Unit
 from fournines.blueprint.snapshot import Probe
-from fournines.blueprint.steps import Gate, On, Step
+from fournines.blueprint.steps import Gate, On, Step, restart_of
 from fournines.cluster.topology import Node
 from fournines.layers import backends, tls
 from fournines.layers.compute import health
@@ -53,7 +53,7 @@ def steps(site: Site, nodes: tuple[str, ...], unit: str) -> tuple[Step, ...]:
     return (Step(_CONSOLES, On.ROLLING, dict.fromkeys(nodes, requests),
                  why="VNC has no password here; instances get TLS when they next start or migrate",
                  unless=Fact(_CONSOLE_TLS), until=Gate(health.LIBVIRT_ANSWERS, _READY_S),
-                 needs=(f"compute: restart {unit}",)),
+                 needs=(restart_of("compute", unit),)),
             _reload(nodes).step(site))
 
 

@@ -6,6 +6,7 @@ from fournines.artifacts import ini
 from fournines.artifacts.document import Scalar
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
+from fournines.blueprint.steps import restart_of
 from fournines.cluster.topology import Cluster, Node
 from fournines.layers import backends, tls
 from fournines.layers.layer import Site
@@ -47,5 +48,5 @@ def reloads(site: Site, unit: str) -> tuple[tls.Reload, ...]:
     """``FLUSH SSL`` also reloads Galera's certificate. Open connections stay."""
     flush = (Run(("mariadb", "--execute=FLUSH LOCAL SSL")),)
     return (tls.Reload("database", "mariadb", IDENTITY, site.controllers,
-                       dict.fromkeys(site.controllers, flush), needs=(f"database: restart {unit}",)),
+                       dict.fromkeys(site.controllers, flush), needs=(restart_of("database", unit),)),
             ) if site.cluster.tls.backends else ()

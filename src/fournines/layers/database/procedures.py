@@ -6,7 +6,7 @@ import json
 
 from fournines.blueprint.predicate import All, Answers, Either, Fact, OnAny, OnEvery, OnOthers, Test
 from fournines.blueprint.requests import NODE_PYTHON, Run, WriteFile
-from fournines.blueprint.steps import Gate, On, Service, Step
+from fournines.blueprint.steps import Gate, On, Service, Step, start_of
 from fournines.layers.database import artifacts, foreign_data, health, retirement
 from fournines.layers.database.node.sql_accounts import Account, digest, native_hash
 from fournines.layers.layer import Site
@@ -15,9 +15,9 @@ JOIN_WITHIN_S = 900.0   # includes a full state transfer to a new member
 CREATE_USER = "database: create the user of the health endpoint"
 ALLOW_BOOTSTRAP = "database: allow the first bootstrap"
 ACCOUNTS = "database: make the accounts and their databases"
-START_MARIADB = f"database: start {artifacts.MARIADB_UNIT}"
-START_HEALTH = f"database: start {artifacts.HEALTH_UNIT}"
-START_GUARD = f"database: start {artifacts.GUARD_UNIT}"
+START_MARIADB = start_of("database", artifacts.MARIADB_UNIT)
+START_HEALTH = start_of("database", artifacts.HEALTH_UNIT)
+START_GUARD = start_of("database", artifacts.GUARD_UNIT)
 _OUT_OF_THE_WAY = ("dump and drop them there, or move the data directory away and create an empty one "
                    "(mariadb-install-db --user=mysql); a dump can be loaded into the cluster later")
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from fournines.blueprint.predicate import All, Fact, OnEvery, Test
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
-from fournines.blueprint.steps import Gate, On, Step
+from fournines.blueprint.steps import Gate, On, Step, restart_of
 from fournines.cluster.topology import Stage
 from fournines.layers import backends
 from fournines.layers.etcd import artifacts, health
@@ -55,5 +55,5 @@ def steps(site: Site) -> tuple[Step, ...]:
             why="the other members connect to the URL in the member list", unless=moved, only_if=healthy,
             refusal="bring every etcd member back first (fournines status)",
             until=Gate(All((moved, healthy)), _UPDATED_S),
-            needs=(found[-1].name if found else f"etcd: restart {artifacts.UNIT}",)))
+            needs=(found[-1].name if found else restart_of("etcd", artifacts.UNIT),)))
     return tuple(found)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from fournines.blueprint.preconditions import no_entry
 from fournines.blueprint.predicate import All, Answers, Either, Fact, OnEvery, OnOthers, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, Request, Run
-from fournines.blueprint.steps import Gate, On, Service, Step
+from fournines.blueprint.steps import Gate, On, Service, Step, start_of
 from fournines.cluster.topology import Node
 from fournines.layers.images import artifacts, health
 from fournines.layers.images.spec import ImagesSpec
@@ -18,7 +18,7 @@ CREATE, SET, START = ("images: create the volume", "images: set the volume's opt
                       "images: start the volume")
 ADD, BRICKS_SCRIPT = "images: add the missing bricks", "images_bricks.py"
 REACH_S = 90.0
-START_DAEMON = f"images: start {artifacts.GLUSTERD_UNIT}"
+START_DAEMON = start_of("images", artifacts.GLUSTERD_UNIT)
 
 
 def gluster(*words: str) -> Run:

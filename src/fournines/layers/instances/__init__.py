@@ -11,7 +11,7 @@ from fournines.blueprint.contribution import Contribution, Exchange, SecretKind,
 from fournines.blueprint.predicate import Answers, Fact
 from fournines.blueprint.requests import Run
 from fournines.blueprint.resources import Primitive, Resources, operations
-from fournines.blueprint.steps import Gate, On, Service, Step
+from fournines.blueprint.steps import Gate, On, Service, Step, files_of, restart_of, start_of
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers import remote_nodes
@@ -24,7 +24,7 @@ from fournines.layers.lifecycle import Drain, Lifecycle, Prepare, Resume, Skip, 
 _PACKAGES = ("pacemaker-cli-utils", "pacemaker-remote")
 _READY_S = 120.0
 _REPORT_S = 180.0   # a monitor waits for the APIs, and a stop for the monitor
-_NOVA_RUNS = "compute: restart nova-compute.service"
+_NOVA_RUNS = restart_of("compute", "nova-compute.service")
 
 
 def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
@@ -34,8 +34,8 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
     reporter = Primitive("p_instance_recovery", f"ocf:openstack:{AGENT}", operations=operations(
         timers, monitor_s=remote_nodes.MONITOR_S, stop_s=_REPORT_S, timeout_s=_REPORT_S))
     return Exchange(secrets=(SecretNeed(artifacts.KEY_SECRET, SecretKind.COROSYNC_KEY),),
-                    resources=Resources((reporter,)), before_pacemaker=("instances: write files",),
-                    before_resources=(f"instances: start {artifacts.UNIT}",))
+                    resources=Resources((reporter,)), before_pacemaker=(files_of("instances"),),
+                    before_resources=(start_of("instances", artifacts.UNIT),))
 
 
 def _steps(site: Site) -> tuple[Step, ...]:

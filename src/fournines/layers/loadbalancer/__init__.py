@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from fournines.blueprint.contribution import Contribution, Exchange
+from fournines.blueprint.steps import restart_of
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers.availability import VIP, ModelService, Tier, Way, controllers
@@ -17,7 +18,7 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 
 
 def _contribute(site: Site) -> Contribution:
-    reloads = tls_config.reloads(site, f"loadbalancer: restart {artifacts.HAPROXY_UNIT}")
+    reloads = tls_config.reloads(site, restart_of("loadbalancer", artifacts.HAPROXY_UNIT))
     return Contribution(
         packages=dict.fromkeys(site.controllers, site.distro.layers["loadbalancer"]),
         files={node.name: (*artifacts.files(site, node), *witness.files(site, node),

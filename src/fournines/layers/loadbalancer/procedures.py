@@ -14,7 +14,7 @@ from fournines.blueprint.drained import UnlessDrained
 from fournines.blueprint.predicate import Answers, Either, Fact, Judgement, Not, OnEvery, OnOthers
 from fournines.blueprint.requests import FileFacts, JsonValue, RemoveFile, Request, Run, WriteFile
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
-from fournines.blueprint.steps import Gate, On, OnChange, Service, Step
+from fournines.blueprint.steps import Gate, On, OnChange, Service, Step, restart_of
 from fournines.cluster.topology import Node
 from fournines.layers.layer import Site
 from fournines.layers.loadbalancer import artifacts, health
@@ -123,5 +123,5 @@ def services(site: Site) -> tuple[Service, ...]:
         Service(artifacts.KEEPALIVED_UNIT, names, artifacts.KEEPALIVED_FILES, Gate(takes_part, _READY_S),
                 others_ok=OnOthers(site.established, takes_part), on_change=OnChange.RELOAD,
                 starts_last=tuple(name for name in names if name in site.joining),
-                needs=(_KEEPALIVED_ACCEPTS, f"loadbalancer: restart {artifacts.HAPROXY_UNIT}")),
+                needs=(_KEEPALIVED_ACCEPTS, restart_of("loadbalancer", artifacts.HAPROXY_UNIT))),
     )

@@ -13,7 +13,7 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import Answers, Fact, OnEvery
 from fournines.blueprint.requests import ReadFile
 from fournines.blueprint.snapshot import Probe
-from fournines.blueprint.steps import Gate, Service
+from fournines.blueprint.steps import Gate, Service, restart_of
 from fournines.cluster.timers.vrrp import LEASE_ADVERTS
 from fournines.cluster.topology import Node
 from fournines.layers.layer import Site
@@ -90,7 +90,7 @@ def services(site: Site) -> tuple[Service, ...]:
     """A daemon learns of joining nodes only after they get adverts, or they would outvote the holder."""
     nodes = _nodes(site)
     ready = Gate(Answers(UNHEARD), _READY_S)
-    reloaded = (f"loadbalancer: restart {KEEPALIVED_UNIT}",) if site.joining else ()
+    reloaded = (restart_of("loadbalancer", KEEPALIVED_UNIT),) if site.joining else ()
     return (Service(UNIT, nodes, (SETTINGS, _UNIT_FILE, SCRIPT), ready, needs=reloaded),) if nodes else ()
 
 

@@ -17,7 +17,7 @@ from fournines.blueprint.left_alone import LeftAlone
 from fournines.blueprint.predicate import All, Answers, Either, Fact, OnEvery, Predicate, Test
 from fournines.blueprint.requests import FileFacts, Run
 from fournines.blueprint.snapshot import Probe
-from fournines.blueprint.steps import Gate, On, Service, Step
+from fournines.blueprint.steps import Gate, On, Service, Step, restart_of, start_of
 from fournines.cluster.certificates import QuorumCertificates
 from fournines.cluster.topology import Cluster
 from fournines.layers.layer import Site
@@ -40,7 +40,7 @@ GIVE_ARBITRATOR = "membership: give the arbitrator its certificate"
 GIVE_MEMBERS = "membership: give the members their certificate for the arbitrator"
 LET_GO = "membership: ask the arbitrator no more"
 BOOT = "membership.quorum_device"   # whether a removed arbitrator's client is still enabled
-START_QNETD, START_QDEVICE = f"membership: start {QNETD_UNIT}", f"membership: start {QDEVICE_UNIT}"
+START_QNETD, START_QDEVICE = start_of("membership", QNETD_UNIT), start_of("membership", QDEVICE_UNIT)
 VOTED = Fact(QUORUM, "arbitrator", Test.EQ, Vote.GIVEN)
 # One member may go down without losing quorum, with an arbitrator or while one is being removed. A member
 # with no quorum device configured needs no spare vote. One whose configured device is not running does.
@@ -131,7 +131,7 @@ def services(site: Site, members_well: Predicate) -> tuple[Service, ...]:
                    others_ok=OnEvery(members, members_well), needs=(GIVE_ARBITRATOR,)),) if here else ()
     return (*own, Service(
         QDEVICE_UNIT, members, (BUNDLE, units.drop_in(QDEVICE_UNIT)), Gate(VOTED, _READY_S),
-        needs=(GIVE_MEMBERS, f"membership: start {units.COROSYNC_UNIT}", *started), starts_last=new,
+        needs=(GIVE_MEMBERS, start_of("membership", units.COROSYNC_UNIT), *started), starts_last=new,
         before_last=(units.JOIN_COROSYNC,)))
 
 
@@ -148,7 +148,7 @@ def steps(site: Site) -> tuple[Step, ...]:
         # Only after every Corosync runs without the device. Until then its vote is needed.
         why = "the arbitrator was removed from the cluster file, and its client would keep restarting"
         return (_removed_client(site).let_go(LET_GO, why, stop=True,
-                                   needs=(f"membership: restart {units.COROSYNC_UNIT}",)),)
+                                   needs=(restart_of("membership", units.COROSYNC_UNIT),)),)
     given = [(GIVE_MEMBERS, "member", site.controllers)]
     if nodes(site):
         given.insert(0, (GIVE_ARBITRATOR, "arbitrator", nodes(site)))

@@ -10,7 +10,7 @@ from fournines.artifacts import cib
 from fournines.blueprint.predicate import All, Answers, Fact, OnAny, OnEvery, OnOthers, Predicate, Test
 from fournines.blueprint.requests import Run
 from fournines.blueprint.resources import LOAD_RESOURCES, LOAD_SERVICES, Resources
-from fournines.blueprint.steps import Gate, On, Service, Step
+from fournines.blueprint.steps import Gate, On, Service, Step, restart_of, start_of
 from fournines.layers.layer import Site
 from fournines.layers.membership import (
     answers,
@@ -31,8 +31,8 @@ _CHECK = ('key=$(mktemp) && trap \'rm -f "$key"\' EXIT && head -c 256 /dev/urand
 CHECK_COROSYNC = "membership: let Corosync check its configuration"
 TEST_FENCING = "membership: try every fencing device"
 SEED = "membership: tell Pacemaker how long to wait for others"
-START_PACEMAKER = f"membership: start {artifacts.PACEMAKER_UNIT}"
-RESTART_PACEMAKER = f"membership: restart {artifacts.PACEMAKER_UNIT}"
+START_PACEMAKER = start_of("membership", artifacts.PACEMAKER_UNIT)
+RESTART_PACEMAKER = restart_of("membership", artifacts.PACEMAKER_UNIT)
 _READY_S, _SETTLED_S = 180.0, 600.0
 
 
@@ -57,7 +57,7 @@ def services(site: Site) -> tuple[Service, ...]:
                 before_last=(nodelist.PURGE, loaded)),
         Service(artifacts.PACEMAKER_UNIT, names, (*artifacts.PACEMAKER_FILES, *cached),
                 Gate(All((health.QUORATE, health.Online())), _READY_S), others_ok=others,
-                needs=(TEST_FENCING, SEED, f"membership: restart {artifacts.COROSYNC_UNIT}",
+                needs=(TEST_FENCING, SEED, restart_of("membership", artifacts.COROSYNC_UNIT),
                        *site.exchange.before_pacemaker), starts_last=new, before_last=(units.JOIN_COROSYNC,)),
     )
 
@@ -81,14 +81,14 @@ def steps(site: Site) -> tuple[Step, ...]:
     """Fencing is tested before Pacemaker starts, and resources are loaded after their prerequisites."""
     exchange = site.exchange
     # Pacemaker exits if a watchdog is configured and sbd is not running yet.
-    armed = (f"membership: restart {artifacts.COROSYNC_UNIT}",) if watchdog.entry(site.cluster) else ()
+    armed = (restart_of("membership", artifacts.COROSYNC_UNIT),) if watchdog.entry(site.cluster) else ()
     # A device can verify certificates only once Pacemaker runs with the CA in its environment.
     trusting = (RESTART_PACEMAKER,) if fencing.environment(site.cluster) else ()
     first = _load(site, LOAD_RESOURCES, "early", exchange.resources,
                   (START_PACEMAKER, *armed, *trusting, *exchange.before_resources))
     before = (*arbitrator.steps(site), *watchdog.steps(site), _check_corosync(site), _try_fencing(site),
               authkey.step(site), _seed(site),
-              nodelist.purge(site, (f"membership: restart {artifacts.COROSYNC_UNIT}",)),
+              nodelist.purge(site, (restart_of("membership", artifacts.COROSYNC_UNIT),)),
               *watchdog.disarming(site, OnOthers(site.controllers, health.well(site)), Gate(
                   All((*_joined(site), health.Online())), _READY_S)))
     if not exchange.service_resources:

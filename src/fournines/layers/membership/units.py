@@ -8,11 +8,12 @@ from fournines.artifacts import systemd
 from fournines.artifacts.corosync import Entry, Section
 from fournines.artifacts.document import Scalar, text_of
 from fournines.blueprint.resources import PACEMAKER_UNIT as PACEMAKER_UNIT
+from fournines.blueprint.steps import late_start_of
 from fournines.layers.layer import Site
 
 COROSYNC_UNIT = "corosync.service"
 CIB_FILE = "/var/lib/pacemaker/cib/cib.xml"   # Pacemaker's own copy
-JOIN_COROSYNC = f"membership: start {COROSYNC_UNIT} on the joining nodes"
+JOIN_COROSYNC = late_start_of("membership", COROSYNC_UNIT)
 LOAD_SCRIPT = "/usr/lib/fournines/cib_load.py"
 
 

@@ -13,7 +13,7 @@ from fournines.blueprint.preconditions import precondition
 from fournines.blueprint.predicate import Either, Fact, OnAny, OnEvery
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe
-from fournines.blueprint.steps import Gate, JointRestart, Service
+from fournines.blueprint.steps import Gate, JointRestart, Service, restart_of
 from fournines.blueprint.unit_active import active
 from fournines.cluster.topology import Stage
 from fournines.layers import tls
@@ -34,7 +34,7 @@ def added_to(plain: Contribution, site: Site) -> Contribution:
         "messaging", "rabbitmq", artifacts.IDENTITY, site.controllers,
         {node.name: (replace(health.asking(artifacts.query_address(site.cluster, node)),
                              stdin=_CLEAR_CACHES),) for node in nodes},
-        needs=(f"messaging: restart {artifacts.BROKER_UNIT}",))
+        needs=(restart_of("messaging", artifacts.BROKER_UNIT),))
     relay = Service(artifacts.RELAY_UNIT, site.controllers, artifacts.RELAY_FILES, Gate(Fact(_RELAY), 10.0))
     switching = site.cluster.tls.backends is Stage.ACCEPT
     encrypted = replace(
@@ -50,13 +50,13 @@ def added_to(plain: Contribution, site: Site) -> Contribution:
 
 def _adapted(service: Service, *, switching: bool) -> Service:
     """The watchdog moves to the relay before the brokers switch, so that it watches their start."""
-    relay_runs = f"messaging: restart {artifacts.RELAY_UNIT}"
+    relay_runs = restart_of("messaging", artifacts.RELAY_UNIT)
     if service.unit == artifacts.GUARD_UNIT and switching:
         return replace(service, needs=(relay_runs,))
     if service.unit != artifacts.BROKER_UNIT:
         return service
     joint = JointRestart(
-        Fact(_CONFIGURED), needs=(_CHECK, f"messaging: restart {artifacts.GUARD_UNIT}"),
+        Fact(_CONFIGURED), needs=(_CHECK, restart_of("messaging", artifacts.GUARD_UNIT)),
         why="Erlang distribution cannot mix TLS and plain text. AMQP is down until the brokers are back; "
             "queues and their messages are kept")
     return replace(service, files=(*service.files, artifacts.DISTRIBUTION_TLS),

@@ -11,11 +11,11 @@ from dataclasses import replace
 
 from fournines.blueprint.predicate import All, Answers, Fact, Not, OnEvery
 from fournines.blueprint.requests import Run
-from fournines.blueprint.steps import Gate, On, Service, Step
+from fournines.blueprint.steps import Gate, On, Service, Step, restart_of, start_of
 from fournines.layers.layer import Site
 from fournines.layers.messaging import account_steps, artifacts, health
 
-_STARTED = f"messaging: start {artifacts.BROKER_UNIT}"
+_STARTED = start_of("messaging", artifacts.BROKER_UNIT)
 _COMPLETE = "messaging: complete the quorum queues"
 _START_S = artifacts.LOAD_TABLES_ATTEMPTS * artifacts.LOAD_TABLES_S
 _TOOL_S = 60.0
@@ -32,7 +32,8 @@ def services(site: Site) -> tuple[Service, ...]:
                 (*artifacts.BROKER_FILES, *artifacts.patches(site), *artifacts.plugin_files(site)),
                 ready=Gate(health.well(site), timeout_s=_START_S),
                 others_ok=health.others_enough(site),
-                needs=(f"messaging: restart {artifacts.EPMD_UNIT}", *(step.name for step in _announce(site))),
+                needs=(restart_of("messaging", artifacts.EPMD_UNIT),
+                       *(step.name for step in _announce(site))),
                 before_change=(_COMPLETE,) if len(site.controllers) > 1 else (),
                 former_files=(artifacts.DEFINITIONS,),
                 refusal=f"if a broker does not respond, stop it (systemctl stop {artifacts.BROKER_UNIT}) and "
@@ -99,4 +100,4 @@ def steps(site: Site) -> tuple[Step, ...]:
             until=Gate(health.complete_as_can_be(site), timeout_s=120.0), needs=(_STARTED,)))
     # After the restart, which may be what makes a broker ready.
     return (*found, *_announce(site),
-            *account_steps.steps(site, (f"messaging: restart {artifacts.BROKER_UNIT}",)))
+            *account_steps.steps(site, (restart_of("messaging", artifacts.BROKER_UNIT),)))

@@ -12,7 +12,7 @@ from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import Cluster
 from fournines.layers import backends
 from fournines.layers.layer import Site
-from fournines.layers.ovn import chassis, health
+from fournines.layers.ovn import chassis, health, procedures
 from fournines.layers.ovn.central import DATABASES, ELECTION_MS, OvnDatabase
 
 # `ovsdb-client restore` would give every row a new UUID. A new cluster that is made from the file keeps them.
@@ -37,7 +37,7 @@ def _dataset(cluster: Cluster, database: OvnDatabase) -> Dataset:
         dump=pipeline('ovsdb-client --no-leader-only backup "$@" | nice gzip --fast', *where),
         load=pipeline(_LOAD, database.path, address, str(ELECTION_MS)),
         traces=(str(path.parent), "-name", path.name),
-        before=(f"ovn: create the {database.title} database",))
+        before=(procedures.creation_of(database),))
 
 
 def before_restore(site: Site) -> Work:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fournines.blueprint.predicate import All, Fact, Not, OnAny, OnEvery, OnOthers
 from fournines.blueprint.requests import MakeDirectory, Run, RunInUnit
-from fournines.blueprint.steps import Gate, On, Service, Step
+from fournines.blueprint.steps import Gate, On, Service, Step, restart_of, start_of
 from fournines.cluster.topology import Node, Stage
 from fournines.layers import backends
 from fournines.layers.layer import Site
@@ -14,12 +14,9 @@ from fournines.layers.ovn.central import DATABASES, OvnDatabase, drop_in_path
 _READY_S = 120.0
 
 
-def _create(database: OvnDatabase) -> str:
+def creation_of(database: OvnDatabase) -> str:
+    """The step that creates it."""
     return f"ovn: create the {database.title} database"
-
-
-def _started(unit: str) -> str:
-    return f"ovn: start {unit}"
 
 
 def steps(site: Site) -> tuple[Step, ...]:
@@ -35,7 +32,7 @@ def _joining(site: Site) -> tuple[Node, ...]:
 
 def _prepared(site: Site, database: OvnDatabase) -> str:
     """The step after which a member may start."""
-    return f"ovn: join the {database.title} database" if _joining(site) else _create(database)
+    return f"ovn: join the {database.title} database" if _joining(site) else creation_of(database)
 
 
 def _join(site: Site, database: OvnDatabase) -> Step:
@@ -50,7 +47,7 @@ def _join(site: Site, database: OvnDatabase) -> Step:
                           database.raft_address(node, encrypted=encrypted), *peers)))
          for node in _joining(site)},
         why="a joining member copies the database from the others",
-        unless=Not(health.has_file(database, "none")), needs=(_create(database),))
+        unless=Not(health.has_file(database, "none")), needs=(creation_of(database),))
 
 
 def _rejoin(site: Site, database: OvnDatabase) -> Step:
@@ -68,14 +65,14 @@ def _rejoin(site: Site, database: OvnDatabase) -> Step:
         unless=health.is_encrypted(database), only_if=complete,
         refusal="bring every member of the database back first (fournines status)",
         until=Gate(All((health.is_encrypted(database), complete)), _READY_S),
-        needs=(f"ovn: restart {database.unit}",))
+        needs=(restart_of("ovn", database.unit),))
 
 
 def _creations(site: Site) -> tuple[Step, ...]:
     """A new cluster is created only if every member is known to have no database."""
     members, first = health.raft_nodes(site.cluster), backends.raft_members(site.cluster)[0]
     return tuple(Step(
-        _create(each), On.FIRST,
+        creation_of(each), On.FIRST,
         {first.name: (MakeDirectory("/var/lib/ovn"),
                       Run(("ovsdb-tool", f"--election-timer={central.ELECTION_MS}", "create-cluster",
                            each.path, f"/usr/share/ovn/ovn-{each.short}.ovsschema",
@@ -90,7 +87,7 @@ def _creations(site: Site) -> tuple[Step, ...]:
 def services(site: Site) -> tuple[Service, ...]:
     """A running member is restarted only while all others are healthy."""
     members, every_chassis = health.raft_nodes(site.cluster), health.chassis_nodes(site.cluster)
-    databases = tuple(_started(each.unit) for each in DATABASES)
+    databases = tuple(start_of("ovn", each.unit) for each in DATABASES)
     return (
         *(Service(each.unit, members, (each.config, drop_in_path(each.unit)),
                   Gate(health.is_member(each), _READY_S), others_ok=OnOthers(members, health.is_member(each)),
@@ -102,7 +99,7 @@ def services(site: Site) -> tuple[Service, ...]:
                 needs=databases),
         Service(chassis.SWITCH_UNIT, every_chassis, (chassis.SYSTEM_ID,), Gate(health.SWITCH_RUNS, _READY_S)),
         Service(chassis.SETUP_UNIT, every_chassis, chassis.SETUP_FILES, Gate(Fact(health.SETUP), _READY_S),
-                needs=(f"ovn: restart {chassis.SWITCH_UNIT}",)),
+                needs=(restart_of("ovn", chassis.SWITCH_UNIT),)),
         Service(chassis.CONTROLLER_UNIT, every_chassis, (drop_in_path(chassis.CONTROLLER_UNIT),),
-                Gate(health.CONNECTED, _READY_S), needs=(_started(chassis.SETUP_UNIT), *databases)),
+                Gate(health.CONNECTED, _READY_S), needs=(start_of("ovn", chassis.SETUP_UNIT), *databases)),
     )

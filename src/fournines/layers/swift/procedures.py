@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from fournines.blueprint.predicate import Agree, All, Either, Fact, Not, OnAny, OnEvery, OnOthers, Test
 from fournines.blueprint.requests import NODE_PYTHON, Request, Run, RunInUnit, Unit
-from fournines.blueprint.steps import Gate, On, Service, Step
+from fournines.blueprint.steps import Gate, On, Service, Step, restart_of, start_of
 from fournines.cluster.topology import Node
 from fournines.layers.layer import Site
 from fournines.layers.swift import artifacts, health
@@ -30,8 +30,8 @@ def services(swift: Topology) -> Iterator[Service]:
                       needs=(DISTRIBUTE,))
         for unit in artifacts.daemon_units(kind):
             yield Service(unit, storage, (config, artifacts.drop_in_path(unit)),
-                          Gate(health.runs(unit), _READY_S), needs=(f"swift: start {server}",),
-                          before_change=(f"swift: restart {server}",))
+                          Gate(health.runs(unit), _READY_S), needs=(start_of("swift", server),),
+                          before_change=(restart_of("swift", server),))
 
 
 def _prepare(site: Site, swift: Topology, node: Node) -> tuple[Request, ...]:
@@ -79,7 +79,7 @@ def ring_steps(swift: Topology) -> tuple[Step, ...]:
                       timeout_s=_BUILD_S)
     return (
         Step(CATCH_UP, On.EACH, fetch, "a new node, or one that missed a change, gets them from a controller",
-             unless=newest, until=Gate(newest, _READY_S), needs=(f"swift: start {artifacts.RSYNC_UNIT}",)),
+             unless=newest, until=Gate(newest, _READY_S), needs=(start_of("swift", artifacts.RSYNC_UNIT),)),
         Step(BUILD, On.FIRST, dict.fromkeys(controllers, (build,)),
              "the rings must have the devices of the cluster file; at most one replica of a partition moves",
              unless=final, only_if=All((Agree(nodes, RINGS, "digest"), may_build)),

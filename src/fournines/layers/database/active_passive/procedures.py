@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import json
 
-from fournines.blueprint.in_force import restart_of
 from fournines.blueprint.predicate import All, Fact, OnAny, OnEvery, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, Run
 from fournines.blueprint.resources import LOAD_RESOURCES, Runs
-from fournines.blueprint.steps import Gate, On, Step
+from fournines.blueprint.steps import Gate, On, Step, restart_of
 from fournines.blueprint.volumes import Volume
 from fournines.layers.database import retirement
 from fournines.layers.database.active_passive import health

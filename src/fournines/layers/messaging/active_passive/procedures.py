@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fournines.blueprint.in_force import restart_of
 from fournines.blueprint.preconditions import no_entry, precondition
 from fournines.blueprint.predicate import Either, Fact, OnAny, Surely
 from fournines.blueprint.requests import NODE_PYTHON, Run
 from fournines.blueprint.resources import LOAD_RESOURCES, Runs
-from fournines.blueprint.steps import Gate, On, Service, Step
+from fournines.blueprint.steps import Gate, On, Service, Step, restart_of, start_of
 from fournines.layers.messaging.active_passive import health
 from fournines.layers.messaging.active_passive.artifacts import CODE_SCRIPT
 from fournines.layers.messaging.active_passive.resources import RABBITMQ
@@ -20,7 +19,7 @@ STOP = "messaging: stop the broker that systemd started"
 LEAVE = "messaging: leave the broker to Pacemaker"
 COLLECT = "messaging: put the broker's code where it is found at once"
 CHECK = "messaging: check for queues of an earlier broker"
-BEFORE_RESOURCES = (LEAVE, COLLECT, f"messaging: start {EPMD_UNIT}")
+BEFORE_RESOURCES = (LEAVE, COLLECT, start_of("messaging", EPMD_UNIT))
 RESTART = restart_of("messaging", RABBITMQ)
 MADE_S, SEEN_S = 60.0, 30.0
 
