@@ -198,6 +198,8 @@ NAMES = {
     "audit.timing.chain.Step": "audit.timing.chain.Stage",
     # blueprint
     # cli
+    "cli.apply.certificates": "cli.operations.rotate.certificates",
+    "cli.apply.fernet": "cli.operations.rotate.fernet",
     "cli.audit.CLUSTER_FILES": "api.auditing.CLUSTER_FILES",
     "cli.lab.Bmc": "cli.lab_faults.Bmc",
     "cli.lab.Cable": "cli.lab_faults.Cable",

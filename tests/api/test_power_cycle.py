@@ -12,7 +12,6 @@ from pathlib import Path
 import pytest
 
 from fournines import cli
-from fournines.api import fence_test
 from fournines.api.context import Opened
 from fournines.blueprint.requests import Run, Unit
 from fournines.errors import Unreachable
@@ -91,7 +90,7 @@ def run(bench, units, tmp_path, monkeypatch, capsys):
         yield {name: Member(name, bench, units) for name in NODES}
 
     monkeypatch.setattr(Opened, "blueprint", blueprint)
-    monkeypatch.setattr(fence_test, "connected", connected)
+    monkeypatch.setattr("fournines.api.operations.running.connected", connected)
 
     def command(*argv, levels=(1,), ca=None, **more):
         agent = Path(bench.agent).name
@@ -165,6 +164,23 @@ def test_a_certificate_of_another_ca_is_not_trusted(run, bench):
     assert code == 1
     assert "CERTIFICATE_VERIFY_FAILED" in result["levels"][0]["problem"]
     assert bench.bmc.actions() == ()
+
+
+def test_a_dry_run_lists_the_levels_and_switches_nothing(run, bench, units):
+    code, preview, _ = run("--dry-run", levels=(1, 2))
+
+    assert code == 2
+    assert [each["title"].split(" (")[0] for each in preview["stages"]] == [
+        "level 1: fence_node2_1", "level 2: fence_node2_2"]
+    assert (units, bench.bmc.actions()) == ([], ())
+
+
+def test_the_journal_has_the_result(run, tmp_path):
+    assert run("--yes")[0] == 0
+
+    (journal,) = tmp_path.rglob("operations/journal/*.jsonl")
+    ended = json.loads(journal.read_text().splitlines()[-1])
+    assert (ended["outcome"], ended["result"]["level 1"]["devices"]) == ("done", ["fence_node2_1"])
 
 
 def test_nothing_changes_without_confirmation_or_with_a_node_down(run, bench, units):

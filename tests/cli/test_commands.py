@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 
 import pytest
+import typer
 
 from firewall_cluster import with_firewall
 from fournines import __version__, cli
@@ -35,6 +36,17 @@ def test_every_command_explains_itself_and_shows_an_example(
     assert "Usage: fournines" in shown
     if command not in ("rotate", "lab", "drill"):
         assert f"fournines {command}" in shown.partition("Example")[2]
+
+
+@pytest.mark.parametrize("command", [
+    "node drain", "node resume", "node replace", "node remove", "reboot", "upgrade", "backup", "restore",
+    "rotate passwords", "rotate corosync", "rotate fernet", "rotate certificates", "fence test"])
+def test_every_operation_takes_the_same_flags(command: str) -> None:
+    found = typer.main.get_command(cli.app)
+    for word in command.split():
+        found = found.commands[word]
+    assert {flag for each in found.params for flag in each.opts} >= {
+        "--dry-run", "--yes", "--json", "--verbose", "--via", "--ssh-config"}
 
 
 def test_the_version(capsys: pytest.CaptureFixture[str]) -> None:

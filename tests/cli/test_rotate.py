@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import time
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
@@ -24,6 +25,7 @@ def opened(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Opened:
     monkeypatch.setattr("fournines.api.context.Places", lambda: Places(labs=tmp_path / "labs"))
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
     monkeypatch.delenv("FOURNINES_IDENTITY", raising=False)
+    monkeypatch.setattr("fournines.api.operations.running.connected", lambda *_: nullcontext({}))
     return open_cluster(Path(shutil.copy(EXAMPLE, tmp_path)))
 
 
@@ -66,11 +68,11 @@ def test_a_rotation_that_drops_a_needed_key_says_how_long_to_wait(
     opened = open_cluster(opened.file)
     applied(opened, Via.SSH)
     rotate_fernet(opened)
-    assert capsys.readouterr().err == "", "the first rotation drops no key"
+    assert "drops a key" not in capsys.readouterr().err, "the first rotation drops no key"
     applied(opened, Via.SSH)
     then = time.time() - hours * 3600
     os.utime(opened.state / "fernet_keys.json", (then, then))
     applied(opened, Via.SSH)   # an apply without a rotation does not restart the clock
     rotate_fernet(opened)
     warning = capsys.readouterr().err
-    assert left in warning if left else not warning
+    assert left in warning if left else "drops a key" not in warning

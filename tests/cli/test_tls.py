@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import ssl
 import subprocess
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
@@ -25,6 +26,7 @@ def own_home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("fournines.api.context.Places", lambda: Places(labs=tmp_path / "labs"))
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
     monkeypatch.delenv("FOURNINES_IDENTITY", raising=False)
+    monkeypatch.setattr("fournines.api.operations.running.connected", lambda *_: nullcontext({}))
 
 
 @pytest.fixture
@@ -174,7 +176,7 @@ def test_rotation_changes_only_generated_certificates(tmp_path: Path, capsys) ->
     file = cluster_file(tmp_path, OWN)
     before = files_of(file)
     assert cli.run(["rotate", "certificates", str(file)]) == 0
-    assert "the public certificate is your own" in capsys.readouterr().out
+    assert "the public certificate is your own" in capsys.readouterr().err
     changed = {path for path, text in files_of(file).items() if text != before[path]}
     assert {tls.NODE.key, tls.NODE.certificate, tls.endpoint_path("internal")} <= changed
     assert not changed & {tls.CA, tls.endpoint_path("public"), "/etc/haproxy/haproxy.cfg"}

@@ -5,23 +5,25 @@ from __future__ import annotations
 import asyncio
 import math
 import time
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import asdict, dataclass, field, replace
+from functools import partial
 from pathlib import Path
 
-from fournines.api import signals
-from fournines.api.connection import Via, connected
-from fournines.api.context import Opened
+from fournines.api.connection import Via
+from fournines.api.context import Notify, Opened, ignore
+from fournines.api.operations.operation import Context, Local, Operation, Stage
+from fournines.api.operations.running import operate, preview
 from fournines.blueprint.predicate import Judgement
 from fournines.blueprint.requests import Failed, Reply, Request
 from fournines.cluster.fencing_speed import power_action_s
 from fournines.engine.compile import Blueprint
-from fournines.engine.lock import only_one
 from fournines.engine.observe import observe
 from fournines.engine.verify import missing
 from fournines.engine.wait import wait_until
 from fournines.engine.wait_healthy import check
-from fournines.errors import GateTimeout, Interrupted, Refused, Unreachable
+from fournines.errors import FourninesError, GateTimeout, Interrupted, Refused, Unreachable
 from fournines.layers.host.maintenance import BOOT_ID, boot_ids
 from fournines.layers.membership import power_cycle
 from fournines.layers.membership.power_cycle import Level, PowerCycles, Switch
@@ -44,22 +46,51 @@ class LevelResult:
     warning: str = ""
 
 
+class LevelFailed(FourninesError):
+    """A level did not power-cycle the right machine."""
+
+
+def fence_test(planned: PowerCycles, *, boot_within_s: float, on_progress: Notify = ignore,
+               on_result: Callable[[LevelResult], None] = ignore) -> Operation:
+    """One stage for each level. The first that fails raises ``LevelFailed``.
+
+    A repeated run tests every level again, because the cabling or the cluster file may have changed.
+    """
+    async def cycle(level: Level, context: Context) -> None:
+        test = FenceTest(replace(planned, levels=(level,)), context.blueprint, context.nodes, boot_within_s,
+                         power_action_s(context.opened.cluster), on_progress, context.stop)
+        try:
+            (result,) = await test.run()
+        except Interrupted as stopped:
+            on_progress(stopped.hint)
+            raise
+        context.result[f"level {level.number}"] = asdict(result)
+        on_result(result)
+        if result.problem:
+            raise LevelFailed(f"level {level.number} failed: {result.problem}", hint=result.remedy)
+
+    async def stages(context: Context) -> Sequence[Stage]:
+        await _refuse_unless_spare(context.blueprint, context.nodes, planned.node)
+        return [Local(f"level {level.number}: {', '.join(map(_named, level.switches))}",
+                      partial(cycle, level)) for level in planned.levels]
+
+    return Operation(f"fence test {planned.node}", stages, f"Power {planned.node} off and on?")
+
+
+def power_cycles(opened: Opened, node: str) -> PowerCycles:
+    """The levels of the node, from the cluster file. Raises ``Refused`` if none switches its power."""
+    if "membership" not in opened.cluster.layers:
+        raise Refused(f"the cluster {opened.cluster.name} has no fencing",
+                      hint="only clusters with the layer membership have fencing devices")
+    return power_cycle.plan(opened.site(opened.store()), node)
+
+
 def plan_fence_test(opened: Opened, node: str, *, via: Via = Via.AUTO,
                     ssh_config: Path | None = None) -> PowerCycles:
     """Plan the test. Changes nothing. Raises ``Refused`` unless the cluster is healthy and can spare the
     node."""
-    if "membership" not in opened.cluster.layers:
-        raise Refused(f"the cluster {opened.cluster.name} has no fencing",
-                      hint="only clusters with the layer membership have fencing devices")
-    store = opened.store()
-    planned = power_cycle.plan(opened.site(store), node)
-    blueprint = opened.blueprint(store)
-
-    async def run() -> None:
-        async with connected(opened, via, ssh_config) as nodes:
-            await _refuse_unless_spare(blueprint, nodes, node)
-
-    asyncio.run(run())
+    planned = power_cycles(opened, node)
+    preview(opened, fence_test(planned, boot_within_s=0.0), via=via, ssh_config=ssh_config)
     return planned
 
 
@@ -67,14 +98,13 @@ def run_fence_test(opened: Opened, planned: PowerCycles, *, boot_within_s: float
                    ssh_config: Path | None = None,
                    on_progress: Callable[[str], None] = lambda _: None) -> tuple[LevelResult, ...]:
     """Carry the plan out under the cluster's lock. It ends at the first level that fails."""
-    async def run() -> tuple[LevelResult, ...]:
-        with signals.stop_on_signals() as stop:
-            async with connected(opened, via, ssh_config) as nodes:
-                return await FenceTest(planned, opened.blueprint(opened.store()), nodes, boot_within_s,
-                                       power_action_s(opened.cluster), on_progress, stop).run()
-
-    with only_one(opened.state, f"fence test of {planned.node}"):
-        return signals.run(run(), f"check that {planned.node} is on and runs Pacemaker: fournines status")
+    results: list[LevelResult] = []
+    test = fence_test(planned, boot_within_s=boot_within_s, on_progress=on_progress, on_result=results.append)
+    with suppress(LevelFailed):
+        if operate(opened, test, via=via, ssh_config=ssh_config).outcome != "done":
+            raise Interrupted("interrupted",
+                              hint=f"check that {planned.node} is on and runs Pacemaker: fournines status")
+    return tuple(results)
 
 
 async def _refuse_unless_spare(blueprint: Blueprint, nodes: Mapping[str, Node], node: str) -> None:

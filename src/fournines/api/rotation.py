@@ -1,4 +1,4 @@
-"""Rotation of Fernet keys and of certificates.
+"""When Fernet keys may be rotated, and the functions that rotate them and certificates in the secret store.
 
 A second Fernet rotation is refused until the first is on all nodes. Otherwise a node could get tokens signed
 with a key that it has never seen. A cluster file's lab and its real hosts share the secrets, so both need
@@ -11,18 +11,18 @@ import hashlib
 import json
 import sys
 import time
+from functools import partial
 from typing import TYPE_CHECKING
 
 from fournines.api.connection import Via, is_lab
 from fournines.api.context import Opened
 from fournines.cluster.fernet import LEAST_ACTIVE_KEYS, FernetKeys
 from fournines.durable import write_durably
-from fournines.engine.lock import only_one
 from fournines.errors import Refused
-from fournines.layers import tls
 from fournines.layers.api.services.keystone import FERNET_SECRET
 
 if TYPE_CHECKING:
+    from fournines.api.operations.operation import Operation
     from fournines.cluster.secrets import SecretStore
 
 _NOTE = "fernet_keys.json"
@@ -31,54 +31,52 @@ _TOKEN_OPTIONS_S = {"expiration": 3600, "allow_expired_window": 48 * 3600}   # K
 
 def rotate_fernet(opened: Opened) -> int:
     """Rotate the keys in the secret store. The next apply installs them. Raises ``Refused``."""
-    with only_one(opened.state, f"rotation for {opened.cluster.name}"):
-        store = opened.store()
-        now = _keys_digest(opened, store)
-        if not now:
-            raise Refused(f"the cluster {opened.cluster.name} has no Fernet keys",
-                          hint="they belong to keystone: list it under api: services:")
-        if not _noted(opened):
-            note_keys(opened, store, Via.AUTO)
-        for via, keys in _noted(opened).items():
-            # A lab that is down gets the current keys when it is built again.
-            if keys != now and (via is Via.SSH or opened.has_lab):
-                raise Refused("the last rotation has not been applied to every node yet",
-                              hint=f"fournines apply {opened.file} --via {via}, then rotate again")
-        drops_a_key = len(FernetKeys.from_json(store.get(FERNET_SECRET) or "").keys) >= LEAST_ACTIVE_KEYS
-        store.rotate_fernet_keys(FERNET_SECRET)
-    if drops_a_key:
-        _warn_if_early(opened)
-    print(f"rotated; to install the keys on the nodes: fournines apply {opened.file}")
-    return 0
+    from fournines.api.operations.rotation import rotate_fernet_keys
 
-
-def _warn_if_early(opened: Opened) -> None:
-    """The dropped key signed tokens until the last rotation was applied, which is when the note changed."""
-    given = {each.name: each.value.items[0] for each in opened.cluster.config
-             if (each.service, each.section.lower()) == ("keystone", "token") and each.value.items}
-    needed_s = sum(int(given[name]) if given.get(name, "").isdecimal() else default
-                   for name, default in _TOKEN_OPTIONS_S.items())
-    left_s = (opened.state / _NOTE).stat().st_mtime + needed_s - time.time()
-    if left_s > 0:
-        print(f"warning: this rotation drops a key that tokens may need for another {left_s / 3600:.1f} h "
-              "(Keystone's expiration plus allow_expired_window). Apply it sooner only to revoke them",
-              file=sys.stderr)
+    return _run(opened, rotate_fernet_keys())
 
 
 def rotate_certificates(opened: Opened) -> int:
     """Issue the certificates again in the secret store. The next apply installs them. Raises ``Refused``."""
-    cluster = opened.cluster
-    if not cluster.tls.apis:
-        raise Refused(f"the cluster {cluster.name} has no certificates",
-                      hint=f"add tls: {{}} to {opened.file}, then apply it")
-    with only_one(opened.state, f"rotation for {cluster.name}"):
-        store = opened.store()
-        opened.secrets(store)
-        count = store.renew_certificates(tls.needs(cluster))
-    for name, own in cluster.tls.own.items():
-        print(f"the {name} certificate is your own; to renew it, replace {own.certificate} and {own.key}")
-    print(f"issued {count} certificates; to install them on the nodes: fournines apply {opened.file}")
-    return 0
+    from fournines.api.operations.rotation import renew_certificates
+
+    return _run(opened, renew_certificates())
+
+
+def _run(opened: Opened, operation: Operation) -> int:
+    from fournines.api.operations.running import operate  # it imports this module
+
+    return int(operate(opened, operation, on_notice=partial(print, file=sys.stderr)).outcome != "done")
+
+
+def require_applied(opened: Opened, store: SecretStore) -> None:
+    """Raise ``Refused`` unless every node has the store's Fernet keys."""
+    now = _keys_digest(opened, store)
+    for via, keys in _noted(opened).items():
+        # A lab that is down gets the current keys when it is built again.
+        if keys != now and (via is Via.SSH or opened.has_lab):
+            raise Refused("the last rotation has not been applied to every node yet",
+                          hint=f"fournines apply {opened.file} --via {via}, then rotate again")
+
+
+def too_early_s(opened: Opened, store: SecretStore) -> float:
+    """For how long tokens may need the key that a rotation would drop now. It signed tokens until the last
+    rotation was applied, which is when the note changed."""
+    if len(FernetKeys.from_json(store.get(FERNET_SECRET) or "").keys) < LEAST_ACTIVE_KEYS:
+        return 0.0
+    given = {each.name: each.value.items[0] for each in opened.cluster.config
+             if (each.service, each.section.lower()) == ("keystone", "token") and each.value.items}
+    needed_s = sum(int(given[name]) if given.get(name, "").isdecimal() else default
+                   for name, default in _TOKEN_OPTIONS_S.items())
+    age_s = time.time() - (opened.state / _NOTE).stat().st_mtime if _noted(opened) else 0.0
+    return max(needed_s - age_s, 0.0)
+
+
+def promote_staged_key(opened: Opened, store: SecretStore, via: Via) -> None:
+    """Rotate the keys in the store. Without a note, the nodes are taken to have those from before."""
+    if not _noted(opened):
+        note_keys(opened, store, via)
+    store.rotate_fernet_keys(FERNET_SECRET)
 
 
 def note_keys(opened: Opened, store: SecretStore, via: Via) -> None:

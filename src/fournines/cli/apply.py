@@ -103,30 +103,3 @@ def apply(
     opened.tell_warnings()
     return bring_about(opened, via, ssh_config, as_json=as_json, saved=saved.plan if saved else None,
                        verbose=verbose, preflight=not no_preflight)
-
-
-@rotating.command()
-def fernet(file: MaybeFile = None) -> int:
-    """Promote Keystone's staged Fernet key and stage a new one. `apply` then installs them on the nodes.
-
-    Refused until the previous rotation has been applied to every node. Leave 49 hours between rotations, or
-    tokens that services still use become invalid; a warning says how much of that is left.
-
-    Example: `fournines rotate fernet && fournines apply`
-    """
-    from fournines.api.rotation import rotate_fernet
-
-    return rotate_fernet(open_cluster(file))
-
-
-@rotating.command()
-def certificates(file: MaybeFile = None) -> int:
-    """Issue new keys and certificates from the cluster's CA. `apply` then installs them on the nodes.
-
-    The CA stays, so clients need no change. To renew your own certificate, replace its files and apply.
-
-    Example: `fournines rotate certificates && fournines apply`
-    """
-    from fournines.api.rotation import rotate_certificates
-
-    return rotate_certificates(open_cluster(file))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import sys
-from contextlib import suppress
+from contextlib import nullcontext, redirect_stdout, suppress
 from dataclasses import asdict
 from typing import TYPE_CHECKING, Annotated
 
@@ -12,7 +12,7 @@ import typer
 
 from fournines.api.connection import Via
 from fournines.api.context import open_cluster
-from fournines.cli.options import Json, MaybeFile, SshConfig, ViaOption, Yes, confirm, duration
+from fournines.cli.options import DryRun, Json, MaybeFile, SshConfig, Verbose, ViaOption, Yes, duration
 
 if TYPE_CHECKING:
     from fournines.api.fence_test import LevelResult
@@ -32,7 +32,8 @@ def power_cycle(
     file: MaybeFile = None, yes: Yes = False,
     wait: Annotated[str, typer.Option("--wait", metavar="TIME", help=(
         "How long the node may take to boot, and then the cluster to become healthy."))] = "15m",
-    as_json: Json = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None,
+    as_json: Json = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None, dry_run: DryRun = False,
+    verbose: Verbose = False,
 ) -> int:
     """Power-cycle a node through each of its fencing levels, and confirm that the right machine restarted.
 
@@ -41,14 +42,20 @@ def power_cycle(
 
     Examples: `fournines fence test node2` · `fournines fence test node2 cluster.yaml --yes --json`
     """
-    from fournines.api.fence_test import plan_fence_test, run_fence_test
+    from fournines.api.fence_test import LevelFailed, fence_test, power_cycles
+    from fournines.cli.operations.run import run_operation
 
     wait_s, opened = duration("--wait", wait, "120m"), open_cluster(file)
-    planned = plan_fence_test(opened, node, via=via, ssh_config=ssh_config)
+    planned = power_cycles(opened, node)
+    results: list[LevelResult] = []
+    test = fence_test(planned, boot_within_s=wait_s, on_progress=_progress, on_result=results.append)
     print(_plan_text(planned), file=sys.stderr if as_json else sys.stdout, flush=True)
-    confirm(f"Power {node} off and on?", yes=yes, hint="read the plan, then add --yes")
-    results = run_fence_test(opened, planned, boot_within_s=wait_s, via=via, ssh_config=ssh_config,
-                             on_progress=_progress)
+    # With --json, standard output has one object and not the events.
+    with suppress(LevelFailed), redirect_stdout(sys.stderr) if as_json and not dry_run else nullcontext():
+        code = run_operation(opened, test, dry_run=dry_run, yes=yes, as_json=as_json and dry_run, via=via,
+                             ssh_config=ssh_config, verbose=verbose)
+        if code:
+            return code
     passed = not any(each.problem for each in results)
     if as_json:
         print(json.dumps({"node": node, "passed": passed, "levels": [asdict(each) for each in results],
@@ -66,10 +73,8 @@ def _progress(text: str) -> None:
 def _plan_text(planned: PowerCycles) -> str:
     node = planned.node
     return "\n".join((
-        f"For each level, {node} leaves the cluster, {planned.by} powers it off and on, and it rejoins:",
-        *(f"  level {level.number}: {', '.join(f'{each.name} ({each.agent})' for each in level.switches)}"
-          for level in planned.levels),
-        *(f"  not tested, because it switches no power: {each}" for each in planned.untested),
+        f"For each level, {node} leaves the cluster, {planned.by} powers it off and on, and it rejoins.",
+        *(f"Not tested, because it switches no power: {each}" for each in planned.untested),
         f"Everything else on {node} stops as in a power cut. A miswired device powers another machine off, "
         "which can interrupt the service."))
 

@@ -1,4 +1,4 @@
-"""Rotate the services' passwords, or Corosync's key.
+"""Rotate the services' passwords, Corosync's key, the Fernet keys or the certificates.
 
 Each stage changes the secret store in one write and then applies it. Every state of the store is a complete
 blueprint, so an ordinary apply is safe at any point, and a second run continues from the store.
@@ -12,15 +12,16 @@ from functools import partial
 
 from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage
 from fournines.api.operations.settled import pending_changes, require_settled
-from fournines.api.rotation import has_real_hosts
+from fournines.api.rotation import has_real_hosts, promote_staged_key, require_applied, too_early_s
 from fournines.cluster import rotation
 from fournines.cluster.needs import SecretKind, SecretNeed
 from fournines.cluster.rotation import Accounts
 from fournines.cluster.secrets import generate
 from fournines.engine.compile import compile
 from fournines.errors import Refused
-from fournines.layers import LAYERS
+from fournines.layers import LAYERS, tls
 from fournines.layers.api.services import chosen
+from fournines.layers.api.services.keystone import FERNET_SECRET
 from fournines.layers.database import DRILL
 from fournines.layers.layer import Site
 from fournines.layers.membership.fencing import KEY_SECRET
@@ -35,6 +36,18 @@ def rotate_passwords(only: Collection[Accounts] = (), *, on_lab: bool = False) -
 def rotate_corosync_key() -> Operation:
     """Replace Corosync's key on the running members."""
     return Operation("rotate corosync", _corosync_stages)
+
+
+def rotate_fernet_keys(*, install: bool = False) -> Operation:
+    """Promote the staged key in the secret store. Without ``install``, the next apply installs the keys."""
+    return Operation("rotate fernet", partial(_fernet_stages, install),
+                     "Rotate the keys, and install them?" if install else "")
+
+
+def renew_certificates(*, install: bool = False) -> Operation:
+    """Issue the certificates again in the secret store. Without ``install``, the next apply installs them."""
+    return Operation("rotate certificates", partial(_certificate_stages, install),
+                     "Issue the certificates, and install them?" if install else "")
 
 
 def service_accounts(site: Site) -> dict[Accounts, dict[str, str]]:
@@ -132,17 +145,73 @@ async def _corosync_stages(context: Context) -> Sequence[Stage]:
     if "membership" not in cluster.layers:
         raise Refused(f"the cluster {cluster.name} does not run Corosync",
                       hint="only clusters with the layer membership have its key")
-    install = Apply("write the key on every member, and reload Corosync")
-    digest = hashlib.sha256(context.site.secret(KEY_SECRET).encode()).hexdigest()
     await context.skip_lost_computes("They do not use this key")
+    install = Apply("write the key on every member, and reload Corosync")
+    if await _is_generated(context, (KEY_SECRET,)):
+        return [install]
+    return [Local("generate a new key", _new_corosync_key), install]
+
+
+async def _is_generated(context: Context, names: Sequence[str]) -> bool:
+    """Whether an unfinished run has replaced these secrets, and they have yet to be installed. Otherwise
+    raises ``Refused`` unless the cluster is healthy and matches its file."""
+    digest = hashlib.sha256("".join(map(context.site.secret, names)).encode()).hexdigest()
     pending = await pending_changes(context)
     if context.remember("old key", digest) != digest and pending.exit_code:
-        return [install]
+        return True
     await require_settled(context, pending)
     context.remembered["old key"] = digest
-    return [Local("generate a new key", _new_corosync_key), install]
+    return False
 
 
 async def _new_corosync_key(context: Context) -> None:
     need = SecretNeed(KEY_SECRET, SecretKind.COROSYNC_KEY)
     context.store.put({need.name: (need.kind, generate(need))})
+
+
+async def _fernet_stages(install: bool, context: Context) -> Sequence[Stage]:
+    opened = context.opened
+    if FERNET_SECRET not in context.site.secrets:
+        raise Refused(f"the cluster {opened.cluster.name} has no Fernet keys",
+                      hint="they belong to keystone: list it under api: services:")
+    last = [Apply("install the keys")] if install else []
+    if install:
+        await context.skip_lost_computes("They do not use these keys")
+        if await _is_generated(context, (FERNET_SECRET,)):
+            return last
+    require_applied(opened, context.store)
+    if left_s := too_early_s(opened, context.store):
+        context.notice(f"this rotation drops a key that tokens may need for another {left_s / 3600:.1f} h "
+                       "(Keystone's expiration plus allow_expired_window). Apply it sooner only to revoke "
+                       "them")
+
+    async def promote(context: Context) -> None:
+        promote_staged_key(opened, context.store, context.via)
+        if not install:
+            context.notice(f"rotated; to install the keys on the nodes: fournines apply {opened.file}")
+
+    return [Local("promote the staged key in the secret store, and stage a new one", promote), *last]
+
+
+async def _certificate_stages(install: bool, context: Context) -> Sequence[Stage]:
+    opened, cluster = context.opened, context.opened.cluster
+    if not cluster.tls.apis:
+        raise Refused(f"the cluster {cluster.name} has no certificates",
+                      hint=f"add tls: {{}} to {opened.file}, then apply it")
+    for name, own in cluster.tls.own.items():
+        context.notice(f"the {name} certificate is your own; to renew it, replace {own.certificate} and "
+                       f"{own.key}")
+    needs = [need for need in tls.needs(cluster) if need.kind is SecretKind.TLS_CERTIFICATE]
+    last = [Apply("install the certificates")] if install else []
+    if install:
+        await context.skip_lost_computes("They get their certificates with the next apply")
+        if await _is_generated(context, [need.name for need in needs]):
+            return last
+
+    async def issue(context: Context) -> None:
+        opened.secrets(context.store)   # creates the CA, if nothing has been applied yet
+        context.result["certificates"] = context.store.renew_certificates(needs)
+        if not install:
+            context.notice(f"to install them on the nodes: fournines apply {opened.file}")
+
+    return [Local(f"issue {len(needs)} certificates in the secret store", issue), *last]

@@ -31,7 +31,7 @@ def backup(
         no_images: Annotated[bool, typer.Option(
             "--no-images", help="Leave out the image files of the layer images.")] = False,
         dry_run: DryRun = False, as_json: JsonOperation = False, via: ViaOption = Via.AUTO,
-        ssh_config: SshConfig = None) -> int:
+        ssh_config: SshConfig = None, yes: Yes = False, verbose: Verbose = False) -> int:
     """Write an encrypted archive of the control plane, while it keeps serving.
 
     It holds the databases, the broker's definitions, OVN, image files on GlusterFS, the cluster file with the
@@ -45,7 +45,7 @@ def backup(
 
     operation = taking.backup(output, images=not no_images, via=via, ssh_config=ssh_config)
     return run_operation(open_cluster(file), operation, dry_run=dry_run, as_json=as_json, via=via,
-                         ssh_config=ssh_config)
+                         ssh_config=ssh_config, yes=yes, verbose=verbose)
 
 
 def restore(

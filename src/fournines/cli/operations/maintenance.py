@@ -31,7 +31,8 @@ def add_to(app: typer.Typer) -> None:
 
 
 def drain(node: NodeName, file: MaybeFile = None, dry_run: DryRun = False, as_json: JsonOperation = False,
-          via: ViaOption = Via.AUTO, ssh_config: SshConfig = None, verbose: Verbose = False) -> int:
+          via: ViaOption = Via.AUTO, ssh_config: SshConfig = None, verbose: Verbose = False,
+          yes: Yes = False) -> int:
     """Move all roles and work off a node, so that it can be stopped.
 
     It moves VIPs, API requests, the database writer, the cache, queue leaders, routers, running instances
@@ -44,11 +45,12 @@ def drain(node: NodeName, file: MaybeFile = None, dry_run: DryRun = False, as_js
     from fournines.cli.operations.run import run_operation
 
     return run_operation(open_cluster(file), maintenance.drain(node), dry_run=dry_run, as_json=as_json,
-                         via=via, ssh_config=ssh_config, verbose=verbose)
+                         via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
 
 
 def resume(node: NodeName, file: MaybeFile = None, dry_run: DryRun = False, as_json: JsonOperation = False,
-           via: ViaOption = Via.AUTO, ssh_config: SshConfig = None, verbose: Verbose = False) -> int:
+           via: ViaOption = Via.AUTO, ssh_config: SshConfig = None, verbose: Verbose = False,
+           yes: Yes = False) -> int:
     """Put a drained node back into service, and wait until every invariant holds. Nothing moves back.
 
     Example: `fournines node resume ctl1`
@@ -57,7 +59,7 @@ def resume(node: NodeName, file: MaybeFile = None, dry_run: DryRun = False, as_j
     from fournines.cli.operations.run import run_operation
 
     return run_operation(open_cluster(file), maintenance.resume(node), dry_run=dry_run, as_json=as_json,
-                         via=via, ssh_config=ssh_config, verbose=verbose)
+                         via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
 
 
 def reboot(

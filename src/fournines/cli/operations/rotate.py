@@ -1,4 +1,4 @@
-"""The commands ``rotate passwords`` and ``rotate corosync``."""
+"""The commands that rotate keys, passwords and certificates."""
 
 from __future__ import annotations
 
@@ -8,12 +8,17 @@ import typer
 
 from fournines.api.connection import Via, is_lab
 from fournines.api.context import open_cluster
-from fournines.cli.options import DryRun, JsonOperation, MaybeFile, SshConfig, Verbose, ViaOption
+from fournines.cli.options import DryRun, JsonOperation, MaybeFile, SshConfig, Verbose, ViaOption, Yes
 from fournines.cluster.rotation import Accounts
+
+Install = Annotated[bool, typer.Option(
+    "--apply", help="Also install them on the nodes, after asking. The cluster must be healthy.")]
 
 
 def add_to(rotating: typer.Typer) -> None:
     """Register the commands."""
+    rotating.command()(fernet)
+    rotating.command()(certificates)
     rotating.command()(passwords)
     rotating.command()(corosync)
 
@@ -23,7 +28,7 @@ def passwords(
     only: Annotated[list[Accounts] | None, typer.Option(
         "--only", help="Rotate only this kind of account. May be repeated.")] = None,
     dry_run: DryRun = False, as_json: JsonOperation = False, via: ViaOption = Via.AUTO,
-    ssh_config: SshConfig = None, verbose: Verbose = False,
+    ssh_config: SshConfig = None, verbose: Verbose = False, yes: Yes = False,
 ) -> int:
     """Give the services new database, broker and Keystone passwords while they keep serving.
 
@@ -38,11 +43,12 @@ def passwords(
 
     opened = open_cluster(file)
     return run_operation(opened, rotate_passwords(only or (), on_lab=is_lab(opened, via)), dry_run=dry_run,
-                         as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)
+                         as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
 
 
 def corosync(file: MaybeFile = None, dry_run: DryRun = False, as_json: JsonOperation = False,
-             via: ViaOption = Via.AUTO, ssh_config: SshConfig = None, verbose: Verbose = False) -> int:
+             via: ViaOption = Via.AUTO, ssh_config: SshConfig = None, verbose: Verbose = False,
+             yes: Yes = False) -> int:
     """Replace the key that encrypts Corosync's traffic. No member restarts and no resource moves.
 
     Example: `fournines rotate corosync`
@@ -51,4 +57,37 @@ def corosync(file: MaybeFile = None, dry_run: DryRun = False, as_json: JsonOpera
     from fournines.cli.operations.run import run_operation
 
     return run_operation(open_cluster(file), rotate_corosync_key(), dry_run=dry_run, as_json=as_json, via=via,
-                         ssh_config=ssh_config, verbose=verbose)
+                         ssh_config=ssh_config, verbose=verbose, yes=yes)
+
+
+def fernet(file: MaybeFile = None, install: Install = False, dry_run: DryRun = False, yes: Yes = False,
+           as_json: JsonOperation = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None,
+           verbose: Verbose = False) -> int:
+    """Promote Keystone's staged Fernet key and stage a new one. `apply` then installs them on the nodes.
+
+    Refused until the previous rotation has been applied to every node. Leave 49 hours between rotations, or
+    tokens that services still use become invalid; a warning says how much of that is left.
+
+    Examples: `fournines rotate fernet --apply` · `fournines rotate fernet && fournines apply`
+    """
+    from fournines.api.operations.rotation import rotate_fernet_keys
+    from fournines.cli.operations.run import run_operation
+
+    return run_operation(open_cluster(file), rotate_fernet_keys(install=install), dry_run=dry_run, yes=yes,
+                         as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)
+
+
+def certificates(file: MaybeFile = None, install: Install = False, dry_run: DryRun = False, yes: Yes = False,
+                 as_json: JsonOperation = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None,
+                 verbose: Verbose = False) -> int:
+    """Issue new keys and certificates from the cluster's CA. `apply` then installs them on the nodes.
+
+    The CA stays, so clients need no change. To renew your own certificate, replace its files and apply.
+
+    Examples: `fournines rotate certificates --apply` · `fournines rotate certificates && fournines apply`
+    """
+    from fournines.api.operations.rotation import renew_certificates
+    from fournines.cli.operations.run import run_operation
+
+    return run_operation(open_cluster(file), renew_certificates(install=install), dry_run=dry_run, yes=yes,
+                         as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)
