@@ -13,7 +13,7 @@ from fournines.blueprint.ports import Port
 from fournines.blueprint.predicate import Fact, Predicate
 from fournines.blueprint.resources import Resources
 from fournines.blueprint.snapshot import Probe
-from fournines.blueprint.steps import Service, Step
+from fournines.blueprint.steps import Meter, Service, Step
 from fournines.cluster.needs import SecretKind as SecretKind  # re-exported for the layers
 from fournines.cluster.needs import SecretNeed as SecretNeed
 from fournines.findings import Severity
@@ -145,6 +145,8 @@ class Invariant:
     service: str = ""
     """The service that clients cannot use while it fails, or empty if they still can. ``status`` then reports
     an outage, and not only a degraded cluster."""
+    meter: Meter | None = None
+    """While it fails, the final check of an apply goes on for as long as this shows progress."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.predicate import OnAtLeast, Predicate
 from fournines.blueprint.snapshot import Probe
-from fournines.blueprint.steps import Gate, On, Step
+from fournines.blueprint.steps import Gate, Meter, On, Step
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,9 +35,10 @@ class Work:
                                                  for step in other.steps))
 
 
-def wait_for(name: str, node: str, holds: Predicate, timeout_s: float, *, why: str) -> Step:
+def wait_for(name: str, node: str, holds: Predicate, timeout_s: float, *, why: str,
+             meter: Meter | None = None) -> Step:
     """A step that changes nothing, and waits until the condition holds for the node."""
-    return Step(name, On.EACH, {node: ()}, why, unless=holds, until=Gate(holds, timeout_s))
+    return Step(name, On.EACH, {node: ()}, why, unless=holds, until=Gate(holds, timeout_s, meter))
 
 
 def can_spare(members: Iterable[Members], node: str) -> tuple[Invariant, ...]:

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
 from fournines.blueprint.predicate import Predicate
 from fournines.blueprint.requests import Request
+from fournines.blueprint.snapshot import Probe, Snapshot
 
 
 class On(StrEnum):
@@ -20,11 +21,41 @@ class On(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
+class Remaining:
+    """How much is left to move."""
+
+    amount: float
+    """Any number that falls while data move."""
+    text: str
+    """For the operator: ``instances left: 12``."""
+
+
+@dataclass(frozen=True, slots=True)
+class Meter:
+    """Measures the progress of a long wait. Its probe runs only during that wait."""
+
+    probe: Probe
+    read: Callable[[Snapshot, str], Remaining | None]
+    """From the probe's values, for the node that waits, which is empty for an invariant. None if unknown."""
+
+    @staticmethod
+    def counting(probe: Probe, things: str) -> Meter:
+        """For a probe whose value, on any node that knows it, is the number of things that are left."""
+        def read(snapshot: Snapshot, node: str) -> Remaining | None:
+            return next((Remaining(count, f"{things} left: {count:,}")
+                         for count in snapshot.known(probe.name).values() if isinstance(count, int)), None)
+
+        return Meter(probe, read)
+
+
+@dataclass(frozen=True, slots=True)
 class Gate:
     """Wait until ``holds`` is true, and fail after ``timeout_s``."""
 
     holds: Predicate
     timeout_s: float
+    meter: Meter | None = None
+    """With it, the timeout counts from the last progress."""
 
 
 @dataclass(frozen=True, slots=True)

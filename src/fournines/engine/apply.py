@@ -71,8 +71,9 @@ async def apply(plan: Plan, blueprint: Blueprint, nodes: Mapping[str, Node], tel
     agents kill their commands, except those that systemd runs (``RunInUnit``). Either way the outcome is
     ``interrupted``. ``resumes`` describes where an earlier apply stopped.
 
-    After the last action, the invariants get up to ``comes_late_s`` seconds to hold. After an empty plan they
-    are checked once, unless ``always_wait``. ``without`` and ``paced`` are as for ``check``.
+    After the last action, the invariants get up to ``comes_late_s`` seconds to hold, and longer while data
+    move. After an empty plan they are checked once, unless ``always_wait``. ``without`` and ``paced`` are as
+    for ``check``.
     """
     if plan.blocking:
         raise Refused("\n".join(finding.summary for finding in plan.blocking), hint=plan.blocking[0].remedy)
@@ -133,7 +134,7 @@ class _Run:
         if not self._blueprint.invariants:
             return ()
         return missing(await check(self._blueprint, self._nodes, within_s, progress, self._stop,
-                                   without={*self._skipped_nodes, *without}, paced=paced))
+                                   without={*self._skipped_nodes, *without}, paced=paced, metered=True))
 
     def _summary(self, outcome: ActionOutcome, unmet: tuple[str, ...]) -> ApplyEnded:
         count = list(self._outcomes.values()).count

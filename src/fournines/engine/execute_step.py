@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from typing import Generic, TypeVar
 
@@ -26,7 +27,7 @@ from fournines.engine.steps.decide import Decision, DecisionKind, candidates, de
 from fournines.engine.steps.desired_state import FILES, PACKAGES, UNITS
 from fournines.engine.steps.service_steps import writes
 from fournines.engine.verify import not_true
-from fournines.engine.wait import wait_until
+from fournines.engine.wait import Movement, metering, wait_until
 from fournines.errors import GateTimeout, Interrupted, Refused, RequestFailed
 from fournines.nodes.node import Node
 
@@ -63,9 +64,11 @@ class Acting:
         self._refuse(step, decision, snapshot)
         node = decision.node
         self._tell(ActionBegan(step.name, node, decision.because))
-        await self._run(node, still_needed(step.do[node], snapshot, node))
-        if step.until is not None:
-            await self._wait(step, node, step.until)
+        requests = still_needed(step.do[node], snapshot, node)
+        if step.until is None:
+            await self._run(node, requests)
+        else:
+            await self._run_until(step, node, requests, step.until)
         stamp = self._blueprint.stamps.get(step.name, {}).get(node)
         if stamp is not None:
             await self._run(node, writes([stamp]))
@@ -100,7 +103,7 @@ class Acting:
         """
         if step.only_if is not None and step.until is not None:
             with suppress(GateTimeout, Interrupted):
-                await self._wait(step, node, Gate(step.only_if, step.until.timeout_s))
+                await self._run_until(step, node, (), replace(step.until, holds=step.only_if))
 
     async def gate_holds(self, step: Step, node: str) -> bool:
         """Whether the step has a gate and it holds on the node now."""
@@ -135,7 +138,35 @@ class Acting:
                 continue
             await _send(self._nodes[name], batch)
 
-    async def _wait(self, step: Step, node: str, gate: Gate) -> None:
+    async def _run_until(self, step: Step, node: str, requests: Sequence[Request], gate: Gate) -> None:
+        """Send the requests, and wait for the gate."""
+        if (meter := gate.meter) is None:
+            await self._run(node, requests)
+            await self._wait(step, node, gate)
+            return
+        async with metering(lambda: (meter,), self._nodes, node, gate.timeout_s) as movement:
+            if requests and isinstance(last := requests[-1], Unit):
+                await self._run(node, requests[:-1])
+                await self._start_slowly(step, node, last, movement)
+            else:
+                await self._run(node, requests)
+            await self._wait(step, node, gate, movement)
+
+    async def _start_slowly(self, step: Step, node: str, job: Unit, movement: Movement) -> None:
+        """A unit may copy its data before it is active. systemd goes on after systemctl has timed out, so
+        that is no failure if data have moved meanwhile."""
+        clock = asyncio.get_running_loop().time
+        began = clock()
+        movement.on_change = lambda left: self._tell(ActionWaiting(
+            step.name, node, f"{node}: {job.unit} is active", left, clock() - began, job.timeout_s))
+        try:
+            await self._run(node, (job,))
+        except RequestFailed:
+            if clock() - began < job.timeout_s or movement.last_at < began:
+                raise
+        movement.on_change = None
+
+    async def _wait(self, step: Step, node: str, gate: Gate, movement: Movement | None = None) -> None:
         pairs = consulted((gate.holds,), node, self._blueprint.nodes)
 
         async def poll() -> Judgement:
@@ -145,7 +176,8 @@ class Acting:
             self._tell(ActionWaiting(step.name, node, waiting_for, last_seen, elapsed_s, gate.timeout_s))
 
         waiting_for = f"{node}: {gate.holds}"
-        await wait_until(poll, waiting_for, gate.timeout_s, progress=progress, stop=self._stop)
+        await wait_until(poll, waiting_for, gate.timeout_s, progress=progress, stop=self._stop,
+                         movement=movement)
 
 
 class _Shared(Generic[Result]):

@@ -77,7 +77,8 @@ def contents_to_read(plan: Plan) -> tuple[tuple[str, str], ...]:
 def _planned(blueprint: Blueprint, step: Step, decisions: Sequence[Decision], snapshot: Snapshot, mask: Mask,
              diff_of: _Diff, wording: Wording) -> PlannedStep:
     actions = []
-    within = f" (within {step.until.timeout_s:g} s)" if step.until else ""
+    since = " of the last progress" if step.until and step.until.meter else ""
+    within = f" (within {step.until.timeout_s:g} s{since})" if step.until else ""
     gate = f"{step.until.holds}{within}" if step.until else ""
     wanted = Words("", wording.condition(step.only_if) if step.only_if else "",
                    wording.condition(step.until.holds) + within if step.until else "")

@@ -8,23 +8,25 @@ from contextlib import suppress
 
 from fournines.blueprint.predicate import Judgement
 from fournines.blueprint.snapshot import Skipped, Snapshot
+from fournines.blueprint.steps import Meter
 from fournines.engine.compile import Blueprint
 from fournines.engine.observe import observe_twice
 from fournines.engine.verify import Checked, first_missing, verify
-from fournines.engine.wait import Progress, wait_until
+from fournines.engine.wait import Progress, metering, wait_until
 from fournines.errors import GateTimeout
 from fournines.nodes.node import Node
 
 
 async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float,
                 progress: Progress | None = None, stop: asyncio.Event | None = None, *,
-                without: Set[str] = frozenset(), paced: bool = False) -> tuple[Checked, ...]:
+                without: Set[str] = frozenset(), paced: bool = False,
+                metered: bool = False) -> tuple[Checked, ...]:
     """Poll until all required invariants hold or ``within_s`` seconds have passed. Return the last result.
 
     With ``within_s`` 0, poll once and retry unanswered probes. ``progress`` is called whenever the first
     unmet invariant changes. The nodes in ``without`` are not probed or judged, and invariants that cannot do
     without them are left out. Raises ``Interrupted`` once ``stop`` is set. ``paced`` runs few probes at a
-    time.
+    time. With ``metered``, the time counts from the last progress of an invariant that does not hold.
     """
     checked: tuple[Checked, ...] | None = None
     probed = {name: node for name, node in nodes.items() if name not in without}
@@ -40,9 +42,15 @@ async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float
         checked = evaluate(await observe_twice(probed, blueprint.probes, paced=paced))
         return first_missing(checked)
 
+    def meters() -> list[Meter]:
+        return [item.invariant.meter for item in checked or ()
+                if metered and item.invariant.meter and not item.judgement.truth]
+
     if within_s:
         with suppress(GateTimeout):
-            await wait_until(poll, "every invariant holds", within_s, progress=progress, stop=stop)
+            async with metering(meters, probed, "", within_s) as movement:
+                await wait_until(poll, "every invariant holds", within_s, progress=progress, stop=stop,
+                                 movement=movement)
     if checked is None:   # also if the first poll did not finish in time
         return evaluate(await observe_twice(probed, blueprint.probes, paced=paced))
     return checked

@@ -13,7 +13,7 @@ from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.predicate import OnAtLeast, Predicate
 from fournines.blueprint.requests import Request
-from fournines.blueprint.steps import Gate, On, Step
+from fournines.blueprint.steps import Gate, Meter, On, Step
 from fournines.cluster.topology import Cluster, Node
 
 _SEEN_S = 120.0
@@ -69,8 +69,9 @@ class Split:
             "most members have lost their data, restore a backup")
 
     def step(self, name: str, why: str, requests: Callable[[str], tuple[Request, ...]], *, done: Predicate,
-             well: Predicate, needs: tuple[str, ...] = (), within_s: float = _SEEN_S) -> Step:
+             well: Predicate, needs: tuple[str, ...] = (), within_s: float = _SEEN_S,
+             meter: Meter | None = None) -> Step:
         """A step for any one staying member on which ``well`` holds. ``requests`` gets its name."""
         return Step(name, On.FIRST, {node: requests(node) for node in self.staying}, why, unless=done,
                     only_if=well, refusal="bring the other members back, then run the command again",
-                    until=Gate(done, within_s), needs=needs)
+                    until=Gate(done, within_s, meter), needs=needs)

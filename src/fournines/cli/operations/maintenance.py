@@ -67,7 +67,8 @@ def reboot(
     nodes: Annotated[list[str] | None, typer.Option(
         "--node", metavar="NODE", help="Reboot only this node. May be repeated.")] = None,
     wait: Annotated[str, typer.Option("--wait", metavar="TIME", help=(
-        "How long each node may take to boot, and then the cluster to become healthy."))] = "15m",
+        "How long each node may take to boot, and then the cluster to become healthy. The second wait goes "
+        "on while data move."))] = "15m",
     dry_run: DryRun = False, yes: Yes = False, as_json: JsonOperation = False, via: ViaOption = Via.AUTO,
     ssh_config: SshConfig = None, verbose: Verbose = False,
 ) -> int:

@@ -71,7 +71,7 @@ def _empty(monitors: Split, node: str) -> Work:
     reweight = Run(("ceph", "osd", "crush", "reweight-subtree", node, "0"), timeout_s=COMMAND_S)
     return Work((monitors.step(f"ceph: move the data off {node}", "every object keeps all its replicas",
                                lambda _: (reweight,), done=_is_emptied(node), well=health.IN_QUORUM,
-                               within_s=lost_osds.RECOVERY_S),),
+                               within_s=lost_osds.RECOVERY_S, meter=health.recovery(monitors.staying)),),
                 (lost_osds.host_probe(monitors.staying, node),
                  Probe(f"ceph.safe to destroy {node}", dict.fromkeys(monitors.staying, safe), parse_safe)))
 

@@ -21,6 +21,7 @@ from fournines.blueprint.predicate import (
 )
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, UnixAsk
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.steps import Meter
 from fournines.layers.ceph.artifacts import OSD_FILE, QUERY, SETUP
 from fournines.layers.ceph.topology import MIN_SIZE, REPLICAS, Topology
 
@@ -179,6 +180,22 @@ def parse_blocked(reply: JsonValue) -> tuple[str, ...]:
                  if name in _BLOCKING or (name == "OSDMAP_FLAGS" and "pause" in message))
 
 
+def parse_unrecovered(reply: JsonValue) -> int:
+    """From ``ceph status``: the copies of objects that are missing or misplaced. It leaves out a zero."""
+    try:
+        groups = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")["pgmap"]
+        return int(groups.get("degraded_objects", 0)) + int(groups.get("misplaced_objects", 0))
+    except (ValueError, KeyError, TypeError, AttributeError):
+        raise Unreadable("not the output of ceph status") from None
+
+
+def recovery(monitors: Iterable[str]) -> Meter:
+    """The progress of recovery and backfill."""
+    status = Run(("ceph", "--connect-timeout=5", "--format=json", "status"), timeout_s=QUERY_TIMEOUT_S)
+    return Meter.counting(Probe("ceph.unrecovered", dict.fromkeys(monitors, status), parse_unrecovered),
+                          "degraded or misplaced objects")
+
+
 def probes(ceph: Topology) -> tuple[Probe, ...]:
     """The first three read admin sockets, so they are cheap and answer without a quorum."""
     health = Run(("ceph", "--connect-timeout=5", "--format=json", "health"), timeout_s=QUERY_TIMEOUT_S)
@@ -252,7 +269,8 @@ def invariants(ceph: Topology, pools: Iterable[str], has_users: HasUsers) -> tup
         Invariant("Ceph accepts reads and writes", reported(Fact(BLOCKED, wanted=())), logs, service="ceph"),
         Invariant("every Ceph placement group is active and clean",
                   reported(Fact(CLUSTER, "clean", reason="placement_groups")),
-                  "recovery is automatic while enough OSDs are up; follow it with `ceph status`"),
+                  "recovery is automatic while enough OSDs are up; follow it with `ceph status`",
+                  meter=recovery(ceph.monitors)),
         *([Invariant(f"every Ceph pool has {REPLICAS} replicas on different {ceph.failure_domain}s",
                      reported(*replicated), "run fournines apply")] if replicated else []),
         Invariant(str(has_users), reported(has_users), "run fournines apply"),

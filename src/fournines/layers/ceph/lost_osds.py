@@ -19,7 +19,7 @@ from fournines.layers.ceph.procedures import COMMAND_S, MANAGERS, OSDS, START_S
 from fournines.layers.ceph.topology import Topology
 
 RECOVERED, INACTIVE = "ceph: wait for the recovery", "ceph.inactive placement groups"
-RECOVERY_S = 24 * 3600.0   # for the data of a whole node
+RECOVERY_S = 3600.0   # without progress
 _ENOENT = 2
 _PURGE_DOWN = ('set -e; down=$(ceph osd tree-from "$1" down); '
                'for osd in $(echo "$down" | grep -o "osd[.][0-9]*"); do ceph osd purge "$osd" --force; done')
@@ -92,8 +92,8 @@ def steps(ceph: Topology, joining: tuple[str, ...]) -> Iterator[Step]:
     first, started = ceph.monitors[:1], OnEvery(joining, health.OSDS_ACTIVE)
 
     def wait(name: str, why: str, holds: Predicate, within_s: float, *needs: str) -> Step:
-        return Step(name, On.FIRST, dict.fromkeys(first, ()), why, unless=holds, until=Gate(holds, within_s),
-                    needs=needs)
+        return Step(name, On.FIRST, dict.fromkeys(first, ()), why, unless=holds, needs=needs,
+                    until=Gate(holds, within_s, health.recovery(first)))
 
     serving = All((started, all_active(first)))
     peered = wait("ceph: wait for the new OSDs", "an OSD that is down may have the only copy of an object",

@@ -59,7 +59,8 @@ def resume(site: Site, node: str) -> Work:
     if not _has_osds(site, node):
         return Work()
     recovered = wait_for("ceph: wait for the recovery", node, health.MAY_STOP_OSDS, _RECOVERED_S,
-                         why="the OSDs catch up on what they missed")
+                         why="the OSDs catch up on what they missed",
+                         meter=health.recovery(topology.monitors(site.cluster)))
     return _flag(site, node, "ceph: unset noout for the node", "unset-group",
                  "Ceph replaces its OSDs again if they fail",
                  Not(Fact(NOOUT, test=Test.HAS, wanted=node))).then(Work((recovered,)))

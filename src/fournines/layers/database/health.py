@@ -10,7 +10,8 @@ from dataclasses import dataclass, field
 from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.predicate import Agree, All, Answers, Either, Fact, OnEvery, Surely, Test
 from fournines.blueprint.requests import NODE_PYTHON, HttpGet, JsonValue, ReadFile, Run
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.steps import Meter, Remaining
 from fournines.blueprint.unit_active import active
 from fournines.cluster.topology import Cluster
 from fournines.layers.database.artifacts import (
@@ -20,12 +21,13 @@ from fournines.layers.database.artifacts import (
     GUARD_UNIT,
     HEALTH_ACCOUNT,
     HEALTH_PORT,
+    MARIADB_UNIT,
 )
 from fournines.layers.database.node.galera_start import NOBODY, position_in
 
 STATE, HISTORY, OWN, GUARD = "database.state", "database.history", "database.own", "database.guard"
 ACCOUNTS, HEALTH_USER = "database.accounts", "database.health user"
-QUERY = "database.query"
+QUERY, SIZE = "database.query", "database.size"
 IN_STEP = ("Synced", "Donor/Desynced")
 
 
@@ -64,6 +66,14 @@ class Own:
     """The databases in the data directory, other than the server's own."""
 
     names: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class DataDirectory:
+    """Its size, and whether MariaDB is starting."""
+
+    starting: bool
+    mib: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,6 +131,31 @@ def parse_state(reply: JsonValue) -> DatabaseState:
         state=str(status.get("wsrep_local_state_comment", "unknown")),
         size=int(str(status.get("wsrep_cluster_size", 0))), uuid=uuid,
         view=view, writable=status.get("read_only") == "OFF", has_data=uuid not in ("", NOBODY))
+
+
+def state_transfer(members: tuple[str, ...]) -> Meter:
+    """A joiner's data directory is emptied, and then grows to about the size of the others'. Its unit is
+    activating meanwhile."""
+    def read(snapshot: Snapshot, node: str) -> Remaining | None:
+        found = {name: each for name, each in snapshot.known(SIZE).items() if isinstance(each, DataDirectory)}
+        joiners = {name: each.mib for name, each in found.items() if each.starting and node in ("", name)}
+        if not joiners:
+            return None
+        most = max(each.mib for each in found.values())
+        return Remaining(-sum(joiners.values()), ", ".join(f"{name} has {mib:,} of about {most:,} MiB of data"
+                                                           for name, mib in joiners.items()))
+
+    request = Run(("sh", "-c", 'systemctl is-active "$1"; du --summarize --apparent-size -m "$2/"', "sh",
+                   MARIADB_UNIT, DATADIR), check=False)   # du fails for files that vanish meanwhile
+    return Meter(Probe(SIZE, dict.fromkeys(members, request), _parse_data_directory), read)
+
+
+def _parse_data_directory(reply: JsonValue) -> DataDirectory:
+    try:
+        state, mib, *_ = str(reply.get("stdout") if isinstance(reply, dict) else "").split()
+        return DataDirectory(state == "activating", int(mib))
+    except ValueError:
+        raise Unreadable("not a unit's state and the output of du") from None
 
 
 def parse_history(reply: JsonValue) -> History:
@@ -206,7 +241,7 @@ def invariants(members: tuple[str, ...]) -> tuple[Invariant, ...]:
         Invariant(f"the database is one primary component of {count}",
                   OnEvery(members, Fact(STATE, "size", Test.EQ, count)), f"start what is down; {remedy}"),
         Invariant("every database member is in a primary component",
-                  OnEvery(members, Fact(STATE, "primary")), remedy),
+                  OnEvery(members, Fact(STATE, "primary")), remedy, meter=state_transfer(members)),
         Invariant("all database members are in the same component", Agree(members, STATE, "view"),
                   "if this persists it is a split-brain: decide which component's writes to keep. On each "
                   "member of the other: save what you need (mariadb-dump), systemctl stop mariadb, rm "

@@ -11,7 +11,7 @@ from fournines.layers.database import artifacts, foreign_data, health, retiremen
 from fournines.layers.database.node.sql_accounts import Account, digest, native_hash
 from fournines.layers.layer import Site
 
-JOIN_WITHIN_S = 900.0   # includes a full state transfer to a new member
+JOIN_WITHIN_S = 900.0   # after a state transfer's last progress, so it includes mariabackup --prepare
 CREATE_USER = "database: create the user of the health endpoint"
 ALLOW_BOOTSTRAP = "database: allow the first bootstrap"
 ACCOUNTS = "database: make the accounts and their databases"
@@ -32,7 +32,8 @@ def services(members: tuple[str, ...]) -> tuple[Service, ...]:
                 ready=Gate(Answers(health.STATE), 30.0), needs=(CREATE_USER,)),
         Service(artifacts.MARIADB_UNIT, members,
                 (artifacts.SERVER_FILE, artifacts.SST_FILE, artifacts.DROP_IN),
-                ready=Gate(health.SERVING, JOIN_WITHIN_S), others_ok=OnOthers(members, health.SERVING),
+                ready=Gate(health.SERVING, JOIN_WITHIN_S, health.state_transfer(members)),
+                others_ok=OnOthers(members, health.SERVING),
                 needs=(START_GUARD, ALLOW_BOOTSTRAP),
                 # Without an existing cluster, only the first member may have databases.
                 may_start=All((Either((health.LOSES_NOTHING, OnEvery(members, health.NO_DATA))),

@@ -12,7 +12,8 @@ from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.preconditions import first_entry
 from fournines.blueprint.predicate import All, Fact, OnEvery, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, ReadFile, Run, UnixAsk
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.steps import Meter, Remaining
 from fournines.blueprint.unit_active import active
 from fournines.layers.images import artifacts, glusterd_rpc
 from fournines.layers.images.artifacts import GUARD_UNIT, MOUNT, SCRIPT
@@ -91,13 +92,26 @@ def probes(nodes: tuple[str, ...], keepers: tuple[str, ...]) -> tuple[Probe, ...
     """The probes for every controller. ``keepers`` have a brick. The timeout is short, because a mount
     without bricks hangs."""
     return (
-        Probe(VOLUME, dict.fromkeys(nodes, Run((*NODE_PYTHON, SCRIPT, "facts"), timeout_s=5)),
-              parse_volume),
+        _volume_probe(nodes),
         Probe(DAEMON, dict.fromkeys(nodes, glusterd_rpc.asked()), parse_daemon),
         Probe(BRICKS, dict.fromkeys(keepers, ReadFile(_DEFINITION)), parse_bricks),
         active(GUARD, GUARD_UNIT, keepers),
         first_entry(LOCAL_FILES, nodes, MOUNT, unless_mounted="fuse.glusterfs", matching=("-type", "f")),
     )
+
+
+def _healing(keepers: tuple[str, ...]) -> Meter:
+    """Each brick lists the files that it has yet to heal on the others."""
+    def read(snapshot: Snapshot, node: str) -> Remaining | None:
+        counts = [each.pending for each in snapshot.known(VOLUME).values() if isinstance(each, Volume)]
+        return Remaining(max(counts), f"files left to heal: {max(counts):,}") if counts else None
+
+    return Meter(_volume_probe(keepers), read)
+
+
+def _volume_probe(nodes: tuple[str, ...]) -> Probe:
+    return Probe(VOLUME, dict.fromkeys(nodes, Run((*NODE_PYTHON, SCRIPT, "facts"), timeout_s=5)),
+                 parse_volume)
 
 
 def invariants(nodes: tuple[str, ...], keepers: tuple[str, ...]) -> tuple[Invariant, ...]:
@@ -110,7 +124,8 @@ def invariants(nodes: tuple[str, ...], keepers: tuple[str, ...]) -> tuple[Invari
         Invariant(f"every node is connected to all {copies} bricks of the images",
                   OnEvery(nodes, Fact(VOLUME, "copies", Test.EQ, copies)), remedy),
         Invariant("no image needs healing", OnEvery(nodes, Fact(VOLUME, "pending", Test.EQ, 0)),
-                  "self-heal runs by itself; see `gluster volume heal images info`"),
+                  "self-heal runs by itself; see `gluster volume heal images info`",
+                  meter=_healing(keepers)),
         Invariant("the brick watchdog runs beside every brick", OnEvery(keepers, Fact(GUARD)),
                   f"see journalctl -u {GUARD_UNIT} on that node; then: fournines apply"),
     )

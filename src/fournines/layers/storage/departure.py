@@ -20,7 +20,7 @@ from fournines.layers.storage import artifacts, health
 from fournines.layers.storage.spec import StorageSpec
 
 CONNECT_S = 600.0     # Pacemaker first probes every resource on the new node
-COPY_S = 48 * 3600.0  # four terabytes at the default rate for a busy volume
+COPY_S = 3600.0       # without progress
 
 
 def forget(site: Site, departure: Departure) -> Work:
@@ -61,5 +61,6 @@ def _steps(volume: MirroredVolume, old: tuple[str, ...], new: tuple[str, ...]) -
         why="until then the volume has only one copy", unless=health.up_to_date(volume), only_if=talking,
         refusal="DRBD refused to connect: see dmesg. If the node's disk kept data that the other lacks, run "
                 f"fournines recover split-brain {name} --discard {new[0]}, then this command again",
-        until=Gate(health.up_to_date(volume), COPY_S), needs=(connected.name,), trailing=True)
+        until=Gate(health.up_to_date(volume), COPY_S, health.resync(old)), needs=(connected.name,),
+        trailing=True)
     return listen, connected, filled

@@ -12,6 +12,7 @@ from fournines.blueprint.predicate import All, Either, Fact, Not, OnAny, Predica
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.blueprint.resources import Runs
 from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.steps import Meter
 from fournines.blueprint.volumes import DEVICES as DEVICES
 from fournines.blueprint.volumes import MirroredVolume
 from fournines.layers.storage.artifacts import SCRIPT, UNIT
@@ -92,6 +93,14 @@ def probes(nodes: tuple[str, ...]) -> tuple[Probe, ...]:
     return (Probe(DEVICES, dict.fromkeys(nodes, Run((*NODE_PYTHON, SCRIPT, "facts"), timeout_s=30)),
                   parse_devices),
             left(nodes).asked())
+
+
+def resync(nodes: tuple[str, ...]) -> Meter:
+    """Of all volumes together, because they share the network and one may wait for another."""
+    def mib_left(reply: JsonValue) -> int:
+        return sum(each.out_of_sync_kib for each in parse_devices(reply).values()) >> 10
+
+    return Meter.counting(Probe("storage.out of sync", probes(nodes)[0].requests, mib_left), "MiB")
 
 
 def fact(volume: MirroredVolume, field: str, test: Test = Test.EQ, wanted: object = True) -> Fact:

@@ -12,7 +12,7 @@ from fournines.blueprint.preconditions import precondition
 from fournines.blueprint.predicate import Answers, Either, Fact, FirstKnown, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
-from fournines.blueprint.steps import Gate, On, Step
+from fournines.blueprint.steps import Gate, Meter, On, Step
 from fournines.cluster.topology import COMPUTE
 from fournines.layers.api import records
 from fournines.layers.api.services import keystone, nova
@@ -20,7 +20,7 @@ from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
 
 HOST = "api.compute"
-_TASKS_S, _MIGRATED_S = 1800.0, 4 * 3600.0
+_TASKS_S, _MIGRATED_S = 1800.0, 4 * 3600.0   # for each instance. Nova itself aborts a migration that hangs
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,6 +84,8 @@ def drain(site: Site, node: str) -> Work:
     if not _is_hypervisor(site, node):
         return Work()
     empty, idle = _has(site, "instances", ()), _has(site, "busy", ())
+    left = Meter.counting(Probe("api.busy instances", _requests(site, "facts", node),
+                                lambda reply: len(parse_host(reply).busy)), "instances")
     room = Invariant(f"another compute can take the instances of {node}",
                      Either((empty, FirstKnown(site.controllers, Fact(HOST, "targets", Test.GE, 1)))),
                      "resume or enable another compute: openstack compute service list")
@@ -92,12 +94,12 @@ def drain(site: Site, node: str) -> Work:
         _step(site, node, "disable", "disable the compute service", "Nova schedules no instance to it",
               unless=_has(site, "enabled", False)),
         Work((wait_for("compute: wait for the instances' tasks", node, idle, _TASKS_S,
-                       why="an instance that is being built or changed cannot be migrated"),)),
+                       why="an instance that is being built or changed cannot be migrated", meter=left),)),
         _step(site, node, "migrate", "live-migrate the instances", "they keep running on other computes",
-              unless=empty, until=Gate(idle, _MIGRATED_S)),
+              unless=empty, until=Gate(idle, _MIGRATED_S, left)),
         _step(site, node, "migrate", "retry the migrations that failed",
               "an evacuation leaves a directory on the old host, which fails the first migration back to it",
-              unless=empty, until=Gate(idle, _MIGRATED_S)),
+              unless=empty, until=Gate(idle, _MIGRATED_S, left)),
         Work((precondition("compute: check that no instance is left", (node,), empty,
                            why="Nova leaves an instance where it is if its migration fails",
                            refusal="openstack server event list ID shows why. Move or stop it, then run the "
