@@ -101,13 +101,14 @@ def _planned(blueprint: Blueprint, step: Step, decisions: Sequence[Decision], sn
 def _words(step: Step, decision: Decision, wanted: Words, wording: Wording, mask: Mask) -> Words:
     """``wanted`` has the step's conditions, which are the same for every node."""
     node, guard = decision.node, wanted.guard
-    reason = decision.because.removeprefix(f"{node}: ")
+    reason = mask(decision.because).removeprefix(f"{node}: ")   # masking is slow, and this text is cached
     if step.unless is not None and wording.is_raw(reason):
-        reason = wording.found(step.unless, node) + (CHECKED_AGAIN if reason.endswith(CHECKED_AGAIN) else "")
+        again = CHECKED_AGAIN if reason.endswith(CHECKED_AGAIN) else ""
+        reason = mask(wording.found(step.unless, node)) + again
     if step.only_if is not None:
         guard += " (holds)" if wording.holds(step.only_if, node) else \
             f" (not yet: {wording.found(step.only_if, node)})"
-    return Words(mask(reason), mask(guard), mask(wanted.gate))
+    return Words(reason, mask(guard), mask(wanted.gate))
 
 
 def _is_skipped(blueprint: Blueprint, snapshot: Snapshot, step: Step, node: str) -> bool:
