@@ -6,8 +6,9 @@ so the probe rate changes only how far apart a gap's bounds are. Failures that k
 however far apart the probes are, because a path that fails every third request is not served.
 
 A gap's lower bound is the time between when its first and its last probe were due. Its upper bound runs from
-the end of the last good probe before it to the first end of a good probe after it. Good probes that are too
-few to show whether the path was served for ``SERVED_S`` end the lower bound, but not the upper one.
+the end of the last good probe before it to the first end of a good probe after it, but a gap that the fault
+began is no older than the fault. Good probes that are too few to show whether the path was served for
+``SERVED_S`` end the lower bound, but not the upper one.
 """
 
 from __future__ import annotations
@@ -128,7 +129,8 @@ def gaps(operations: Sequence[Operation], slow_s: float, timeline: Timeline | No
     starts = [*(parts[0][0] for parts in grouped), len(ordered)]
     return tuple(_gap(ordered[start - 1] if start else None,
                       [[ordered[number] for number in part] for part in parts],
-                      ordered[parts[-1][-1] + 1:following], on_return=start >= undo)
+                      ordered[parts[-1][-1] + 1:following], on_return=start >= undo,
+                      injected_s=timeline.injected_s if timeline else -math.inf)
                  for parts, (start, following) in zip(grouped, pairwise(starts), strict=True))
 
 
@@ -168,13 +170,14 @@ def _recurring(bad: Sequence[int], ends_after: int, undo: int) -> set[int]:
 
 
 def _gap(before: Operation | None, parts: Sequence[Sequence[Operation]], after: Sequence[Operation], *,
-         on_return: bool) -> Gap:
+         on_return: bool, injected_s: float) -> Gap:
     """``before`` is the last good probe, and ``after`` has the good ones up to the next gap."""
     bad = [item for part in parts for item in part]
     certain = tuple(Window(part[0].intended_s, part[-1].intended_s) for part in parts)
     served_again_s = min((item.done_s for item in after if item.done_s is not None), default=math.inf)
-    upper_s = math.inf if before is None else max(bad[-1].intended_s - bad[0].intended_s,
-                                                  served_again_s - (before.done_s or before.intended_s))
+    served_until_s = -math.inf if before is None else max(
+        before.done_s or before.intended_s, injected_s if injected_s <= bad[0].intended_s else -math.inf)
+    upper_s = max(bad[-1].intended_s - bad[0].intended_s, served_again_s - served_until_s)
     until_s = max(math.inf if item.done_s is None else item.done_s for item in bad)
     return Gap(bad[0].intended_s, until_s, max(each.end_s - each.start_s for each in certain), upper_s,
                len(bad), served_again_s, certain if len(certain) > 1 else (), on_return)

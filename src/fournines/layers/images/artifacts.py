@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from math import ceil
 
 from fournines.artifacts import systemd
 from fournines.artifacts.document import notice, writable
@@ -75,9 +76,13 @@ def glusterd(node: Node) -> str:
 
 def volume_options(site: Site) -> dict[str, str]:
     """``gluster volume set``: name to value, as glusterd stores them."""
+    ping_s = site.timers.seconds("images.ping_timeout")
     return {
         # Reads and writes block for this long when a brick goes silent.
-        "network.ping-timeout": f"{site.timers.seconds('images.ping_timeout'):g}",
+        "network.ping-timeout": f"{ping_s:g}",
+        # Gluster pings only while a request waits. The kernel's probes find a dead node before the first one.
+        **dict.fromkeys(("client.keepalive-time", "client.keepalive-interval"), str(ceil(ping_s / 2))),
+        "client.keepalive-count": "2",
         # An idle self-heal daemon misses a brief outage, and by default crawls only every ten minutes.
         "cluster.heal-timeout": f"{site.timers.seconds('images.heal_interval'):g}",
         # Writes need a majority of the bricks, so two halves can never both be written.
