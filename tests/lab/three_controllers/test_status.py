@@ -40,6 +40,7 @@ def test_status_says_that_every_api_works(plane: ControlPlane) -> None:
     assert {each["name"] for each in status.data["services"] if each["holds"]} >= {"keystone", "glance"}
 
 
+@pytest.mark.quick
 def test_status_fails_while_only_keystone_cannot_reach_the_database(plane: ControlPlane) -> None:
     """Keystone's health page does not use the database."""
     plane.wait_healthy()
