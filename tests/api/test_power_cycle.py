@@ -19,6 +19,7 @@ from fournines.lab.bmc.behaviour import Behaviour
 from fournines.lab.bmc.ca import make_authority
 from fournines.lab.drivers.driver import Power
 from fournines.layers.membership import fencing
+from fournines.nodes.fake import FakeNode
 from lab_driver.bmc.bench import LOOPBACK, NODES, Bench
 from lab_driver.bmc.bench import bench as bench
 
@@ -41,6 +42,7 @@ class Member:
 
     def __init__(self, name: str, bench: Bench, units: list[str]) -> None:
         self.name, self.bench, self.units = name, bench, units
+        self.rest = FakeNode(name)
 
     def _alive(self) -> None:
         if self.bench.machines[self.name].power is Power.OFF:
@@ -48,7 +50,8 @@ class Member:
 
     async def ask(self, requests, **_):
         self._alive()
-        replies = [self._reply(each) for each in requests]
+        replies = [self._reply(each) if isinstance(each, Run | Unit) else (await self.rest.ask([each]))[0]
+                   for each in requests]
         self._alive()
         return replies
 

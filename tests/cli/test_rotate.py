@@ -15,6 +15,7 @@ from fournines.api.context import Opened, open_cluster
 from fournines.api.rotation import note_keys, rotate_fernet
 from fournines.errors import Refused
 from fournines.lab.paths import Places
+from fournines.nodes.fake import FakeNode
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "three-controllers.yaml"
 
@@ -25,7 +26,8 @@ def opened(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Opened:
     monkeypatch.setattr("fournines.api.context.Places", lambda: Places(labs=tmp_path / "labs"))
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
     monkeypatch.delenv("FOURNINES_IDENTITY", raising=False)
-    monkeypatch.setattr("fournines.api.operations.running.connected", lambda *_: nullcontext({}))
+    monkeypatch.setattr("fournines.api.operations.running.connected", lambda opened, *_: nullcontext(
+        {node.name: FakeNode(node.name) for node in opened.cluster.nodes}))
     return open_cluster(Path(shutil.copy(EXAMPLE, tmp_path)))
 
 

@@ -18,6 +18,7 @@ from fournines.cluster.tls.settings import Stage
 from fournines.lab.paths import Places
 from fournines.layers import tls
 from fournines.layers.host import expiry
+from fournines.nodes.fake import FakeNode
 from tls_cluster import OWN, certificates_pem, cluster_file, issue, key_pem, write_own
 
 
@@ -26,7 +27,8 @@ def own_home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("fournines.api.context.Places", lambda: Places(labs=tmp_path / "labs"))
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
     monkeypatch.delenv("FOURNINES_IDENTITY", raising=False)
-    monkeypatch.setattr("fournines.api.operations.running.connected", lambda *_: nullcontext({}))
+    monkeypatch.setattr("fournines.api.operations.running.connected", lambda opened, *_: nullcontext(
+        {node.name: FakeNode(node.name) for node in opened.cluster.nodes}))
 
 
 @pytest.fixture

@@ -53,9 +53,10 @@ def on_nodes(world: World) -> set[bytes]:
 
 @pytest.mark.parametrize("what", RENEWS)
 def test_by_default_only_the_store_changes(opened, world, capsys, what):
+    before = on_nodes(world)
     assert run("rotate", what) == 0
     assert "fournines apply" in capsys.readouterr().err
-    assert world.changes() == []
+    assert on_nodes(world) == before
     assert run("plan") == 2
 
 
