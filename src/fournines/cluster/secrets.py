@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import base64
 import fcntl
+import hashlib
 import json
 import os
 import re
@@ -17,6 +18,7 @@ import struct
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TypeAlias
 
@@ -32,7 +34,7 @@ from fournines.cluster.identity import (
     read_identity,
 )
 from fournines.cluster.masking import Mask
-from fournines.cluster.needs import TLS_AUTHORITY, SecretKind, SecretNeed
+from fournines.cluster.needs import LAB_SWITCHES, TLS_AUTHORITY, SecretKind, SecretNeed
 from fournines.cluster.rotation import Rotation
 from fournines.cluster.tls import pem
 from fournines.durable import make_private_directory, write_durably
@@ -42,6 +44,36 @@ _LETTERS = string.ascii_letters + string.digits   # safe unquoted in every confi
 _VERSION = 1
 _LOCK_TIMEOUT_S = 10.0
 Held: TypeAlias = Mapping[str, tuple[SecretKind, str]]
+
+
+@dataclass(frozen=True, slots=True)
+class Contents:
+    """What a store holds. Its history tells an outdated copy from a newer one, and both from a diverged one.
+    """
+
+    held: Held = field(repr=False)
+    history: tuple[str, ...] = ()
+    """A digest of each earlier version, oldest first."""
+
+    @property
+    def versions(self) -> tuple[str, ...]:
+        """The history and this version. A new lab's BMC password makes no new version."""
+        values = sorted((name, value) for name, (_, value) in self.held.items() if name != LAB_SWITCHES.name)
+        return (*self.history, hashlib.sha256(json.dumps(values).encode()).hexdigest()[:16])
+
+    @property
+    def serial(self) -> int:
+        """The number of versions so far."""
+        return len(self.history) + 1
+
+    def follows(self, other: Contents) -> bool:
+        """Whether this is ``other`` or was made from it."""
+        return self.versions[:other.serial] == other.versions
+
+    def changed_to(self, held: Held) -> Contents:
+        """The next version, if these secrets make one."""
+        after = Contents(held, self.history)
+        return Contents(held, self.versions) if self.held and after.versions != self.versions else after
 
 
 def _password() -> str:
@@ -115,10 +147,12 @@ def _with_issued(needs: Iterable[SecretNeed], held: Held) -> Held:
 class SecretStore:
     """The secrets of one cluster by name. ``notes`` tell the operator what was created when it was opened."""
 
-    def __init__(self, path: Path, identity: Identity, held: Held, notes: tuple[str, ...] = ()) -> None:
+    def __init__(self, path: Path, identity: Identity, held: Held, notes: tuple[str, ...] = (),
+                 history: tuple[str, ...] = ()) -> None:
         self._path = path
         self._identity = identity
         self._held = held
+        self._history = history
         self._mask = _mask_of(held)
         self.notes = notes
 
@@ -129,6 +163,11 @@ class SecretStore:
     def identity(self) -> Identity:
         """The operator's key, which also opens backups."""
         return self._identity
+
+    @property
+    def contents(self) -> Contents:
+        """The secrets and their history, as last read or written."""
+        return Contents(self._held, self._history)
 
     def ensure(self, needs: Iterable[SecretNeed], given: Mapping[str, str] | None = None,
                ) -> Mapping[str, str]:
@@ -191,18 +230,22 @@ class SecretStore:
         return self._mask(text)
 
     def _stored(self) -> Held:
+        return self._on_disk().held
+
+    def _on_disk(self) -> Contents:
         """The file's current content, because another run may have added to it."""
-        return _read(self._path, self._identity) if self._path.exists() else self._held
+        return _read(self._path, self._identity) if self._path.exists() else self.contents
 
     def _store(self, held: Held) -> None:
-        plain = json.dumps({"version": _VERSION, "secrets": {
+        history = self._on_disk().changed_to(held).history
+        plain = json.dumps({"version": _VERSION, "history": history, "secrets": {
             name: {"kind": kind.value, "value": value} for name, (kind, value) in sorted(held.items())}})
         try:
             write_durably(self._path, self._identity.encrypt(plain.encode()))
         except OSError as error:
             raise SecretsError(f"the secrets {self._path} cannot be written: {error.strerror}",
                                hint="free disk space or make it writable; the file is unchanged") from error
-        self._held = held
+        self._held, self._history = held, history
         self._mask = _mask_of(held)
 
 
@@ -256,7 +299,8 @@ def open_store(path: Path, identity: IdentityFile) -> SecretStore:
                 notes = (f"made a new identity: {identity.path}. Back it up: without it the secrets of your "
                          "clusters cannot be read.",)
     key = read_identity(identity.path)
-    return SecretStore(path, key, _read(path, key) if _is_there(path) else {}, notes)
+    stored = _read(path, key) if _is_there(path) else Contents({})
+    return SecretStore(path, key, stored.held, notes, stored.history)
 
 
 def _is_there(path: Path) -> bool:
@@ -267,9 +311,9 @@ def _is_there(path: Path) -> bool:
                            hint="run this as the user that created the cluster") from None
 
 
-def _read(path: Path, identity: Identity) -> Held:
+def _read(path: Path, identity: Identity) -> Contents:
     try:
-        return decrypt_store(path.read_bytes(), identity, path)
+        return decrypt_contents(path.read_bytes(), identity, path)
     except OSError as error:
         raise SecretsError(f"the secrets {path} cannot be read: {error.strerror}",
                            hint="make the file readable to you") from error
@@ -277,12 +321,17 @@ def _read(path: Path, identity: Identity) -> Held:
 
 def decrypt_store(sealed: bytes, identity: Identity, path: Path) -> Held:
     """The secrets in the content of a store. ``path`` is for messages. Raises ``SecretsError``."""
+    return decrypt_contents(sealed, identity, path).held
+
+
+def decrypt_contents(sealed: bytes, identity: Identity, path: Path) -> Contents:
+    """Like ``decrypt_store``, with the history. A store of an earlier release has none."""
     try:
         content = json.loads(identity.decrypt(sealed))
         if content["version"] != _VERSION:
             raise SecretsError(f"{path} is of another version of Fournines", hint="use that version")
-        return {name: (SecretKind(entry["kind"]), str(entry["value"]))
-                for name, entry in content["secrets"].items()}
+        return Contents({name: (SecretKind(entry["kind"]), str(entry["value"]))
+                         for name, entry in content["secrets"].items()}, tuple(content.get("history", ())))
     except WrongIdentity:
         raise SecretsError(f"{path} was encrypted for another identity",
                            hint=f"name the one it was made with in ${VARIABLE}") from None
