@@ -1,4 +1,7 @@
-"""A lock on the cluster's state directory, so that only one run changes the cluster at a time."""
+"""A lock on the cluster's state directory, so that only one run uses it at a time.
+
+``nodes/lock.py`` excludes the runs from other directories.
+"""
 
 from __future__ import annotations
 
@@ -14,6 +17,8 @@ from pathlib import Path
 
 from fournines.durable import PRIVATE_FILE, make_private_directory
 from fournines.errors import FourninesError, Refused
+
+_HOLDER = "{what} by {user} on {host}, process {pid}, since {since}"
 
 
 @contextmanager
@@ -40,11 +45,24 @@ def only_one(state: Path, what: str) -> Iterator[None]:
         os.close(descriptor)
 
 
+def this_run(what: str) -> str:
+    """How other runs are told about this one."""
+    return _HOLDER.format_map(_facts(what))
+
+
+def operator() -> str:
+    """The user and the machine."""
+    return f"{_user()} on {socket.gethostname()}"
+
+
+def _facts(what: str) -> dict[str, object]:
+    return {"what": what, "user": _user(), "pid": os.getpid(), "host": socket.gethostname(),
+            "since": datetime.now(UTC).isoformat(timespec="seconds")}
+
+
 def _record_holder(descriptor: int, what: str) -> None:
-    holder = {"what": what, "user": _user(), "pid": os.getpid(), "host": socket.gethostname(),
-              "since": datetime.now(UTC).isoformat(timespec="seconds")}
     os.ftruncate(descriptor, 0)
-    os.pwrite(descriptor, json.dumps(holder).encode(), 0)
+    os.pwrite(descriptor, json.dumps(_facts(what)).encode(), 0)
 
 
 def _user() -> str:
@@ -57,6 +75,6 @@ def _user() -> str:
 def _holder(descriptor: int) -> str:
     try:
         held = json.loads(os.pread(descriptor, 4096, 0))
-        return "{what} by {user} on {host}, process {pid}, since {since}".format_map(held)
+        return _HOLDER.format_map(held)
     except (ValueError, KeyError, TypeError):   # the holder has not recorded itself yet
         return "it has just started"

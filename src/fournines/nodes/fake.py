@@ -28,6 +28,7 @@ from fournines.blueprint.requests import (
     WriteFile,
 )
 from fournines.errors import Unreachable
+from fournines.nodes.lock import HoldLock
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,6 +87,8 @@ class FakeNode:
     batches: list[tuple[Request, ...]] = field(default_factory=list)
     """Every batch received."""
     closed: bool = False
+    locked_by: str = ""
+    """If set, this other run holds the cluster's lock."""
     _scripts: list[tuple[Matcher, Responder]] = field(default_factory=list)
     _clock_us: int = 1_000_000
 
@@ -112,8 +115,8 @@ class FakeNode:
         self.closed = True
 
     def changing(self) -> list[Request]:
-        """The requests received, without the read-only ones."""
-        questions = (FileFacts, ReadFile, UnitFacts, PackageFacts, TcpConnect)
+        """The requests received, without the read-only ones and those for the lock."""
+        questions = (FileFacts, ReadFile, UnitFacts, PackageFacts, TcpConnect, HoldLock)
         return [request for request in self.asked if not isinstance(request, questions)]
 
     def _reply(self, request: Request) -> Reply:
@@ -148,6 +151,8 @@ class FakeNode:
                 return {name: self.packages.get(name) for name in names}
             case InstallPackages(names):
                 return self._install(names)
+            case HoldLock(_, holder):
+                return {"held": not self.locked_by, "last": self.locked_by or holder}
             case TcpConnect():
                 return {"open": False, "seconds": 0.0, "error": "Connection refused"}
             case _:

@@ -6,9 +6,9 @@ Frames both ways are a 4-byte big-endian length and that much JSON:
     to the node     {"id": n, "together": bool, "requests": [{"verb": ..., ...}]}   or  {"cancel": n}
     from the node   {"id": n, "replies": [{"ok": value} | {"failed": reason}]}
 
-The verbs and the shape of each value are those of ``blueprint/requests.py``. Batches run concurrently, and
-the requests of one batch in order unless ``together``. When the pipe closes, the agent kills its commands,
-except those that ``run_in_unit`` handed to systemd.
+The verbs and the shape of each value are those of ``blueprint/requests.py`` and ``nodes/lock.py``. Batches
+run concurrently, and the requests of one batch in order unless ``together``. When the pipe closes, the agent
+kills its commands, except those that ``run_in_unit`` handed to systemd.
 """
 
 READY = b"\n\x00fournines-agent-ready\x00\n"   # whatever a login shell prints comes before this

@@ -14,6 +14,7 @@ import time
 
 from fournines.nodes.agent import MAX_FRAME, READY, Refusal
 from fournines.nodes.agent.commands import Batch, run
+from fournines.nodes.agent.locking import hold_lock
 from fournines.nodes.agent.packages import HOLDING_BACK, install_packages, package_facts
 from fournines.nodes.agent.reading import file_facts, read_file, read_tree
 from fournines.nodes.agent.sockets import http_get, tcp_connect, unix_ask
@@ -36,7 +37,7 @@ VERBS: dict[str, Callable[..., object]] = {
     "make_directory": make_directory, "remove_file": remove_file, "run": run, "run_in_unit": run_in_unit,
     "unit_facts": unit_facts, "unit_processes": unit_processes, "unit": unit, "http_get": http_get,
     "tcp_connect": tcp_connect, "unix_ask": unix_ask, "package_facts": package_facts,
-    "install_packages": install_packages}
+    "install_packages": install_packages, "hold_lock": hold_lock}
 
 
 def explain(problem: OSError) -> str:
