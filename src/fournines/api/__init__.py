@@ -18,14 +18,15 @@ if TYPE_CHECKING:
     from fournines.api.drilling import run_drill
     from fournines.api.inspecting import plan, status, verify
     from fournines.api.operations.running import operate, preview
+    from fournines.api.record.pulling import pull
 
 __all__ = ["Opened", "Via", "admin_credentials", "apply", "audit", "load", "operate", "plan", "preview",
-           "run_drill", "status", "verify"]
+           "pull", "run_drill", "status", "verify"]
 
 _MODULES = {"Opened": "context", "Via": "connection", "admin_credentials": "credentials", "apply": "applying",
             "audit": "auditing", "load": "context", "plan": "inspecting", "run_drill": "drilling",
             "status": "inspecting", "verify": "inspecting", "operate": "operations.running",
-            "preview": "operations.running"}
+            "preview": "operations.running", "pull": "record.pulling"}
 
 
 def __getattr__(name: str) -> object:

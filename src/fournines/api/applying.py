@@ -15,6 +15,8 @@ from fournines.api.operations import roster
 from fournines.api.operations.backup.progress import refuse_half_loaded
 from fournines.api.operations.lab_nodes import boot_added_machines, predates_lab
 from fournines.api.planning import check_hosts, snapshot_for_plan
+from fournines.api.record import applied
+from fournines.api.record.guard import locked, refuse_outdated_store
 from fournines.api.rotation import note_keys
 from fournines.cluster.secrets import SecretStore
 from fournines.engine.apply import COMES_LATE_S, ActionOutcome
@@ -38,8 +40,8 @@ def apply(opened: Opened, saved: Plan | None = None, *, via: Via = Via.AUTO, ssh
     """Bring the nodes to the state in the cluster file, then check every invariant.
 
     With ``saved``, an earlier result of ``plan``, raises ``PlanStale`` if anything that it relied on has
-    changed. Raises ``Refused`` if the plan is blocked or another run holds the lock. A step that fails raises
-    nothing: check that the result's ``outcome`` is ``done``.
+    changed. Raises ``Refused`` if the plan is blocked, the secret store is outdated or another run holds the
+    lock. A step that fails raises nothing: check that the result's ``outcome`` is ``done``.
 
     ``on_plan`` gets the plan before it runs, and ``on_event`` each event after it is in the journal.
     ``preflight`` is as for ``plan``, and ``on_notice`` gets its warnings.
@@ -47,13 +49,15 @@ def apply(opened: Opened, saved: Plan | None = None, *, via: Via = Via.AUTO, ssh
     Turning TLS on in a running cluster takes three plans, each with its own events. ``saved`` covers one.
     """
     async def run() -> ApplyEnded:
-        async with connected(opened, via, ssh_config) as nodes:
+        async with connected(opened, via, ssh_config) as nodes, locked(opened, nodes, what):
+            await refuse_outdated_store(opened, store, nodes, via, ssh_config, on_notice)
             await refuse_half_loaded(nodes, [node.name for node in opened.cluster.controllers])
             return await apply_connected(opened, store, nodes, saved=saved, via=via, on_plan=on_plan,
                                          on_event=on_event, on_notice=on_notice,
                                          preflight=preflight and is_real(opened, via, ssh_config))
 
-    with only_one(opened.state, f"apply of {opened.cluster.name}"):
+    what = f"apply of {opened.cluster.name}"
+    with only_one(opened.state, what):
         store = opened.store()
         opened.secrets(store)   # a missing secret is reported before any connection is opened
         boot_added_machines(opened, via, on_notice)
@@ -65,7 +69,10 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
                           on_event: Callable[[Event], None], on_notice: Notify, preflight: bool,
                           saved: Plan | None = None,
                           adapt: Callable[[Blueprint], Blueprint] | None = None) -> ApplyEnded:
-    """``apply`` for a caller that holds the lock. With ``stop``, the caller also handles signals."""
+    """``apply`` for a caller that holds the lock and has checked the store.
+
+    With ``stop``, the caller also handles signals.
+    """
     def compiled(stage: Opened) -> Blueprint:
         return adapt(stage.blueprint(store)) if adapt else stage.blueprint(store)
 
@@ -74,6 +81,7 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
         resumes = before.resumes if before and not predates_lab(opened, via, before.began) else ""
         on_plan(plan)
         if not plan.blocking:
+            await applied.save(opened, store, nodes, files)
             await roster.record(members.begun(), members, nodes)
         with Journal(opened.state) as journal, \
                 nullcontext(stop) if stop else signals.stop_on_signals() as stopping:
@@ -87,6 +95,7 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
                                   comes_late_s=_JOINED_S if members.joining else COMES_LATE_S)
 
     blueprint = compiled(opened)
+    files = applied.Files.of(opened, store)
     for note in store.notes:
         on_notice(note)
     members, skipped = await roster.survey(opened.cluster, blueprint, nodes), set[str]()

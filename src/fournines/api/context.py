@@ -19,6 +19,7 @@ from fournines.findings import Finding, Severity
 from fournines.lab.paths import Places
 
 if TYPE_CHECKING:   # imported on use, so that commands start quickly
+    from fournines.api.operations.backup.operator_files import OperatorFiles
     from fournines.blueprint.contribution import Exchange
     from fournines.blueprint.hardware import Hardware
     from fournines.blueprint.ports import Port
@@ -29,6 +30,7 @@ if TYPE_CHECKING:   # imported on use, so that commands start quickly
     from fournines.layers.layer import Site
 
 DEFAULT_FILE = Path("cluster.yaml")
+STORE_NAME = "secrets.age"
 _NOTE = "cluster_file"
 
 Notify: TypeAlias = Callable[[str], None]
@@ -54,12 +56,12 @@ class Opened:
     @property
     def state(self) -> Path:
         """The local directory with the cluster's secret store, journals and lock."""
-        return self.file.resolve().parent / ".fournines" / self.cluster.name
+        return state_of(self.file, self.cluster.name)
 
     @property
     def secrets_file(self) -> Path:
         """The encrypted secret store. It does not exist before the first plan or apply."""
-        return self.state / "secrets.age"
+        return self.state / STORE_NAME
 
     @property
     def role_counts(self) -> dict[str, int]:
@@ -114,6 +116,12 @@ class Opened:
         state = store.get(rotation.SECRET)
         return {**values, **({} if state is None else {rotation.SECRET: state}),
                 **self._for_scheduled_backups(store, needs)}
+
+    def operator_files(self) -> OperatorFiles:
+        """Read the cluster file, the files that it names and the encrypted store."""
+        from fournines.api.operations.backup.operator_files import collect
+
+        return collect(self, self._exchange().secrets)
 
     def _for_scheduled_backups(self, store: SecretStore, needs: Iterable[SecretNeed]) -> Mapping[str, str]:
         """The operator's files. A backup that a node takes must hold them too."""
@@ -174,6 +182,11 @@ class Opened:
         """Record the cluster file's path in its lab, as the default for later commands."""
         note = Places().lab(self.cluster.name).directory / _NOTE
         write_durably(note, str(self.file.resolve()).encode())
+
+
+def state_of(file: Path, cluster: str) -> Path:
+    """The state directory of a cluster whose file need not exist yet."""
+    return file.resolve().parent / ".fournines" / cluster
 
 
 def load(file: str | os.PathLike[str]) -> Opened:

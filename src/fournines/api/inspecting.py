@@ -28,6 +28,7 @@ def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
     The plan's ``actions`` are what ``apply`` would do, and ``blocking`` has any reasons why it would refuse.
     While TLS is being turned on in a running cluster, it is the plan of the next stage.
     With ``preflight``, real hosts are first checked for what would make the deployment fail.
+    Raises ``Refused`` if the secret store is older than the cluster's.
     """
     store = opened.store()
 
@@ -36,7 +37,9 @@ def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
             from fournines.api import tls_stages
             from fournines.api.operations.roster import survey
             from fournines.api.planning import check_hosts, plan_with_diffs
+            from fournines.api.record.guard import refuse_outdated_store
 
+            await refuse_outdated_store(opened, store, nodes, via, ssh_config, on_notice)
             checked = preflight and is_real(opened, via, ssh_config)
             members = await survey(opened.cluster, blueprint, nodes)
             entering = replace(opened, joining=members.joining)

@@ -24,6 +24,7 @@ from fournines.cli import (
     init,
     lab,
     lab_faults,
+    pull,
     recover,
     report,
     secret_import,
@@ -37,7 +38,7 @@ app = typer.Typer(
     context_settings={"help_option_names": ["-h", "--help"]},
     help="Deploy a highly available OpenStack cloud from one file, verify it, measure its failover with "
          "fault injection, and audit its configuration.")
-for part in (init, check, audit, apply, credentials, secret_import, status, backup, upgrade):
+for part in (init, check, audit, apply, pull, credentials, secret_import, status, backup, upgrade):
     part.add_to(app)
 maintenance.add_to(app)
 app.add_typer(node.app, name="node")

@@ -89,6 +89,7 @@ def apply(
     A second run changes nothing, and an interrupted run continues when repeated. A saved plan is refused if
     anything that it relied on has changed. After changes, the invariants get up to two minutes to hold.
     A compute-only node that is unreachable or fails is skipped, and the other nodes are finished.
+    It is refused while another run holds the cluster's lock, or if your secret store is outdated: see `pull`.
 
     Exit code 0: applied and healthy; 1: an error, a skipped node or a failing invariant; 130: interrupted.
 

@@ -19,6 +19,8 @@ from fournines.api.operations import staging
 from fournines.api.operations.lab_nodes import predates_lab
 from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage, Steps
 from fournines.api.planning import plan_with_diffs
+from fournines.api.record import applied
+from fournines.api.record.guard import locked, refuse_outdated_store
 from fournines.blueprint.operation import Work
 from fournines.durable import make_private_directory, write_durably
 from fournines.engine.apply import ActionOutcome
@@ -39,7 +41,7 @@ def preview(opened: Opened, operation: Operation, *, via: Via = Via.AUTO, ssh_co
             context = Context(opened, nodes, on_notice, is_cloud_lab(opened, via),
                               _Unfinished.of(opened, operation, via).read()[1], operation.uses_secrets,
                               via=via, ssh_config=ssh_config, closing=closing)
-            stages = await operation.stages(context)
+            stages = await _stages(context, operation)
             planned: list[PlannedStage] = []
             for stage in stages:
                 is_next = all(each.is_idle for each in planned)
@@ -61,10 +63,11 @@ def operate(opened: Opened, operation: Operation, confirmed: Preview | None = No
     async def run() -> OperationEnded:
         unfinished = _Unfinished.of(opened, operation, via)
         began, remembered = unfinished.read()
-        async with connected(opened, via, ssh_config) as nodes, AsyncExitStack() as closing:
+        async with connected(opened, via, ssh_config) as nodes, locked(opened, nodes, operation.name), \
+                AsyncExitStack() as closing:
             context = Context(opened, nodes, on_notice, is_cloud_lab(opened, via), remembered,
                               operation.uses_secrets, via=via, ssh_config=ssh_config, closing=closing)
-            stages = await operation.stages(context)
+            stages = await _stages(context, operation)
             if confirmed is not None and not set(_destroyed(stages)) <= set(confirmed.destroys):
                 raise PlanStale("the cluster has changed since the plan was shown, so nothing was done",
                                 hint="run the command again")
@@ -78,6 +81,13 @@ def operate(opened: Opened, operation: Operation, confirmed: Preview | None = No
 
     with only_one(opened.state, operation.name):
         return signals.run(run(), _AGAIN)
+
+
+async def _stages(context: Context, operation: Operation) -> Sequence[Stage]:
+    if operation.uses_secrets:
+        await refuse_outdated_store(context.opened, context.store, context.nodes, context.via,
+                                    context.ssh_config, context.notice)
+    return await operation.stages(context)
 
 
 def _destroyed(stages: Sequence[Stage]) -> tuple[str, ...]:
@@ -187,8 +197,11 @@ class _Run:
         context = self.context
         if isinstance(stage, Local):
             self.changed = True
+            before = context.store.contents if context.uses_secrets else None
             await stage.run(context)
             context.reload()
+            if before is not None and context.store.contents != before:
+                await applied.save(context.opened, context.store, context.nodes, None)
             return ActionOutcome.DONE
         if isinstance(stage, Apply):
             opened = stage.opened or context.opened

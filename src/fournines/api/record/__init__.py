@@ -1,0 +1,1 @@
+"""What the controllers keep for their operators: the lock, and the files that were applied last."""
