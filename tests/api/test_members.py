@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from cli.test_apply import run
+from fake_compute import ComputeSpec
 from fournines.api.operations import roster
 from fournines.artifacts.document import notice
 from fournines.blueprint import predicate
@@ -41,7 +42,8 @@ def ring(site: Site) -> Contribution:
         files=dict.fromkeys(site.controllers, (NodeFile("/etc/ring", peers),
                                                NodeFile("/etc/owner", b"us", claims=True))),
         services=(Service(UNIT, site.controllers, ("/etc/ring",), Gate(RUNS, 30.0),
-                          needs=tuple(step.name for step in joins), starts_last=tuple(site.joining)),),
+                          needs=tuple(step.name for step in joins),
+                          starts_last=tuple(site.joining.intersection(site.controllers))),),
         steps=tuple(joins),
         probes=(active("ring.runs", UNIT, site.controllers),
                 Probe("ring.members", dict.fromkeys(site.controllers, LIST), text_at("members"))),
@@ -295,3 +297,51 @@ def test_a_damaged_record_is_reported_with_its_node(machines, capsys) -> None:
     del machines.nodes["ctl3"].files[roster.FILE]
     assert run("apply") == 0
     assert machines.nodes["ctl3"].files[roster.FILE] == machines.nodes["ctl1"].files[roster.FILE]
+
+
+@pytest.mark.parametrize("command", ["apply", "plan"])
+@pytest.mark.parametrize("unreachable", ["", "no route to host"])
+def test_a_deployed_node_keeps_its_address(machines, capsys, command, unreachable) -> None:
+    machines.list(1, 2, 3, moved=2)
+    machines.nodes["ctl2"].unreachable = unreachable
+    assert run(command) == 1
+    assert "management address 192.0.2.12, and the file has 192.0.2.52" in said(capsys)
+    assert machines.writes() == []
+
+
+def with_computes(machines: Machines, monkeypatch: pytest.MonkeyPatch, *entries: str) -> None:
+    """Write the file with these further nodes. They are blank unless they exist."""
+    layers = (Layer("ring", FrontSpec, (), lambda cluster, timers: Exchange(), ring),
+              Layer("compute", ComputeSpec, (), lambda cluster, timers: Exchange(),
+                    lambda site: Contribution(files={node.name: (NodeFile("/etc/owner", b"us", claims=True),)
+                                                     for node in site.cluster.nodes
+                                                     if not node.has("controller")})))
+    monkeypatch.setattr("fournines.layers.LAYERS", layers)
+    monkeypatch.setattr("fournines.layers.SPECS", {layer.name: layer.spec for layer in layers})
+    machines.list(1, 2, 3)
+    more = "".join(f"  - {{name: cmp{number}, {entry}}}\n" for number, entry in enumerate(entries, start=1))
+    machines.file.write_text(machines.file.read_text().replace("release: zed", "release: 2025.1")
+                             .replace("layers: {", f"{more}layers: {{compute: {{}}, "))
+    for number in range(1, len(entries) + 1):
+        machines.nodes.setdefault(f"cmp{number}", FakeNode(f"cmp{number}"))
+
+
+def test_the_address_of_a_compute_that_was_never_reached_can_be_corrected(machines, monkeypatch) -> None:
+    with_computes(machines, monkeypatch, "roles: [compute], management: 192.0.2.29")
+    machines.nodes["cmp1"].unreachable = "no route to host"
+    assert (run("apply"), machines.record()["cmp1"]) == (1, True)
+    with_computes(machines, monkeypatch, "roles: [compute], management: 192.0.2.21")
+    machines.nodes["cmp1"].unreachable = ""
+    assert (run("apply"), machines.record()["cmp1"]) == (0, False)
+
+
+def test_a_running_compute_keeps_its_role(machines, monkeypatch, capsys) -> None:
+    with_computes(machines, monkeypatch, "roles: [compute], management: 192.0.2.21")
+    plain = machines.file.read_text()
+    machines.file.write_text(plain.replace("name: ctl3,", "name: ctl3, roles: [controller, compute],"))
+    assert run("apply") == 0
+    machines.writes()
+    machines.file.write_text(plain)
+    assert run("apply") == 1
+    assert "a running compute cannot give up that role: ctl3" in said(capsys)
+    assert machines.writes() == []

@@ -20,7 +20,7 @@ from fournines.artifacts.document import notice
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.requests import Failed, FileFacts, JsonValue, ReadFile, WriteFile
 from fournines.blueprint.snapshot import Absent, Probe, Unreadable
-from fournines.cluster.topology import CONTROLLER, Cluster, Node, Reach
+from fournines.cluster.topology import COMPUTE, CONTROLLER, Cluster, Node, Reach
 from fournines.engine.observe import observe_twice
 from fournines.engine.steps.service_steps import STAMPS
 from fournines.errors import Refused, RequestFailed, Unreachable
@@ -149,6 +149,21 @@ class Survey:
                        and node.name in recorded and recorded[node.name].has(CONTROLLER)]:
             yield (f"a running controller cannot give up that role: {name_list(demoted)}",
                    "take it out of the file, run fournines node remove, reinstall it, and add it again")
+        # A node whose first apply never reached it may have been recorded with a mistake.
+        unused = self.blank | (self.roster.joining - self.deployed)
+        running = [(recorded[node.name], node) for node in self.cluster.nodes
+                   if node.name in recorded and node.name not in unused]
+        if dropped := [now.name for was, now in running if was.has(COMPUTE) and not now.has(COMPUTE)]:
+            yield (f"a running compute cannot give up that role: {name_list(dropped)}",
+                   "its instances would be cut off. Restore the role, or run fournines node drain, take the "
+                   "node out of the file, run fournines node remove, reinstall it, and add it again")
+        for was, now in running:
+            for network, address in now.addresses.items():
+                if (former := was.addresses.get(network, address)) != address:
+                    yield (f"{now.name} was deployed with the {network} address {former}, and the file has "
+                           f"{address}",
+                           f"the other nodes would cut it off. Write {former} again, or reinstall it with "
+                           f"the new address and run fournines node replace {now.name}")
 
     def begun(self) -> Roster:
         """The record while an apply runs."""
