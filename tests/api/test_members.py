@@ -345,3 +345,21 @@ def test_a_running_compute_keeps_its_role(machines, monkeypatch, capsys) -> None
     assert run("apply") == 1
     assert "a running compute cannot give up that role: ctl3" in said(capsys)
     assert machines.writes() == []
+
+
+@pytest.mark.parametrize("command", ["apply", "plan"])
+def test_a_changed_internal_vip_is_refused_before_any_step(machines, capsys, command) -> None:
+    machines.file.write_text(machines.file.read_text().replace("192.0.2.101", "192.0.2.102"))
+    assert run(command) == 1
+    assert "cannot change from 192.0.2.101 to 192.0.2.102" in said(capsys)
+    assert machines.writes() == []
+
+
+def test_a_record_without_the_vip_gains_it_and_a_public_vip_may_be_added(machines) -> None:
+    for name in ("ctl1", "ctl2", "ctl3"):
+        data = json.loads(machines.nodes[name].files[roster.FILE].content)
+        del data["vip"]
+        machines.nodes[name].files[roster.FILE] = FakeFile(json.dumps(data).encode(), 0o600)
+    machines.file.write_text(machines.file.read_text().replace("vips: {", "vips: {public: 192.0.2.102, "))
+    assert run("apply") == 0
+    assert json.loads(machines.nodes["ctl1"].files[roster.FILE].content)["vip"] == "192.0.2.101"

@@ -45,12 +45,15 @@ class Roster:
     """With their addresses, roles and logins only."""
     joining: frozenset[str] = frozenset()
     """Those of them for which no apply has run all its steps yet."""
+    vip: str = ""
+    """The address through which the services reach one another. An earlier version did not record it."""
 
-    def next(self, nodes: Collection[Node], joining: Collection[str]) -> Roster:
+    def next(self, nodes: Collection[Node], joining: Collection[str], vip: str = "") -> Roster:
         """The record that follows this one, or this one if nothing differs."""
         entries = tuple(Node(node.name, dict(node.addresses), arbitrator=node.arbitrator, reach=node.reach,
                              roles=node.roles, fqdn=node.fqdn) for node in nodes)
-        changed = Roster(self.serial, entries, frozenset(joining).intersection(node.name for node in nodes))
+        changed = Roster(self.serial, entries, frozenset(joining).intersection(node.name for node in nodes),
+                         vip or self.vip)
         return self if changed == self and self.serial else replace(changed, serial=self.serial + 1)
 
     def request(self) -> WriteFile:
@@ -58,7 +61,8 @@ class Roster:
         nodes = [{"name": node.name, "addresses": {name: str(each) for name, each in node.addresses.items()},
                   "roles": node.roles, "arbitrator": node.arbitrator, "reach": asdict(node.reach),
                   "fqdn": node.fqdn, "joining": node.name in self.joining} for node in self.nodes]
-        return WriteFile(FILE, json.dumps({"serial": self.serial, "nodes": nodes}).encode() + b"\n", 0o600)
+        data = {"serial": self.serial, "nodes": nodes, "vip": self.vip}
+        return WriteFile(FILE, json.dumps(data).encode() + b"\n", 0o600)
 
 
 def parse_roster(reply: JsonValue) -> Roster:
@@ -72,7 +76,8 @@ def parse_roster(reply: JsonValue) -> Roster:
                            arbitrator=bool(each["arbitrator"]), reach=Reach(**each["reach"]),
                            roles=tuple(each["roles"]), fqdn=str(each["fqdn"])) for each in data["nodes"])
         return Roster(int(data["serial"]), nodes,
-                      frozenset(each["name"] for each in data["nodes"] if each["joining"]))
+                      frozenset(each["name"] for each in data["nodes"] if each["joining"]),
+                      str(data.get("vip", "")))
     except (ValueError, KeyError, TypeError, AttributeError):
         raise Unreadable(f"{FILE} is not a list of members") from None
 
@@ -130,6 +135,11 @@ class Survey:
         return tuple(name for name in self.recorded if name not in names)
 
     @property
+    def vip(self) -> str:
+        """The address of the file's internal VIP, if it has VIPs."""
+        return str(self.cluster.service_vip.address) if self.cluster.vips else ""
+
+    @property
     def findings(self) -> tuple[Finding, ...]:
         """The differences that an apply must not act on."""
         return tuple(Finding(Severity.ERROR, *words) for words in self._differences())
@@ -149,6 +159,11 @@ class Survey:
                        and node.name in recorded and recorded[node.name].has(CONTROLLER)]:
             yield (f"a running controller cannot give up that role: {name_list(demoted)}",
                    "take it out of the file, run fournines node remove, reinstall it, and add it again")
+        if self.vip and self.roster.vip not in ("", self.vip):
+            yield (f"the internal VIP of a running cluster cannot change from {self.roster.vip} "
+                   f"to {self.vip}",
+                   f"the APIs would go down, and apply could not finish. Write {self.roster.vip} again. For "
+                   "clients in another network, add a VIP named public")
         # A node whose first apply never reached it may have been recorded with a mistake.
         unused = self.blank | (self.roster.joining - self.deployed)
         running = [(recorded[node.name], node) for node in self.cluster.nodes
@@ -172,7 +187,7 @@ class Survey:
     def finished(self, skipped: Collection[str]) -> Roster:
         """The record after an apply has run all its steps, except on the ``skipped`` nodes."""
         members = self.recorded.keys() - self.joining
-        return self.begun().next(self.cluster.nodes, set(skipped) - members)
+        return self.begun().next(self.cluster.nodes, set(skipped) - members, self.vip)
 
 
 async def survey(cluster: Cluster, blueprint: Blueprint, nodes: Mapping[str, Connection]) -> Survey:
