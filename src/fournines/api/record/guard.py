@@ -42,7 +42,7 @@ async def refuse_outdated_store(opened: Opened, store: SecretStore, nodes: Mappi
     elif problem := objection(store.contents, record.secrets, in_lab=in_lab):
         shared = ". If this store is that of real hosts, build the lab again instead" if in_lab else ""
         raise Refused(f"the secret store {opened.secrets_file} {problem}\n"
-                      f"the cluster's was recorded by {record.by} at {record.at}",
+                      f"the cluster's store was recorded by {record.by} at {record.at}",
                       hint=f"nothing was changed. Run {pull}, which keeps a copy of yours{shared}")
 
 
