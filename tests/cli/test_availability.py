@@ -44,7 +44,7 @@ def test_the_figures_come_with_their_causes_and_assumptions(capsys):
     assert report(KEPT, BROKEN) == 0
     shown = " ".join(capsys.readouterr().out.split())
     assert "the VIP 42.2 min + 2 unknown at most 99.9919 % unknown switch sw-a fails (42.1 min)" in shown
-    assert "controller node loss 14.3 3.2 s 46.6 s power-off-vip-holder, 2 runs" in shown
+    assert "controller node loss 14.3 3.2 s 45.8 s power-off-vip-holder, 2 runs" in shown
     assert "process failure in messaging 6.57 unknown unknown no run" in shown
     assert "node 2000 h (default) 4 h (default)" in shown
     assert "measured in a lab" in shown

@@ -7,8 +7,8 @@ however far apart the probes are, because a path that fails every third request 
 
 A gap's lower bound is the time between when its first and its last probe were due. Its upper bound runs from
 the end of the last good probe before it to the first end of a good probe after it, but a gap that the fault
-began is no older than the fault. Good probes that are too few to show whether the path was served for
-``SERVED_S`` end the lower bound, but not the upper one.
+began is no older than the fault, or than a request that was in flight then. Good probes that are too few to
+show whether the path was served for ``SERVED_S`` end the lower bound, but not the upper one.
 """
 
 from __future__ import annotations
@@ -175,8 +175,9 @@ def _gap(before: Operation | None, parts: Sequence[Sequence[Operation]], after: 
     bad = [item for part in parts for item in part]
     certain = tuple(Window(part[0].intended_s, part[-1].intended_s) for part in parts)
     served_again_s = min((item.done_s for item in after if item.done_s is not None), default=math.inf)
-    served_until_s = -math.inf if before is None else max(
-        before.done_s or before.intended_s, injected_s if injected_s <= bad[0].intended_s else -math.inf)
+    served_until_s = -math.inf if before is None else before.done_s or before.intended_s
+    if before is not None and (bad[0].done_s is None or bad[0].done_s >= injected_s):
+        served_until_s = max(served_until_s, min(injected_s, bad[0].intended_s))
     upper_s = max(bad[-1].intended_s - bad[0].intended_s, served_again_s - served_until_s)
     until_s = max(math.inf if item.done_s is None else item.done_s for item in bad)
     return Gap(bad[0].intended_s, until_s, max(each.end_s - each.start_s for each in certain), upper_s,
