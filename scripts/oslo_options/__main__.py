@@ -1,4 +1,4 @@
-"""Write src/fournines/distros/options.json: the options of each OpenStack service, by release.
+"""Write options.json and option_types.json in src/fournines/distros: the options of each OpenStack service.
 
     PYTHONPATH=src python scripts/oslo_options
 
@@ -16,10 +16,13 @@ from dataclasses import replace
 from pathlib import Path
 
 from fournines.audit.formats import SERVICES
+from fournines.distros import DISTROS
 from fournines.lab.image.apt_sources import access_settings, archives
+from fournines.layers.api.services import SERVICES as DEPLOYED
 
 HERE = Path(__file__).parent
 KEPT = HERE.parents[1] / "src" / "fournines" / "distros" / "options.json"
+TYPES = KEPT.with_name("option_types.json")
 HOST = "bookworm"   # the host's release; the others come from the same mirror
 RELEASES = (("Victoria", "11", "bullseye"), ("Zed", "12", "bookworm"), ("Epoxy", "13", "trixie"))
 MISSING = {"bullseye": {"masakari", "trove"}, "trixie": {"sahara"}}
@@ -84,10 +87,10 @@ def normal(section):
 def main():
     known = defaultdict(int)     # (owner, section, name) -> bits of releases
     moved = {}                   # (owner, old section, old name) -> [bits, section and name]
-    login, releases, incomplete = set(), [], set()
+    login, releases, incomplete, listings = set(), [], set(), {}
     with tempfile.TemporaryDirectory() as name:
         for number, (release, debian, codename) in enumerate(RELEASES):
-            listing = listed(codename, Path(name))
+            listing = listings[release] = listed(codename, Path(name))
             versions = {package: each for package, each in listing["packages"].items() if each}
             releases.append({"release": release, "debian": debian, "packages": versions})
             login |= set(listing["login"])
@@ -96,7 +99,7 @@ def main():
                 if rows is None:
                     incomplete |= {of} if point not in TEST_ONLY else set()
                     continue
-                for section, option, olds in rows:
+                for section, option, olds, _ in rows:
                     known[of, normal(section), option] |= 1 << number
                     for old_section, old in olds:
                         bits = moved.get((of, normal(old_section), old), (0, ""))[0]
@@ -104,6 +107,7 @@ def main():
             print(f"{release}: {len(listing['listed'])} lists of options", file=sys.stderr)
     services = sorted({of for of, _, _ in known if of in SERVICES} - incomplete)
     KEPT.write_text(written(releases, services, known, moved, sorted(login)), encoding="utf-8")
+    TYPES.write_text(written_types(listings), encoding="utf-8")
     print(f"{len(known)} options, {len(moved)} old names in {KEPT}; incomplete and therefore not checked: "
           f"{', '.join(sorted(set(SERVICES) - set(services))) or 'none'}")
 
@@ -125,6 +129,35 @@ def written(releases, services, known, moved, login):
                           for (of, section), row in sorted(rows.items()))
         lines.append(f'"{title}": {{\n{body}}}')
     return ",\n".join(lines) + "}\n"
+
+
+def written_types(listings):
+    """For what Fournines deploys: one line per section, with the options grouped by type.
+
+    Options that accept any text are left out, and so are those that are listed with two different types."""
+    found, owners = defaultdict(set), {"", *(service.name for service in DEPLOYED)}
+    for release in {distro.release_name for distro in DISTROS.values()}:
+        for distribution, _, rows in listings[release]["listed"]:
+            for section, option, _, kind in rows if rows and owner(distribution) in owners else ():
+                found[release, owner(distribution), normal(section), option].add(json.dumps(limited(kind)))
+    sections = defaultdict(lambda: defaultdict(list))
+    for (release, of, section, option), kinds in sorted(found.items()):
+        # A service's own option hides a library's of the same name, even if it accepts any text.
+        kind = kinds.copy().pop() if len(kinds) == 1 else "{}"
+        if kind != "{}" or (of and (release, "", section, option) in found):
+            sections[f"{release} {of} {section}"][kind].append(option)
+    rows = {key: [[json.loads(kind), " ".join(names)] for kind, names in groups.items()]
+            for key, groups in sections.items()}
+    return "{\n" + ",\n".join(f"{json.dumps(key)}: {json.dumps(row)}" for key, row in rows.items()) + "}\n"
+
+
+def limited(kind):
+    """The type, or an empty one if it accepts any text."""
+    item = limited(kind["item"]) if "item" in kind else {}
+    has_limits = item or kind.keys() & {"choices", "bounds"}
+    if kind.get("type") in ("String", "MultiString", "List") and not has_limits:
+        return {}
+    return {name: value for name, value in {**kind, "item": item}.items() if value != {}}
 
 
 if __name__ == "__main__":

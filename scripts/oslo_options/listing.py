@@ -15,12 +15,25 @@ GROUP = "oslo.config.opts"
 
 
 def options(listed):
-    """One entry point's options, as rows of group, name and deprecated names: [[group, name], ...]."""
+    """One entry point's options, as rows of group, name, deprecated names ([[group, name], ...]) and type."""
     for group, opts in listed:
         section = getattr(group, "name", group) or "DEFAULT"
         for opt in opts:
             yield section, opt.dest, [[old.group or section, (old.name or opt.dest).replace("-", "_")]
-                                      for old in opt.deprecated_opts]
+                                      for old in opt.deprecated_opts], described(opt.type)
+
+
+def described(kind):
+    """An oslo.config type with its limits. Empty for a type that is not oslo.config's own."""
+    if type(kind).__module__ != "oslo_config.types":
+        return {}
+    choices = [str(each) for each in getattr(kind, "choices", None) or () if each is not None]
+    found = {"type": type(kind).__name__, "min": getattr(kind, "min", None),
+             "max": getattr(kind, "max", None), "choices": sorted(choices) or None,
+             "ignore_case": getattr(kind, "ignore_case", None) or None,
+             "bounds": getattr(kind, "bounds", None) or None,
+             "item": described(kind.item_type) if hasattr(kind, "item_type") else None}
+    return {name: value for name, value in found.items() if value is not None}
 
 
 def of_packages(wanted=""):
