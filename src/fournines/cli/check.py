@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from fournines.api.context import Opened, open_cluster
+from fournines.api import checking
+from fournines.api.context import DEFAULT_FILE, Opened, open_cluster
 from fournines.blueprint.node_names import name_list
 from fournines.cli.options import File, Json
 from fournines.cluster.topology import CONTROLLER
@@ -40,29 +42,30 @@ def check(file: File, as_json: Json = False) -> int:
     """Validate a cluster file. Prints each problem with its line and a remedy, or the nodes per role.
 
     Valid but risky settings, such as all nodes in one rack, are warnings. Exit code 0 if the file is valid,
-    with or without warnings, else 1. `--json` prints a list of findings. If any node has a role other than
-    controller, the last finding has the severity `info` and the counts in `roles`.
+    with or without warnings, else 1. `--json` prints a list of findings. Each has its line in `place`, and
+    its line or setting in `where`. If any node has a role other than controller, the last entry has the
+    severity `info` and the counts in `roles`.
 
     Example: `fournines check examples/three-controllers.yaml`
     """
+    path = file or DEFAULT_FILE   # errors from opening the file have their own path
     try:
         opened = open_cluster(file)
-        opened.blueprint_with_placeholders()
-        if invalid := [each for each in opened.certificate_findings if each.severity is Severity.ERROR]:
-            raise ClusterFileError(invalid)
+        path = opened.file
+        warnings = checking.check(opened)
     except ClusterFileError as problem:
         if not as_json:
-            raise
-        print(json.dumps([finding.as_data() for finding in problem.findings], indent=1))
+            raise ClusterFileError(checking.with_lines(path, problem.findings)) from None
+        print(json.dumps(checking.as_data(path, problem.findings), indent=1))
         return problem.exit_code
     if as_json:
-        entries = [finding.as_data() for finding in opened.warnings]
+        entries = checking.as_data(path, warnings)
         if any(node.roles != (CONTROLLER,) for node in opened.cluster.nodes if not node.arbitrator):
             summary = Finding(Severity.INFO, _nodes_by_role(opened), where="nodes")
             entries.append({**summary.as_data(), "roles": opened.role_counts})
         print(json.dumps(entries, indent=1))
     else:
-        _show_good(opened)
+        _show_good(opened, warnings)
     return 0
 
 
@@ -98,7 +101,10 @@ def render(
     if explain:
         _explain(opened, as_json)
         return 0
-    blueprint = opened.blueprint_with_placeholders()
+    try:
+        blueprint = opened.blueprint_with_placeholders()
+    except ClusterFileError as problem:
+        raise ClusterFileError(checking.with_lines(opened.file, problem.findings)) from None
     nodes = _chosen(blueprint.nodes, node)
     if out is not None:
         _write(blueprint, nodes, out)
@@ -112,14 +118,16 @@ def render(
     return 0
 
 
-def _show_good(opened: Opened) -> None:
+def _show_good(opened: Opened, warnings: Sequence[Finding]) -> None:
     cluster, good = opened.cluster, "good"
-    if opened.warnings:
+    if warnings:
         from fournines.report.cluster.tables import show_findings
         from fournines.report.console import count, screen
 
-        show_findings(screen(), opened.warnings)
-        good = f"good, with {count(len(opened.warnings), 'warning')}"
+        located = zip(warnings, checking.with_lines(opened.file, warnings), strict=True)
+        show_findings(screen(), (replace(each, detail=f"{each.detail} at {placed.where}".strip())
+                                 for each, placed in located))
+        good = f"good, with {count(len(warnings), 'warning')}"
     print(f"{opened.file}: {good}: cluster {cluster.name}, {_nodes_by_role(opened)}\n"
           f"layers: {', '.join(cluster.layers)}; recovers within {cluster.recovery.recover_within_s:g} s")
 
@@ -131,8 +139,6 @@ def _nodes_by_role(opened: Opened) -> str:
 
 
 def _explain(opened: Opened, as_json: bool) -> None:
-    from dataclasses import asdict
-
     from fournines.cluster.timers import explain, explain_chains
     from fournines.report.cluster.tables import show_timers
     from fournines.report.console import screen

@@ -6,9 +6,10 @@ Only syntax errors are reported here. The dialect is YAML 1.2 with the merge key
 from __future__ import annotations
 
 import re
+import unicodedata
 import warnings
-from collections.abc import Mapping
-from dataclasses import dataclass, field
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
 from typing import TypeAlias
 
 from ruamel.yaml import YAML
@@ -30,6 +31,10 @@ _TAG = "tag:yaml.org,2002:"
 _UNPRINTABLE = re.compile("[\x00-\x08\x0b-\x1f\x7f\ud800-\udfff]")
 # Valid YAML before a comment or a line's end, but ruamel's scanner refuses it. Quoted text stays as it is.
 _TRAILING_TABS = re.compile(r"(?m)(?<![ \t])[ \t]++(?=#[^\"'\n]*$|\r?$)")
+_FENCE = re.compile(r" {0,3}(```|~~~)[\w ]*")
+_QUOTED_OR_COMMENT = re.compile(r"\"[^\"]*\"|'[^']*'|(?<!\S)#.*")
+_ODD = "\u00a0\u2000-\u200d\u202f\u205f\u2060\u3000\ufeff"
+_ODD_SPACE = re.compile(rf"(?:^|[-:,\[{{]) *([{_ODD}])|([{_ODD}]) *(?:[:,\]}}#]|$)")   # next to YAML's syntax
 _TEXT_TAGS = frozenset({f"{_TAG}str", f"{_TAG}timestamp", f"{_TAG}value", f"{_TAG}binary"})
 
 
@@ -59,6 +64,8 @@ class Document:
     problems: tuple[Problem, ...] = ()
     values: Mapping[Path, Position] = field(default_factory=dict)
     keys: Mapping[Path, Position] = field(default_factory=dict)
+    pasted: tuple[Problem, ...] = ()
+    """Traces of copying from a web page. They are valid YAML, but the likely cause if the data is wrong."""
 
     def position(self, problem: Problem) -> Position:
         """The problem's position. For a missing setting, that of the nearest enclosing value."""
@@ -80,11 +87,30 @@ def read_document(content: bytes) -> Document:
     if isinstance(text, Problem):
         return Document(None, (text,))
     root = _composed(_TRAILING_TABS.sub(lambda found: found[0].replace("\t", " "), text))
+    pasted = tuple(_pasted(text))
     if isinstance(root, Problem):
-        return Document(None, (root,))
+        return Document(None, pasted or (root,))
     if root is None:
         return _unreadable("the file is empty", "write a cluster file, or begin with a copy of an example")
-    return _Reading().document(root)
+    return replace(_Reading().document(root), pasted=pasted)
+
+
+def setting_name(path: Path) -> str:
+    """A path as in ``nodes[0].config``."""
+    return "".join(f"[{part}]" if isinstance(part, int) else f".{part}" for part in path).removeprefix(".")
+
+
+def _pasted(text: str) -> Iterator[Problem]:
+    """Markdown code fences, and characters that look like a space or like nothing."""
+    for number, line in enumerate(text.split("\n"), 1):
+        bare = _QUOTED_OR_COMMENT.sub(lambda found: "x" * len(found[0]), line.removesuffix("\r"))
+        if _FENCE.fullmatch(bare):
+            yield Problem((), "this is a Markdown code fence", "remove the line", position=(number, 1))
+        elif found := _ODD_SPACE.search(bare):
+            column = found.start(1 if found[1] else 2)
+            name = unicodedata.name(bare[column]).lower()
+            yield Problem((), f"YAML does not take the {name} (U+{ord(bare[column]):04X}) for a space",
+                          "remove it, or replace it with an ordinary space", position=(number, column + 1))
 
 
 def _unreadable(what: str, instead: str) -> Document:

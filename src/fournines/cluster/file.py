@@ -7,7 +7,8 @@ combinations.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
+import re
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from ipaddress import IPv4Address
@@ -19,7 +20,7 @@ from pydantic import ValidationError
 from fournines.cluster.config.policies import read_policies
 from fournines.cluster.config.rules import config_errors
 from fournines.cluster.config.values import options_from
-from fournines.cluster.document import MOST_BYTES, Data, Document, Problem, read_document
+from fournines.cluster.document import MOST_BYTES, Data, Document, Path, Problem, read_document, setting_name
 from fournines.cluster.draft import Draft, draft_of
 from fournines.cluster.notation import Wrong, one_line, parse_override
 from fournines.cluster.rules import broken_rules
@@ -80,6 +81,28 @@ def load(path: FilePath, specs: Mapping[str, type]) -> Cluster:
     except ClusterFileError as impossible:
         raise _refusal(path, document, map(_timer_problem, impossible.findings)) from None
     return cluster
+
+
+def places_of(path: FilePath, findings: Sequence[Finding]) -> list[Place]:
+    """Where each finding is in the file. Layers and warnings name only a setting, such as ``layers.ovn``."""
+    placed = all(isinstance(each.where, Place) for each in findings)
+    document = Document(None) if placed else read_document(_content(path))
+    settings = {setting_name(each): each for each in document.values}
+    return [each.where if isinstance(each.where, Place) else
+            Place(str(path), *document.position(Problem(_path_of(each, settings), "", "", at_key=True)))
+            for each in findings]
+
+
+def _path_of(finding: Finding, settings: Mapping[str, Path]) -> Path:
+    """The finding's setting, or the nearest around it that is written. If the summary names one of the
+    settings inside, that one. A finding about the cluster as a whole is at ``nodes``."""
+    name = str(finding.where)
+    while name not in settings and (shorter := re.sub(r"[.\[][^.\[]*$", "", name)) != name:
+        name = shorter
+    if name not in settings:
+        return ("nodes",)
+    inside = (f"{name}.{word}" for word in re.findall(r"\w+", finding.summary) if name == finding.where)
+    return settings[next((each for each in inside if each in settings and name != "layers"), name)]
 
 
 def _wrong_certificates(cluster: Cluster, path: FilePath) -> list[Problem]:
@@ -170,6 +193,8 @@ def _without_echoes(document: Document, problems: Iterable[Problem]) -> list[Pro
 
 
 def _refusal(path: FilePath, document: Document, problems: Iterable[Problem]) -> ClusterFileError:
+    explained = {document.position(problem)[0] for problem in document.pasted}
+    problems = [*document.pasted, *(each for each in problems if document.position(each)[0] not in explained)]
     findings = [Finding(Severity.ERROR, one_line(problem.what), one_line(problem.instead),
                         where=Place(str(path), *document.position(problem))) for problem in problems]
     return ClusterFileError(worst_first(dict.fromkeys(findings)))

@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import cache
 from typing import TypeAlias
 
 from fournines.artifacts import ini
 from fournines.artifacts.document import notice
 from fournines.blueprint.contribution import Contribution, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeDirectory, NodeFile
+from fournines.cluster.config.rules import placed
 from fournines.cluster.config.values import lines_of, section_of
+from fournines.cluster.document import Problem
+from fournines.cluster.notation import shown
 from fournines.cluster.topology import Cluster, Node
 from fournines.layers.layer import Site
 
@@ -48,6 +52,37 @@ def configured(site: Site, part: Contribution) -> Contribution:
     return replace(part, files=files, directories=directories)
 
 
+def replaced_options(cluster: Cluster, files: Mapping[str, Sequence[NodeFile]]) -> Iterator[Problem]:
+    """The options that change a value of the layers. ``files``: each node's files without ``config``."""
+    parse = cache(_parsed)
+    for path, node, option in placed(cluster):
+        key = (section_of(option.section), option.name)
+        own = {name: lines for name in ((node.name,) if node else files) for file in files[name]
+               if _service_of(file) == option.service and (lines := parse(file).get(key))}
+        values = {",".join(lines) for lines in own.values()}
+        written = ",".join(lines_of(option))
+        if not option.value.secret and all(_same(each, written) for each in values):
+            continue
+        if len(values) > 1:
+            yield Problem(path, f"{option} replaces a value that Fournines sets for each node separately",
+                          "remove it, or move it to the config of a node")
+        elif values:
+            value = values.pop()
+            said = "a value" if "SECRET-" in value or "://" in value else f"the value {shown(value)}"
+            yield Problem(path, f"{option} replaces {said} that Fournines sets",
+                          "remove it, or test the change with fournines verify and fournines drill run")
+
+
+def _same(one: str, other: str) -> bool:
+    return one == other or (one.lower() == other.lower() and one.lower() in ("true", "false"))
+
+
+def _service_of(file: NodeFile) -> str:
+    """The service that reads the file with oslo.config, or an empty string."""
+    is_oslo = file.path.endswith((".conf", ".ini")) and "uwsgi" not in file.path
+    return file.path.removeprefix("/etc/").partition("/")[0] if is_oslo else ""
+
+
 def _options(site: Site, node: Node) -> dict[str, Options]:
     """By service. A node's own value replaces the cluster's."""
     found: dict[str, Options] = {}
@@ -73,9 +108,8 @@ def _policy_file(service: str, rules: Mapping[str, str]) -> NodeFile:
 
 
 def _with_options(cluster: Cluster, file: NodeFile, by_service: Mapping[str, Options]) -> NodeFile:
-    service = file.path.removeprefix("/etc/").partition("/")[0]
-    is_oslo = file.path.endswith((".conf", ".ini")) and "uwsgi" not in file.path
-    if not is_oslo or service not in {*by_service, *cluster.policies}:
+    service = _service_of(file)
+    if service not in {*by_service, *cluster.policies}:
         return file
     current, options = _parsed(file), by_service.get(service, {})
     if file.path in _COMPUTE_FILES:

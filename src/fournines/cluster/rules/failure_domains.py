@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterator
 from itertools import combinations
 
+from fournines.cluster.document import Path, Problem
+from fournines.cluster.schema import USUAL_DOMAINS
 from fournines.cluster.topology import Cluster
 from fournines.findings import Finding, Severity
 
@@ -13,6 +16,25 @@ from fournines.findings import Finding, Severity
 def single_points_of_failure(cluster: Cluster) -> tuple[Finding, ...]:
     """A warning for each failure domain that holds a majority, two votes at once, or two networks."""
     return (*_shared_domains(cluster), *_beside_a_voter(cluster), *_shared_switch(cluster))
+
+
+def similar_domains(cluster: Cluster) -> Iterator[Problem]:
+    """Names that differ only in case, punctuation or leading zeros count as separate failure domains."""
+    written: list[tuple[Path, str, str]] = [
+        (("nodes", index, *(() if kind in USUAL_DOMAINS else ("domains",)), kind), kind, value)
+        for index, node in enumerate(cluster.nodes) for kind, value in node.domains.items()]
+    written += [(("networks", name, "switch"), "switch", each.switch)
+                for name, each in cluster.networks.items()]
+    spellings: dict[tuple[str, ...], list[str]] = {}
+    for path, kind, value in written:
+        for name in filter(None, value.split("+")):
+            parts = (part.lstrip("0") for part in re.findall(r"[a-z]+|[0-9]+", name.lower()))
+            seen = spellings.setdefault((kind, *parts), [name])
+            if name not in seen:
+                seen.append(name)
+                yield Problem(path,
+                              f"{seen[0]} and {name} may be one {kind}, but count as two failure domains",
+                              f"write {seen[0]} for both, or names that differ clearly")
 
 
 def _shared_domains(cluster: Cluster) -> Iterator[Finding]:

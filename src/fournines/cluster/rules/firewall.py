@@ -1,13 +1,15 @@
-"""Rules about the firewall layer: a cluster without it, and lists of clients that admit to nothing."""
+"""Rules about the firewall layer: a cluster without it, and client lists that are unused or too wide."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from ipaddress import IPv4Network
 
 from fournines.cluster.document import Problem
 from fournines.cluster.topology import Cluster
 
 _BACKENDS = {"database": "SQL", "messaging": "AMQP", "cache": "memcached", "etcd": "etcd"}
+_SHORTEST_PREFIX = 8   # 10.0.0.0/8 is the largest private network
 
 
 def firewall_errors(cluster: Cluster) -> Iterator[Problem]:
@@ -29,6 +31,7 @@ def firewall_errors(cluster: Cluster) -> Iterator[Problem]:
 def firewall_warnings(cluster: Cluster) -> Iterator[Problem]:
     """Back ends that share an address with the APIs, or a network with their users, and are not filtered."""
     exposed = [name for layer, name in _BACKENDS.items() if layer in cluster.layers]
+    yield from _wide_client_lists(cluster, [*exposed, *(["Ceph"] if "ceph" in cluster.layers else [])])
     if exposed and "api" in cluster.layers and "firewall" not in cluster.layers:
         cache = "; a client of memcached can take over Keystone" if "cache" in cluster.layers else ""
         yield Problem(("layers",), f"any host that reaches the internal APIs can also connect to "
@@ -37,3 +40,20 @@ def firewall_warnings(cluster: Cluster) -> Iterator[Problem]:
         yield Problem(("layers", "swift"), "any host that reaches the management network can read and change "
                       "every object, because Swift's storage servers have no authentication",
                       "add firewall: {} under layers")
+
+
+def _wide_client_lists(cluster: Cluster, backends: list[str]) -> Iterator[Problem]:
+    """Entries that admit the Internet, or the tenants' instances."""
+    external = cluster.networks.get(getattr(cluster.layers.get("ovn"), "external_network", ""))
+    for name, ports in (("backend_clients", ", ".join(backends)), ("api_clients", "the internal APIs"),
+                        ("metrics_clients", "the metrics")):
+        for index, entry in enumerate(getattr(cluster.layers.get("firewall"), name, ())):
+            network = IPv4Network(entry)
+            if network.prefixlen < _SHORTEST_PREFIX:
+                clients = "a large part of the Internet" if network.prefixlen else "every address"
+            elif external and network.supernet_of(external.cidr):
+                clients = f"network {external.name}, which has the tenants' floating IPs"
+            else:
+                continue
+            yield Problem(("layers", "firewall", name, index), f"{entry} opens {ports} to {clients}",
+                          "list only the hosts or networks that need access")

@@ -12,11 +12,14 @@ from pathlib import PurePosixPath
 from typing import Any
 
 from fournines.cluster.config.recovery import config_warnings
-from fournines.cluster.document import Problem
+from fournines.cluster.config.types import value_warnings
+from fournines.cluster.document import Problem, setting_name
+from fournines.cluster.rules.failure_domains import similar_domains
 from fournines.cluster.rules.firewall import firewall_errors, firewall_warnings
 from fournines.cluster.rules.hardware import hardware_risks
 from fournines.cluster.rules.membership import BMC_AGENT
 from fournines.cluster.rules.services import IMAGES_MOUNT, incomplete_services
+from fournines.cluster.rules.system import system_risks
 from fournines.cluster.topology import INTERNAL, PUBLIC, Cluster
 from fournines.findings import Finding, Severity
 
@@ -40,10 +43,14 @@ def usage_errors(cluster: Cluster) -> list[Problem]:
 def usage_warnings(cluster: Cluster) -> Iterator[Finding]:
     """The problems that are only reported."""
     for problem in (*_mistakes(cluster), *_unused_networks(cluster), *incomplete_services(cluster),
-                    *firewall_warnings(cluster),
-                    *hardware_risks(cluster), *config_warnings(cluster)):
-        setting = "".join(f"[{part}]" if isinstance(part, int) else f".{part}" for part in problem.path)
-        yield Finding(Severity.WARNING, problem.what, problem.instead, where=setting.removeprefix("."))
+                    *firewall_warnings(cluster), *similar_domains(cluster), *system_risks(cluster),
+                    *hardware_risks(cluster), *config_warnings(cluster), *value_warnings(cluster)):
+        yield as_warning(problem)
+
+
+def as_warning(problem: Problem) -> Finding:
+    """The problem as a warning that names its setting."""
+    return Finding(Severity.WARNING, problem.what, problem.instead, where=setting_name(problem.path))
 
 
 def _mistakes(cluster: Cluster) -> Iterator[Problem]:

@@ -1,0 +1,60 @@
+"""Everything that ``check`` says about a cluster file, with the line of each problem."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from fournines.api.context import Opened
+from fournines.errors import ClusterFileError
+from fournines.findings import Finding, Severity
+
+
+def check(opened: Opened) -> list[Finding]:
+    """The warnings. Raises ``ClusterFileError`` if a layer refuses the file, or a certificate is invalid."""
+    opened.blueprint_with_placeholders()
+    if invalid := [each for each in opened.certificate_findings if each.severity is Severity.ERROR]:
+        raise ClusterFileError(invalid)
+    warnings = opened.warnings
+    warned = {each.where for each in warnings}
+    return [*warnings, *(each for each in (*_replaced_options(opened), *_shared_ports(opened))
+                         if each.where not in warned)]
+
+
+def with_lines(file: Path, findings: Sequence[Finding]) -> list[Finding]:
+    """The findings with their file and line. The name of a setting moves into the summary."""
+    from fournines.cluster.file import places_of
+
+    return [each if each.where == place
+            else replace(each, where=place, summary=f"{each.where}: {each.summary}")
+            for each, place in zip(findings, places_of(file, findings), strict=True)]
+
+
+def as_data(file: Path, findings: Sequence[Finding]) -> list[dict[str, object]]:
+    """For ``--json``. ``where`` may be the name of a setting, and ``place`` is always in the file."""
+    return [{**each.as_data(), "place": str(located.where)}
+            for each, located in zip(findings, with_lines(file, findings), strict=True)]
+
+
+def _replaced_options(opened: Opened) -> Iterator[Finding]:
+    from fournines.cluster.rules.usage import as_warning
+    from fournines.layers.config import replaced_options
+
+    cluster = opened.cluster
+    if cluster.config or any(node.config for node in cluster.nodes):
+        plain = replace(cluster, config=(), policies={},
+                        nodes=tuple(replace(node, config=()) for node in cluster.nodes))
+        files = replace(opened, cluster=plain).blueprint_with_placeholders().files
+        yield from map(as_warning, replaced_options(cluster, files))
+
+
+def _shared_ports(opened: Opened) -> Iterator[Finding]:
+    """DRBD's are the only ports that the operator chooses."""
+    for index, volume in enumerate(getattr(opened.cluster.layers.get("storage"), "resources", ())):
+        purposes = dict.fromkeys(port.purpose for port in opened.ports() if port.protocol == "tcp"
+                                 and port.number <= volume.port <= (port.last or port.number))
+        if len(purposes) > 1:
+            yield Finding(Severity.WARNING, f"port {volume.port} has two uses: {'; '.join(purposes)}",
+                          "write a free port; DRBD usually uses ports from 7700",
+                          where=f"layers.storage.resources[{index}].port")
