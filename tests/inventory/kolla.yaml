@@ -28,18 +28,30 @@ nodes:                              # add rack: and power: as failure domains
     roles: [controller, gateway]
     management: 10.20.0.11
     public: 198.51.100.11           # TODO: a guess; write the node's address in network public
+    config:
+      nova:
+        scheduler:
+          workers: "2"              # TODO: was only for nova-scheduler, and now reaches all of nova on the node
     reach:
       user: deploy
   - name: ctl02
     roles: [controller, gateway]
     management: 10.20.0.12
     public: 198.51.100.12           # TODO: a guess; write the node's address in network public
+    config:
+      nova:
+        scheduler:
+          workers: "2"              # TODO: was only for nova-scheduler, and now reaches all of nova on the node
     reach:
       user: deploy
   - name: ctl03
     roles: [controller, gateway]
     management: 10.20.0.13
     public: 198.51.100.13           # TODO: a guess; write the node's address in network public
+    config:
+      nova:
+        scheduler:
+          workers: "2"              # TODO: was only for nova-scheduler, and now reaches all of nova on the node
     reach:
       user: deploy
   - name: cmp01
@@ -50,15 +62,15 @@ nodes:                              # add rack: and power: as failure domains
   - name: cmp02
     roles: [compute]
     management: 10.20.0.22
+    config:
+      nova:
+        DEFAULT:
+          reserved_host_memory_mb: "8192"  # from kolla/config/nova/cmp02/nova.conf:2
     interfaces:
       management: eno1
     reach:
       user: deploy
       port: 2222
-    config:
-      nova:
-        DEFAULT:
-          reserved_host_memory_mb: "8192"  # from kolla/config/nova/cmp02/nova.conf:2
 layers:
   host: {}                          # host names, time and kernel settings
   firewall: {}                      # only the nodes reach the back ends; list other hosts as backend_clients
@@ -66,11 +78,11 @@ layers:
   messaging: {}                     # RabbitMQ
   cache: {}                         # memcached
   loadbalancer: {}                  # HAProxy and Keepalived
-  etcd: {}                          # the locks of cinder-volume
+  etcd: {}                          # the locks of cinder
   ceph:                             # images, volumes and instance disks
     external:
       config: kolla/config/glance/ceph.conf
-      keyrings: ceph                # TODO: copy ceph.client.USER.keyring there for glance, cinder and nova; see kolla/config/glance
+      keyrings: ceph                # TODO: copy ceph.client.USER.keyring there for glance, cinder, nova
   ovn:                              # tenant networks, routers and floating IPs
     floating_range: 203.0.113.100-203.0.113.200  # TODO: an example; write the allocation pool of the external network
     provider_networks:
@@ -79,7 +91,7 @@ layers:
         vlans: "100-199,300-310"
         interface: bond2
   api:                              # the OpenStack services
-    services: [keystone, glance, placement, nova, neutron, cinder]
+    services: [keystone, glance, placement, nova, neutron, cinder, octavia, horizon]
     region: north
     workers: 4
   compute: {}                       # nova-compute with libvirt
@@ -89,21 +101,38 @@ config:
       cpu_allocation_ratio: "4.0"   # from kolla/config/nova.conf:2
     pci:
       alias: ["{\"name\": \"a\"}", "{\"name\": \"b\"}"]  # from kolla/config/nova.conf:7
+  octavia:
+    DEFAULT:
+      debug: "true"                 # from kolla/config/octavia.conf:2
 policies:
   nova: kolla/config/nova/policy.yaml
 
-# Not translated:
-#   kolla/multinode:15: host mon01 is not in control, network or compute
-#   service horizon: add it to layers.api.services
-#   kolla/config/octavia.conf: overrides of a service that is not deployed
-#   kolla/config/nova/nova-scheduler.conf: this file: copy the options that you need to config
-#   kolla/multinode:31: ansible_become_password
-#   kolla/globals.yml:2: kolla_base_distro
-#   kolla/globals.yml:20: ceph_cinder_pool_name
-#   kolla/globals.yml:23: enable_octavia
-#   kolla/globals.yml:25: docker_registry is a template
+# Not translated, services and features:
+#   service cinder-backup: Fournines does not deploy it
+#   kolla/globals.yml:23: Octavia's amphora provider: Fournines deploys Octavia with the OVN provider
+#   instance disks on the computes' own disks: Fournines keeps them in Ceph
+#   kolla/globals.yml:15: enable_neutron_provider_networks for the first physical network: only gateways connect to network external; for instances directly on a physical network, add it under provider_networks of layer ovn
+
+# Not translated, hosts:
+#   kolla/multinode:15: host mon01 is in none of the groups control, compute, network
+
+# Not translated, options, policies and certificates:
+#   kolla/config/glance/ceph.client.glance.keyring: this keyring: copy it to keyrings of layer ceph
 #   kolla/config/nova.conf:4: transport_url in [DEFAULT]: Fournines sets it itself
-#   the public certificate: cannot read kolla/certificates/haproxy.pem: No such file or directory: give the path of a PEM file, relative to the cluster file
 #   kolla/config/nova.conf:3: nova 2025.1 has no option no_such_option in [DEFAULT]: for a plugin's option, write {unchecked: VALUE}
 #   kolla/config/nova.conf:11: nova 2025.1 has no section [vendor]: correct it, or write each value of a plugin's section as {unchecked: VALUE}
+#   kolla/config/nova.conf:12: nova 2025.1 has no section [vendor]: correct it, or write each value of a plugin's section as {unchecked: VALUE}
 #   kolla/config/nova.conf:15: [neutron] password of nova is a secret, which must not be in the cluster file: write {secret: NAME}, and store config.NAME with fournines import-secrets
+#   the public certificate: cannot read kolla/certificates/haproxy.pem: No such file or directory: give the path of a PEM file, relative to the cluster file
+
+# Not translated, other variables:
+#   kolla/multinode:31: ansible_become_password
+#   kolla/globals.yml:20: ceph_cinder_pool_name
+
+# Not translated, settings that are overridden, or only for the deployment tool:
+#   kolla/multinode:21: host localhost is in none of the groups control, compute, network
+#   kolla/multinode:15: ansible_host is overridden, or is for no imported host
+#   kolla/multinode:21: ansible_connection is overridden, or is for no imported host
+#   kolla/multinode:30: ansible_become
+#   kolla/globals.yml:2: kolla_base_distro
+#   kolla/globals.yml:25: docker_registry is a template

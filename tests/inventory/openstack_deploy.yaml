@@ -58,7 +58,7 @@ layers:
   messaging: {}                     # RabbitMQ
   cache: {}                         # memcached
   loadbalancer: {}                  # HAProxy and Keepalived
-  etcd: {}                          # the locks of cinder-volume
+  etcd: {}                          # the locks of cinder
   ceph:                             # images, volumes and instance disks
     devices: ["/dev/disk/by-path/pci-0000:3b:00.0-nvme-1"]
   ovn:                              # tenant networks, routers and floating IPs
@@ -70,17 +70,45 @@ layers:
         vlans: "100-199"
         interface: bond2
   api:                              # the OpenStack services
-    services: [keystone, glance, placement, nova, neutron, cinder]
+    services: [keystone, glance, placement, nova, neutron, cinder, heat, horizon]
   compute: {}                       # nova-compute with libvirt
 config:
   nova:
     DEFAULT:
-      ram_allocation_ratio: "1.0"   # from openstack_deploy/user_variables.yml:7
+      ram_allocation_ratio: "1.0"   # from openstack_deploy/user_variables.yml:9
     filter_scheduler:
-      enabled_filters: [ComputeFilter, ImagePropertiesFilter]  # from openstack_deploy/user_variables.yml:7
+      enabled_filters: [ComputeFilter, ImagePropertiesFilter]  # from openstack_deploy/user_variables.yml:12
 
-# Not translated:
-#   openstack_deploy/openstack_user_config.yml:2: network storage
-#   openstack_deploy/user_variables.yml:7: reserved_host_cpus in nova_nova_conf_overrides is a template or not a plain value
-#   openstack_deploy/openstack_user_config.yml:37: dashboard_hosts
+# Not translated, services and features:
+#   openstack_deploy/conf.d/more/heat.yaml:4: service barbican: Fournines does not deploy it
+#   openstack_deploy/openstack_user_config.yml:5: network storage
+
+# Not translated, hosts:
+#   openstack_deploy/conf.d/more/heat.yaml:1: orchestration_hosts on extra1: Fournines runs it on the controllers
+#   openstack_deploy/conf.d/more/heat.yaml:2: host extra1 is no controller, compute, gateway or OSD
+
+# Not translated, options, policies and certificates:
+#   openstack_deploy/user_variables.yml:10: reserved_host_cpus is a template or not a plain value
+
+# Not translated, other variables:
+#   openstack_deploy/group_vars/nova_compute.yml:2: nova_cpu_mode
+#   openstack_deploy/openstack_user_config.yml:16: range
+#   openstack_deploy/openstack_user_config.yml:16: net_name
+#   openstack_deploy/openstack_user_config.yml:17: net_name
+
+# Not translated, files that were not read:
+#   openstack_deploy/group_vars/galera_container.yml: not read
+
+# Not translated, settings that are overridden, or only for the deployment tool:
+#   openstack_deploy/openstack_user_config.yml:27: repo_infra_hosts
+#   openstack_deploy/openstack_user_config.yml:7: used_ips
+#   openstack_deploy/openstack_user_config.yml:21: _infra
+#   openstack_deploy/conf.d/more/heat.yaml:3: ip is overridden, or is for no imported host
+#   openstack_deploy/conf.d/more/heat.yaml:6: ip is overridden, or is for no imported host
 #   openstack_deploy/user_variables.yml:6: lxc_container_backing_store
+#   openstack_deploy/openstack_user_config.yml:15: container_bridge
+#   openstack_deploy/openstack_user_config.yml:15: type
+#   openstack_deploy/openstack_user_config.yml:15: is_management_address
+#   openstack_deploy/openstack_user_config.yml:16: type
+#   openstack_deploy/openstack_user_config.yml:17: container_bridge
+#   openstack_deploy/openstack_user_config.yml:18: container_bridge

@@ -43,7 +43,8 @@ def translated(inventory):
     return load("cluster.yaml").cluster, "\n".join(map(str, written.skipped))
 
 
-@pytest.mark.parametrize("inventory", ["kolla/multinode", "openstack_deploy/openstack_user_config.yml"])
+@pytest.mark.parametrize("inventory", ["kolla/multinode", "openstack_deploy/openstack_user_config.yml",
+                                       "kayobe/inventory", "osism/inventory"])
 def test_the_whole_file(inventory, as_recorded):
     directory = Path(inventory).parent
     shutil.copytree(HERE / directory, directory)
@@ -133,6 +134,8 @@ def test_disks_are_never_guessed():
     ({"hosts": CONTROL, "globals.yml": "- a\n"}, "not a mapping"),
     ({"hosts": CONTROL, "globals.yml": "$ANSIBLE_VAULT;1.1;AES256\n"}, "is encrypted"),
     ({"hosts": CONTROL, "globals.yml": "kolla_internal_vip_address: fd00::1\n"}, "not set to an IPv4"),
+    ({"hosts.yml": "plugin: netbox\n"}, "is for an inventory plugin"),
+    ({"hosts.yml": "control:\n  hosts: [a, b]\n"}, "hosts.yml:2: hosts and children must be mappings"),
     ({"hosts.yml": "cidr_networks: {}\n"}, "no host in shared-infra_hosts"),
     ({"hosts.yml": "a: &a {children: {a: *a}}\n"}, "nested in itself"),
 ])
@@ -142,6 +145,158 @@ def test_bad_input_is_refused_with_its_place(files, message):
         initializing.from_inventory(Path(next(iter(files))), Path("cluster.yaml"))
     assert caught.value.hint
     assert not Path("cluster.yaml").exists()
+
+
+COMPUTES = "[compute]\ncmp1 ansible_host=10.20.0.8 spare=1024\ncmp2 ansible_host=10.20.0.9 spare=2048\n"
+OSA = ("cidr_networks: {management: 10.30.0.0/24}\nglobal_overrides: {internal_lb_vip_address: 10.30.0.5}\n"
+       "os-infra_hosts: &all {i1: {ip: 10.30.0.11}, i2: {ip: 10.30.0.12}, i3: {ip: 10.30.0.13}}\n"
+       "network_hosts: *all\ncompute_hosts: {k1: {ip: 10.30.0.21, host_vars: {ansible_port: 2201}}}\n")
+
+
+def options(owner):
+    return {(option.service, option.name): ",".join(option.value.items) for option in owner.config}
+
+
+def test_ini_values_are_python_literals():
+    write({"hosts": "[a]\nh x='1 2' y=7 # c\n[a:vars]\nq = 'two'  # c\nn=22 # c\nt=plain # c\nl=['a']\n"})
+    values = {name: each.value for name, each in read_inventory(Path("hosts")).variables()["h"].items()}
+    assert [values[name] for name in "xyqntl"] == ["1 2", 7, "two", 22, "plain # c", ["a"]]
+
+
+def test_variables_have_ansibles_precedence():
+    write({"hosts": "[a]\nh own=line\n[b]\nh\n[a:vars]\nansible_group_priority=5\nfirst=a\nfile=a\n"
+                    "[b:vars]\nfirst=b\n", "group_vars/all/deep/er.yml": "file: all\nown: all\n"})
+    values = read_inventory(Path("hosts")).variables()["h"]
+    assert [values[name].value for name in ("first", "file", "own")] == ["a", "all", "line"]
+
+
+def test_a_directory_is_read_in_depth_and_nothing_in_it_is_run():
+    write({"inv/10-control": "control:\n  hosts:\n" + "".join(f"    ctl{n}: {{ansible_host: 10.20.0.{n}}}\n"
+                                                              for n in (1, 2, 3)),
+           "inv/racks/two.ini": COMPUTES, "inv/cloud.py": "#!/bin/sh\ntouch ran\n",
+           "inv/netbox.yml": "plugin: netbox\n",
+           "inv/host_vars/cmp1/vault": "$ANSIBLE_VAULT;1.1;AES256\n00\n",
+           "globals.yml": VIP + "openstack_region_name: \"{{ lookup('pipe', 'touch ran') }}\"\n"})
+    Path("inv/cloud.py").chmod(0o755)
+    cluster, skipped = translated("inv")
+    assert [node.name for node in cluster.nodes] == ["ctl1", "ctl2", "ctl3", "cmp1", "cmp2"]
+    for note in ("cloud.py is an inventory script", "netbox.yml is for an inventory plugin",
+                 "cmp1/vault: this file is encrypted", "openstack_region_name is a template"):
+        assert note in skipped
+    assert not Path("ran").exists()
+
+
+def test_options_are_merged_and_evaluated_for_each_host():
+    write({"hosts": CONTROL + COMPUTES + "[control:vars]\nspare=512\n", "globals.yml": VIP,
+           "config/global.conf": "[DEFAULT]\ndebug = true\n",
+           "config/nova.conf": "[DEFAULT]\nreserved_host_memory_mb = {{ spare }}\ncpu_allocation_ratio = 8\n"
+                               "{% if x %}\nram_allocation_ratio = 2\n{% endif %}\n"
+                               "max_concurrent_builds = x\n",
+           "config/nova/nova-compute.conf": "[DEFAULT]\ncpu_allocation_ratio = 2\n",
+           "config/nova/nova-api.conf": "[DEFAULT]\ndebug = false\n"})
+    cluster, skipped = translated("hosts")
+    assert {name: value for (service, name), value in options(cluster).items() if service == "nova"} == {
+        "debug": "true", "reserved_host_memory_mb": "512", "cpu_allocation_ratio": "8"}
+    assert options(cluster.node("cmp2")) == {("nova", "reserved_host_memory_mb"): "2048",
+                                             ("nova", "cpu_allocation_ratio"): "2"}
+    for note in ("nova.conf:4: the Jinja block",
+                 "nova.conf:7: [DEFAULT] max_concurrent_builds of nova cannot",
+                 "nova-api.conf:2: debug of nova-api differs from config/global.conf:2"):
+        assert note in skipped
+
+
+@pytest.mark.parametrize(("files", "said"), [
+    ({"config/heat.conf": "[DEFAULT]\nmax_stacks_per_tenant = 9\n"}, "config is read in its place"),
+    ({}, "copy it to config, and import again")])
+def test_a_directory_of_another_machine_is_reported(files, said):
+    write({"hosts": CONTROL, "globals.yml": VIP + "node_custom_config: /srv/no/such/overrides\n", **files})
+    cluster, skipped = translated("hosts")
+    assert f"globals.yml:2: node_custom_config is not a directory on this machine: {said}" in skipped
+    assert len(cluster.config) == len(files)
+
+
+def test_refused_options_and_secrets_are_left_out_while_an_address_is_missing():
+    write({"hosts": CONTROL + "[compute]\nunknown\n", "group_vars/all.yml": "sql_password: hunter2\n",
+           "globals.yml": VIP + "kolla_enable_tls_internal: true\n", "config/nova/policy.yaml": "a: 'and'\n",
+           "config/nova.conf": "[pears]\nripe = 1\n[neutron]\npassword = hunter2\n"
+                               "[DEFAULT]\ninstance_name_template = {{ sql_password }}\ndebug = true\n"})
+    written = initializing.from_inventory(Path("hosts"), Path("cluster.yaml"))
+    text = Path("cluster.yaml").read_text()
+    assert len(written.errors) == 1
+    assert "hunter2" not in text
+    Path("cluster.yaml").write_text(text.replace("management: TODO", "management: 10.20.0.9"))
+    assert options(load("cluster.yaml").cluster) == {("nova", "debug"): "true"}
+    assert {"config/nova.conf:2", "config/nova.conf:4", "config/nova.conf:6", "config/nova/policy.yaml",
+            "the internal certificate"} <= {str(note.where) for note in written.skipped}
+
+
+def test_kollas_whole_directory_may_be_named():
+    write({"kolla/multinode": CONTROL, "kolla/globals.yml": VIP,
+           "kolla/config/nova.conf": "[compute]\na=b\n"})
+    assert len(translated("kolla")[0].nodes) == 3
+
+
+def test_services_are_deployed_or_listed_first():
+    switches = "".join(f"enable_{name}: 'yes'\n" for name in (
+        "neutron_provider_networks", "octavia", "aodh", "barbican", "designate"))
+    write({"hosts": CONTROL + COMPUTES,
+           "globals.yml": "docker_registry: r\nx: 1\n" + VIP + switches + "enable_heat: 'no'\n"})
+    cluster, skipped = translated("hosts")
+    assert cluster.layers["api"].services[5:] == ("octavia", "horizon")
+    lines = skipped.splitlines()
+    assert [re.search(r"service (\w+)", line)[1] for line in lines[:3]] == ["barbican", "designate", "aodh"]
+    assert lines[-2:] == ["globals.yml:2: x", "globals.yml:1: docker_registry"]
+    assert "globals.yml:4: enable_neutron_provider_networks" in skipped
+    assert "instance disks on the computes' own disks" in skipped
+
+
+def test_conf_d_is_merged_key_by_key():
+    write({"openstack_user_config.yml": OSA + "dashboard_hosts: *all\nmetrics_hosts: *all\n",
+           "conf.d/racks/b.yaml": "compute_hosts:\n  k1: {ip: 10.30.0.31}\n  k2: {ip: 10.30.0.22}\n"
+                                  "global_overrides: {management_bridge: br0}\nmetrics_hosts: {}\n"})
+    cluster, skipped = translated(".")
+    assert [(node.name, str(node.management), node.reach.port) for node in cluster.nodes[3:]] == [
+        ("k1", "10.30.0.31", 2201), ("k2", "10.30.0.22", 0)]
+    assert (str(cluster.service_vip.address), cluster.networks["management"].interface) == ("10.30.0.5",
+                                                                                            "br0")
+    assert "b.yaml:5: this empties metrics_hosts" in skipped
+    assert "gnocchi" not in cluster.layers["api"].services
+
+
+def test_openstack_ansibles_variable_files_apply_below_the_user_variables():
+    write({"openstack_user_config.yml": OSA, "user_site.yml": "service_region: user\n",
+           "group_vars/all.yml": "service_region: group\nansible_user: deploy\n",
+           "group_vars/nova_all.yml": "nova_nova_conf_overrides: {DEFAULT: {debug: true}}\n",
+           "host_vars/k1.yml": "nova_nova_conf_overrides: {libvirt: {cpu_mode: none}}\n",
+           "host_vars/gone.yml": "a: 1\n"})
+    cluster, skipped = translated(".")
+    assert (cluster.layers["api"].region, cluster.node("k1").reach.user) == ("user", "deploy")
+    assert (options(cluster.node("i2")), options(cluster.node("k1"))) == (
+        {("nova", "debug"): "True"}, {("nova", "cpu_mode"): "none"})
+    assert "all.yml:1: service_region is overridden" in skipped
+    assert "host_vars/gone.yml: not read" in skipped
+
+
+@pytest.mark.parametrize(("cidr", "address", "listed"), [
+    ("10.30.0.0/24", "10.30.0.5", ""), ("10.30.0.5/32", "10.30.0.5", ""),
+    ("10.30.0.6/24", "10.30.0.6", "internal_lb_vip_address 10.30.0.5"),
+    ("10.31.0.0/24", "10.30.0.5", "haproxy_keepalived_internal_vip_cidr")])
+def test_keepaliveds_cidr_replaces_the_vip_only_with_a_host_address(cidr, address, listed):
+    write({"openstack_user_config.yml": OSA, "user_a.yml": f"haproxy_keepalived_internal_vip_cidr: {cidr}\n"})
+    cluster, skipped = translated(".")
+    assert str(cluster.service_vip.address) == address
+    assert listed in skipped if listed else "vip" not in skipped
+
+
+def test_a_kayobe_environment_adds_to_its_base():
+    shutil.copytree(HERE / "kayobe", "etc/kayobe")
+    write({"etc/kayobe/environments/test/inventory/hosts": "[compute]\nhv2 ansible_host=10.41.1.10\n",
+           "etc/kayobe/environments/test/kolla.yml": "kolla_enable_heat: true\n",
+           "etc/kayobe/environments/test/kolla/globals.yml": "{% if x %}\na: b\n{% endif %}\n"})
+    cluster, skipped = translated("etc/kayobe/environments/test")
+    assert [node.name for node in cluster.nodes[3:]] == ["hv1", "hv2"]
+    assert "heat" in cluster.layers["api"].services
+    assert "so none of its variables is translated" in skipped
 
 
 @settings(derandomize=True, max_examples=100)

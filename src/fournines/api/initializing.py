@@ -10,18 +10,18 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from difflib import get_close_matches
 from ipaddress import IPv4Address
-from itertools import takewhile
+from itertools import chain, takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from fournines.api import checking
 from fournines.api.context import open_cluster
 from fournines.cluster.notation import shown
 from fournines.errors import ClusterFileError, FourninesError
 from fournines.findings import Finding, Place, Severity
 
 if TYPE_CHECKING:
-    from fournines.inventory.deployment import Deployment
-    from fournines.inventory.writer import Outline
+    from fournines.inventory.writer import Key, Outline
 
 DEFAULT_EXAMPLE = "three-controllers"
 _FIREWALL = "  firewall: {}                  # list other hosts, such as one for drills, as backend_clients\n"
@@ -38,7 +38,7 @@ class Written:
     todo: tuple[Finding, ...] = ()
     """Its values that were guessed or left open."""
     skipped: tuple[Finding, ...] = ()
-    """What it does not have: parts of the inventory, or TLS."""
+    """What it does not have: TLS, or parts of the inventory, each with its topic as ``detail``."""
 
 
 def examples() -> dict[str, Path]:
@@ -96,15 +96,17 @@ def _copy_named_files(example: Path, text: str, directory: Path) -> None:
 
 
 def from_inventory(inventory: Path, file: Path, globals_file: Path | None = None) -> Written:
-    """Translate a kolla-ansible inventory or an openstack_user_config.yml. No host is contacted.
+    """Translate the configuration of kolla-ansible, Kayobe, OSISM or OpenStack-Ansible. No host is contacted.
 
     Raises ``FourninesError`` if the input cannot be read, or if the file exists.
     """
+    from fournines.inventory.layouts import read_deployment
+    from fournines.inventory.notes import by_topic
     from fournines.inventory.translate import translate
 
     _refuse_existing(file)
     try:
-        outline = translate(_read(inventory, globals_file), resolve, file.parent)
+        outline = translate(read_deployment(inventory, globals_file), resolve, file.parent)
     except OSError as problem:   # a directory that may not be searched
         raise FourninesError(f"{problem.filename}: {problem.strerror}",
                              hint="check the path and its permissions") from None
@@ -112,21 +114,7 @@ def from_inventory(inventory: Path, file: Path, globals_file: Path | None = None
     _create(file, _text(outline))
     todo = tuple(Finding(Severity.WARNING, outline.todo[key], where=Place(str(file), number))
                  for number, (key, _) in enumerate(outline.lines(), 1) if key in outline.todo)
-    return Written(file, errors, todo, tuple(outline.skipped))
-
-
-def _read(inventory: Path, globals_file: Path | None) -> Deployment:
-    from fournines.inventory.kolla import read_kolla
-    from fournines.inventory.osa import is_user_config, read_osa
-
-    if inventory.is_dir() and (inventory / "openstack_user_config.yml").is_file():
-        inventory /= "openstack_user_config.yml"
-    if not is_user_config(inventory):
-        return read_kolla(inventory, globals_file)
-    if globals_file is not None:
-        raise FourninesError(f"{inventory} is for OpenStack-Ansible, which has no globals.yml",
-                             hint="remove --globals")
-    return read_osa(inventory)
+    return Written(file, errors, todo, tuple(chain(*by_topic(outline.skipped).values())))
 
 
 def resolve(name: str) -> IPv4Address | None:
@@ -144,18 +132,29 @@ def _text(outline: Outline) -> str:
 
 def _drop_refused(outline: Outline, file: Path) -> tuple[Finding, ...]:
     """Move the optional settings that ``check`` refuses to the notes. Returns the remaining errors."""
+    from fournines.inventory.refusals import refused_settings
+
     while True:
+        early = [(each.path, each.what, each.instead) for each in refused_settings(outline, file.parent)]
+        if _drop(outline, early):
+            continue
         keys = dict(enumerate((key for key, _ in outline.lines()), 1))
         errors = _errors(_text(outline), file)
-        refused = {key: error for error in errors if isinstance(error.where, Place)
-                   if (key := outline.optional_at(keys.get(error.where.line, ())))}
-        if not refused:
+        if not _drop(outline, [(keys.get(each.where.line, ()), each.summary, each.remedy) for each in errors
+                               if isinstance(each.where, Place)]):
             return errors
-        for key, error in refused.items():
-            if key in outline.optional:   # else it went with the mapping around it
-                note = Finding(Severity.WARNING, error.summary, error.remedy, where=outline.optional[key])
-                outline.skipped += [note] if note not in outline.skipped else []
-                outline.remove(key)
+
+
+def _drop(outline: Outline, problems: list[tuple[Key, str, str]]) -> bool:
+    """Each problem is a key, what is wrong, and the remedy. Returns whether a setting was removed."""
+    from fournines.inventory.notes import Topic, note
+
+    before = len(outline.optional)
+    for path, what, remedy in problems:
+        for key in outline.optional_at(path):
+            outline.skipped.append(note(Topic.OPTIONS, outline.optional[key], what, remedy))
+            outline.remove(key)
+    return len(outline.optional) < before
 
 
 def _errors(text: str, file: Path) -> tuple[Finding, ...]:
@@ -164,10 +163,12 @@ def _errors(text: str, file: Path) -> tuple[Finding, ...]:
         with tempfile.NamedTemporaryFile("w", encoding="utf-8", dir=file.parent, prefix=".init-") as trial:
             trial.write(text)
             trial.flush()
-            open_cluster(Path(trial.name)).blueprint_with_placeholders()
-    except ClusterFileError as problem:
-        return tuple(replace(each, where=replace(each.where, file=str(file))) if isinstance(each.where, Place)
-                     else each for each in problem.findings)
+            try:
+                open_cluster(Path(trial.name)).blueprint_with_placeholders()
+            except ClusterFileError as problem:
+                return tuple(replace(each, where=replace(each.where, file=str(file)))
+                             for each in checking.with_lines(Path(trial.name), problem.findings)
+                             if isinstance(each.where, Place))
     except FourninesError as problem:
         return (Finding(Severity.ERROR, problem.message, problem.hint, where=Place(str(file))),)
     except OSError as problem:

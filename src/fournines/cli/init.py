@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import shlex
-from collections.abc import Iterable
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Annotated
 
@@ -15,6 +15,8 @@ from fournines.api.context import DEFAULT_FILE
 from fournines.cli.options import Json
 from fournines.errors import FourninesError
 from fournines.findings import Finding
+
+_SHORT, _LONG = 5, 12   # lines of a list
 
 
 def add_to(app: typer.Typer) -> None:
@@ -29,7 +31,8 @@ def init(
         help=f"Copy this example. Default: {initializing.DEFAULT_EXAMPLE}.")] = None,
     inventory: Annotated[Path | None, typer.Option(
         "--from-inventory", metavar="PATH",
-        help="Translate a kolla-ansible inventory, or an openstack_user_config.yml.")] = None,
+        help="Translate a kolla-ansible inventory, an openstack_user_config.yml, or the configuration "
+             "directory of Kayobe or OSISM.")] = None,
     globals_file: Annotated[Path | None, typer.Option(
         "--globals", metavar="FILE",
         help="kolla-ansible's globals.yml. Default: beside the inventory, above it, or in /etc/kolla.")]
@@ -63,9 +66,12 @@ def init(
         print(json.dumps({"file": str(file), **{name: [each.as_data() for each in findings]
                                                 for name, findings in parts.items()}}, indent=1))
     else:
-        _show("not translated" if inventory else "left out", written.skipped)
-        _show("to review, marked TODO", written.todo)
-        _show("to correct before check passes", written.errors)
+        if inventory:
+            _show_not_translated(written.skipped, file)
+        else:
+            _show("left out", written.skipped)
+        _show("to review, marked TODO", written.todo, _LONG)
+        _show("to correct before check passes", written.errors, _LONG)
         print(f"wrote {file}; edit it, then run: fournines check {shlex.quote(str(file))}")
     return 2 if written.errors else 0
 
@@ -79,6 +85,29 @@ def _list_examples(as_json: bool) -> None:
         print(f"{name}\n  {summary}")
 
 
-def _show(title: str, findings: Iterable[Finding]) -> None:
-    if lines := [f"  {finding}" for finding in findings]:
+def _show_not_translated(notes: Sequence[Finding], file: Path) -> None:
+    """All services and features, the first lines of the other topics, and a count of the minor ones."""
+    from fournines.inventory.notes import MINOR, Topic, by_topic
+
+    topics = by_topic(notes)
+    for topic, found in topics.items():
+        if topic in MINOR:
+            print(f"not translated, {topic}: {len(found)}")
+        else:
+            _show(f"not translated, {topic}", found, None if topic is Topic.FEATURES else _SHORT)
+    if topics:
+        print(f"the whole list is at the end of {file}")
+
+
+def _show(title: str, findings: Sequence[Finding], limit: int | None = None) -> None:
+    """Findings that differ only in their place share a line."""
+    same: dict[tuple[str, str], list[Finding]] = {}
+    for finding in findings:
+        same.setdefault((finding.summary, finding.remedy), []).append(finding)
+    groups = list(same.values())
+    lines = [f"  {first}" + (f" (and {len(others)} more like it)" if others else "")
+             for first, *others in groups[:limit]]
+    if hidden := sum(map(len, groups[len(lines):])):
+        lines.append(f"  and {hidden} more")
+    if lines:
         print(f"{title}:", *lines, sep="\n")

@@ -12,6 +12,7 @@ from typing import TypeAlias
 
 from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, INTERNAL, PUBLIC
 from fournines.inventory.deployment import Deployment, Host, ipv4
+from fournines.inventory.notes import Topic
 from fournines.inventory.writer import Outline
 
 Resolver: TypeAlias = Callable[[str], IPv4Address | None]
@@ -43,8 +44,8 @@ def add_addresses(outline: Outline, deployment: Deployment, resolve: Resolver) -
             outline.put(("nodes", index, "reach", "host"), host.login)
     if PUBLIC in vips and vips[PUBLIC] in (None, vips[INTERNAL]):
         del vips[PUBLIC]
-        deployment.skip("", f"the public endpoint {deployment.vips[PUBLIC].fqdn} has no address of its own",
-                        "add a VIP named public, with address and fqdn")
+        deployment.skip(Topic.FEATURES, "", f"the public endpoint {deployment.vips[PUBLIC].fqdn} has no "
+                        "address of its own", "add a VIP named public, with address and fqdn")
     for name, address in vips.items():
         outline.put(("vips", name, "address"), str(address or MISSING),
                     todo="" if address else "write an unused address in the management network")
@@ -55,6 +56,10 @@ def add_addresses(outline: Outline, deployment: Deployment, resolve: Resolver) -
         network = deployment.networks.get(PUBLIC) or IPv4Network((public, _USUAL_PREFIX), strict=False)
         _network(outline, deployment, PUBLIC, network, "users reach the APIs here")
         guesser.add(PUBLIC, network, CONTROLLER)
+    elif public and (interface := {host.interfaces.get(PUBLIC) for host in deployment.hosts}
+                     - {None, "", *(host.interfaces.get("management") for host in deployment.hosts)}):
+        deployment.skip(Topic.FEATURES, "", f"interface {min(map(str, interface))} of the public VIP",
+                        "its address is in network management")
     if "ovn" in outline.settings["layers"]:
         _tenant_networks(outline, deployment, guesser)
 
@@ -95,15 +100,22 @@ def _tenant_networks(outline: Outline, deployment: Deployment, guesser: _Guesser
         guesser.add("tunnel", tunnel, COMPUTE, GATEWAY)
     taken = [IPv4Network(network["cidr"]) for network in outline.settings["networks"].values()
              if network["cidr"] != MISSING]
-    external = next((each for each in _EXAMPLE_NETWORKS if not any(map(each.overlaps, taken))),
-                    _EXAMPLE_NETWORKS[0])
+    given = deployment.networks.get("external")
+    external = given if given and given.num_addresses >= 4 else next(
+        (each for each in _EXAMPLE_NETWORKS if not any(map(each.overlaps, taken))), _EXAMPLE_NETWORKS[0])
+    first, last = (100, 200) if external.num_addresses >= 256 else (external.num_addresses // 2, -2)
     outline.put(("networks", "external"), {}, "floating IPs and routers")
     outline.put(("networks", "external", "cidr"), str(external),
-                todo="an example; write the subnet of your external Neutron network")
-    outline.put(("networks", "external", "gateway"), str(external[1]), todo="an example; write its router")
-    outline.put(("layers", "ovn", "floating_range"), f"{external[100]}-{external[200]}",
-                todo="an example; write the allocation pool of the external network")
-    guesser.taken |= {external[number] for number in (1, *range(100, 201))}
+                todo="" if external == given
+                else "an example; write the subnet of your external Neutron network")
+    outline.put(("networks", "external", "gateway"), str(deployment.gateway or external[1]),
+                todo="" if deployment.gateway else "an example; write its router")
+    outline.put(("layers", "ovn", "floating_range"),
+                deployment.floating_range or f"{external[first]}-{external[last]}",
+                todo="" if deployment.floating_range else
+                "an example; write the allocation pool of the external network")
+    guesser.taken |= {deployment.gateway or external[1],
+                      *map(IPv4Address, range(int(external[first]), int(external[last]) + 1))}
     if not all(host.interfaces.get("external") for host in deployment.hosts if GATEWAY in host.roles):
         guesser.add("external", external, GATEWAY)
 
@@ -113,7 +125,8 @@ class _Guesser:
 
     def __init__(self, outline: Outline, hosts: list[Host], addresses: list[IPv4Address | None],
                  management: IPv4Network | None, taken: set[IPv4Address]) -> None:
-        self._outline, self._hosts, self.taken = outline, hosts, taken
+        self._outline, self._hosts = outline, hosts
+        self.taken = taken | {address for host in hosts for address in host.addresses.values()}
         self._numbers = [int(address) - int(management[0]) if address and management else 0
                          for address in addresses]
 
@@ -121,7 +134,9 @@ class _Guesser:
         """Give an address to each node with one of the roles."""
         free = (address for address in network.hosts() if address not in self.taken and address != network[1])
         for index, (host, number) in enumerate(zip(self._hosts, self._numbers, strict=True)):
-            if {*roles} & {*host.roles}:
+            if {*roles} & {*host.roles} and name in host.addresses:
+                self._outline.put(("nodes", index, name), str(host.addresses[name]))
+            elif {*roles} & {*host.roles}:
                 same = network[number] if 0 < number < network.num_addresses - 1 else None
                 address = same if same and same not in self.taken else next(free, None)
                 self.taken |= {address} if address else set()

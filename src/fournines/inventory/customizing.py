@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from pathlib import Path
 
 from fournines.cluster.topology import INTERNAL, PUBLIC
 from fournines.inventory.deployment import Deployment, Option
+from fournines.inventory.notes import Topic
 from fournines.inventory.writer import Key, Outline
 
+_VLANS = re.compile(r"([^\s:,'\"(]+):(\d+):(\d+)")
 # These connect a service to the other tool's hosts, drivers and files. Fournines sets them itself.
 _WIRING = frozenset((
     "transport_url", "connection", "auth_url", "www_authenticate_uri", "memcached_servers",
@@ -33,7 +36,7 @@ def add_interfaces(outline: Outline, deployment: Deployment) -> None:
         _interfaces(outline, deployment, name, members, ("networks", name))
     for name, provider in deployment.providers.items():
         if "ovn" not in outline.settings["layers"]:
-            deployment.skip("", f"provider network {name} needs Neutron")
+            deployment.skip(Topic.FEATURES, "", f"provider network {name} needs Neutron")
             continue
         key = ("layers", "ovn", "provider_networks", name)
         vlans = {"vlans": provider.vlans} if provider.vlans else {}
@@ -56,30 +59,68 @@ def add_certificates(outline: Outline, deployment: Deployment, directory: Path) 
     """Name the site's certificate files. Without a public VIP, its certificate serves the internal one."""
     certificates = dict(deployment.certificates)
     if PUBLIC in certificates and PUBLIC not in outline.settings["vips"]:
-        certificates.setdefault(INTERNAL, certificates.pop(PUBLIC))
+        public = certificates.pop(PUBLIC)
+        if certificates.setdefault(INTERNAL, public) != public:
+            deployment.inputs.skip_file(Topic.OPTIONS, public.certificate, "the public certificate",
+                                        "there is no public VIP")
     for name, files in certificates.items():
         paths = {"certificate": files.certificate, "key": files.key, "ca": files.ca}
+        for path in filter(None, paths.values()):
+            deployment.inputs.take_file(path)
         outline.put(("tls", name), {key: relative(path, directory) for key, path in paths.items() if path},
                     optional=True, origin=f"the {name} certificate")
 
 
 def add_options(outline: Outline, deployment: Deployment, directory: Path) -> None:
     """Add ``config`` and ``policies``. ``check`` decides later which of them stay."""
-    indices = {host.name: index for index, host in enumerate(deployment.hosts)}
     services = outline.settings["layers"]["api"]["services"]
-    for option in deployment.options:
-        if option.service not in services or (option.host and option.host not in indices):
-            deployment.skip(option.place, f"{option.name} is for a service or host that is not deployed")
-        elif option.name in _WIRING:
-            deployment.skip(option.place, f"{option.name} in [{option.section}]", "Fournines sets it itself")
-        else:
-            _add_option(outline, ("nodes", indices[option.host]) if option.host else (), option)
+    effective = {option for by_host in deployment.effective.values() for option in by_host.values()}
+    places = {option.place for option in effective}
+    for option in (option for option in deployment.options if option.place not in places):
+        deployment.skip(Topic.UNNEEDED, option.place, f"{option.name} is overridden")
+    for (service, _, name), by_host in deployment.effective.items():
+        options = dict.fromkeys(by_host.values())
+        if service in services and name not in _WIRING:
+            _add_option(outline, deployment, service, by_host)
+        for option in options if service not in services else ():
+            deployment.skip(Topic.UNDEPLOYED, option.place, f"{name} is for {service}, which is not deployed")
+        for option in options if service in services and name in _WIRING else ():
+            if not _take_vlans(deployment, option):
+                deployment.skip(Topic.OPTIONS, option.place, f"{name} in [{option.section}]",
+                                "Fournines sets it itself")
     for service, path in deployment.policies.items():
+        deployment.inputs.take_file(path)
         outline.put(("policies", service), relative(path, directory), optional=True, origin=str(path))
 
 
-def _add_option(outline: Outline, above: Key, option: Option) -> None:
-    key = (*above, "config", option.service, option.section, option.name)
-    outline.put(key, option.value, f"from {option.place}", optional=True, origin=str(option.place))
-    for length in (len(key) - 2, len(key) - 1):   # check may refuse a whole service or section
-        outline.optional.setdefault(key[:length], str(option.place))
+def _add_option(outline: Outline, deployment: Deployment, service: str, by_host: dict[str, Option]) -> None:
+    """If every node of the service has the option, the most common value is the cluster's."""
+    nodes = {index: by_host.get(host.name)
+             for index, host in enumerate(deployment.hosts) if host.runs(service)}
+    usual = None if None in nodes.values() else Counter(nodes.values()).most_common(1)[0][0]
+    if usual:
+        _put_option(outline, (), usual)
+    for index, option in nodes.items():
+        if option and option != usual:
+            _put_option(outline, ("nodes", index), option)
+
+
+def _put_option(outline: Outline, above: Key, option: Option) -> None:
+    key = (*above, "config", *option.key)
+    outline.put(key, option.value if isinstance(option.value, str) else list(option.value),
+                f"from {option.place}", optional=True, origin=str(option.place),
+                todo=f"was only for {option.process}, and now reaches all of {option.service} on the node"
+                if option.process else "")
+
+
+def _take_vlans(deployment: Deployment, option: Option) -> bool:
+    """Move ``network_vlan_ranges`` to the provider networks. Returns whether it had such ranges."""
+    ranges = _VLANS.findall(str(option.value)) if option.name == "network_vlan_ranges" else []
+    for name, first, last in ranges:
+        if provider := deployment.providers.get(name):
+            provider.vlans = ",".join(dict.fromkeys(filter(None,
+                                                           (*provider.vlans.split(","), f"{first}-{last}"))))
+        else:
+            deployment.skip(Topic.FEATURES, option.place, f"VLANs {first}-{last} of {name}",
+                            "VLANs need an interface of their own, under provider_networks of layer ovn")
+    return bool(ranges)

@@ -7,11 +7,17 @@ from dataclasses import dataclass, field
 from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 
-from fournines.cluster.notation import one_line
-from fournines.findings import Finding, Place, Severity
-from fournines.inventory.variables import Tagged, Variables
+from fournines.cluster.config.rules import ON_COMPUTES
+from fournines.cluster.config.values import section_of
+from fournines.cluster.topology import COMPUTE, CONTROLLER
+from fournines.findings import Place
+from fournines.inventory.inputs import Inputs
+from fournines.inventory.notes import Topic
+from fournines.inventory.variables import Variables
 
-SERVICES = ("keystone", "glance", "placement", "nova", "neutron", "cinder")
+SERVICES = ("keystone", "glance", "placement", "nova", "neutron", "cinder", "octavia", "heat", "horizon",
+            "gnocchi", "aodh", "ceilometer", "masakari")
+"""Swift is not among them, because its rings are never guessed."""
 
 
 @dataclass(slots=True)
@@ -31,6 +37,12 @@ class Host:
     """The disks for Ceph's OSDs."""
     interfaces: dict[str, str] = field(default_factory=dict)
     """By network or provider network, including networks that the host is not in."""
+    addresses: dict[str, IPv4Address] = field(default_factory=dict)
+    """In networks other than management."""
+
+    def runs(self, service: str) -> bool:
+        """Whether the service's options have an effect on it."""
+        return CONTROLLER in self.roles or (COMPUTE in self.roles and service in ON_COMPUTES)
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,10 +52,15 @@ class Option:
     service: str
     section: str
     name: str
-    value: str | list[str]
-    place: Place | str
-    host: str = ""
-    """Empty for all hosts."""
+    value: str | tuple[str, ...]
+    place: Place
+    process: str = ""
+    """The one process of the service that it was for, if any."""
+
+    @property
+    def key(self) -> tuple[str, str, str]:
+        """Equal for options that replace one another."""
+        return self.service, section_of(self.section), self.name
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,9 +93,13 @@ class Deployment:
     """The facts that have a counterpart in a cluster file, and notes on those that have none."""
 
     tool: str
+    inputs: Inputs
     hosts: list[Host] = field(default_factory=list)
     networks: dict[str, IPv4Network] = field(default_factory=dict)
     """Those of management, public, tunnel and external whose prefix is known."""
+    gateway: IPv4Address | None = None
+    """The router of the external network."""
+    floating_range: str = ""
     vips: dict[str, Endpoint] = field(default_factory=dict)
     services: list[str] = field(default_factory=list)
     uses_ceph: bool = False
@@ -89,29 +110,39 @@ class Deployment:
     providers: dict[str, Provider] = field(default_factory=dict)
     certificates: dict[str, Certificate] = field(default_factory=dict)
     """By the name of the VIP."""
-    ceph_config: Path | None = None
+    ceph_configs: list[Path] = field(default_factory=list)
     ceph_keyrings: list[Path] = field(default_factory=list)
-    options: list[Option] = field(default_factory=list)
+    options: dict[Option, None] = field(default_factory=dict)
+    """All that were read, in their order."""
+    effective: dict[tuple[str, str, str], dict[str, Option]] = field(default_factory=dict)
+    """The option that each host ends up with, by its key."""
     policies: dict[str, Path] = field(default_factory=dict)
-    notes: list[Finding] = field(default_factory=list)
 
-    def skip(self, where: Place | str, what: str, remedy: str = "") -> None:
+    def skip(self, topic: Topic, where: Place | str, what: str, remedy: str = "") -> None:
         """Note something that the cluster file will not have."""
-        note = Finding(Severity.WARNING, one_line(what), one_line(remedy), where=where)
-        if note not in self.notes:
-            self.notes.append(note)
+        self.inputs.skip(topic, where, what, remedy)
 
-    def skip_unused(self, scopes: Iterable[Variables]) -> None:
-        """Note each variable that was not translated. Values are left out, because they may be secret."""
-        unused = {(variable.place, name): variable.value
-                  for scope in scopes for name, variable in scope.unused()}
-        for (place, name), value in unused.items():
-            if isinstance(value, Tagged):
-                self.skip(place, f"{name} is encrypted or has a YAML tag")
-            elif isinstance(value, str) and ("{{" in value or "{%" in value):
-                self.skip(place, f"{name} is a template")
-            else:
-                self.skip(place, name)
+    def set_option(self, option: Option, host: Host) -> None:
+        """Replace the host's earlier value."""
+        self.options[option] = None
+        self.effective.setdefault(option.key, {})[host.name] = option
+
+    def skip_placement(self, where: Place | str, group: str, members: Iterable[str]) -> None:
+        """Note the members of a control plane group that are not controllers."""
+        controllers = {host.name for host in self.hosts if CONTROLLER in host.roles}
+        if others := [name for name in members if name not in controllers]:
+            listed = ", ".join(others[:3]) + (f" and {len(others) - 3} more" if others[3:] else "")
+            self.skip(Topic.HOSTS, where, f"{group} on {listed}", "Fournines runs it on the controllers")
+
+    def skip_service(self, where: Place | str, name: str) -> None:
+        """Note an enabled service that is not in ``SERVICES``."""
+        self.skip(Topic.FEATURES, where, f"service {name}", "add it to layers.api.services, and its disks to "
+                  "layer swift" if name == "swift" else "Fournines does not deploy it")
+
+    def skip_local_disks(self, where: Place | str) -> None:
+        """Note that instances keep their disks on the computes."""
+        self.skip(Topic.FEATURES, where, "instance disks on the computes' own disks",
+                  "Fournines keeps them in Ceph")
 
 
 def ipv4(text: str) -> IPv4Address | None:
@@ -127,4 +158,11 @@ def login_of(host: Host, variables: Variables) -> None:
     host.login = variables.text("ansible_host") or variables.text("ansible_ssh_host") or host.login
     host.user = variables.text("ansible_user") or variables.text("ansible_ssh_user")
     host.port = variables.text("ansible_port") or variables.text("ansible_ssh_port")
-    variables.use("ansible_become", "ansible_python_interpreter")   # always sudo and python3
+
+
+def network_of(text: str) -> IPv4Network | None:
+    """The network of a CIDR, or None for any other text."""
+    try:
+        return IPv4Network(text, strict=False)
+    except ValueError:
+        return None

@@ -2,20 +2,23 @@
 
 from __future__ import annotations
 
+import filecmp
 from pathlib import Path
 
 from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, ROLES, STORAGE
 from fournines.inventory.addressing import MISSING, Resolver, add_addresses
 from fournines.inventory.customizing import add_certificates, add_interfaces, add_options, relative
 from fournines.inventory.deployment import SERVICES, Deployment, ipv4
+from fournines.inventory.notes import Topic
 from fournines.inventory.writer import Outline
+from fournines.layers.api.services import descriptions
 
 
 def translate(deployment: Deployment, resolve: Resolver, directory: Path) -> Outline:
     """The cluster file that will be in ``directory``. What has no counterpart is added to the notes."""
     outline = Outline(f"Translated from an inventory of {deployment.tool}. It describes a new cloud of the "
                       "same shape,\nand does not adopt the running one. Review every TODO before the first "
-                      "apply.", skipped=deployment.notes)
+                      "apply.")
     outline.put(("cluster",), "openstack", "choose the name before the first plan")
     outline.put(("release",), 2025.1, "the hosts must run Debian 13")
     outline.put(("recovery", "recover_within"), "30s", "the longest outage after any single failure")
@@ -25,10 +28,11 @@ def translate(deployment: Deployment, resolve: Resolver, directory: Path) -> Out
     _nodes(outline, deployment, services)
     _layers(outline, deployment, services, directory)
     add_addresses(outline, deployment, resolve)
+    add_options(outline, deployment, directory)   # before the interfaces, because it has their VLANs
     add_interfaces(outline, deployment)
     _logins(outline, deployment)
     add_certificates(outline, deployment, directory)
-    add_options(outline, deployment, directory)
+    outline.skipped = deployment.inputs.left_out(services)
     return outline
 
 
@@ -39,9 +43,13 @@ def _has(deployment: Deployment, role: str) -> bool:
 def _services(deployment: Deployment) -> list[str]:
     """The services that can work with the parts that the deployment has."""
     services = [name for name in SERVICES if name in deployment.services]
-    if "nova" in services and not ({"glance", "neutron"} <= {*services} and _has(deployment, COMPUTE)):
+    if "nova" in services and not _has(deployment, COMPUTE):
         services.remove("nova")
-        deployment.skip("", "service nova lacks glance, neutron or a compute host")
+        deployment.skip(Topic.FEATURES, "", "service nova lacks a compute host")
+    for name in list(services):   # one that is removed here comes before those that need it
+        if missing := [each for each in descriptions(name)[-1].needs_services if each not in services]:
+            services.remove(name)
+            deployment.skip(Topic.FEATURES, "", f"service {name} lacks {' and '.join(missing)}")
     return services
 
 
@@ -53,7 +61,7 @@ def _nodes(outline: Outline, deployment: Deployment, services: list[str]) -> Non
     for host in deployment.hosts:
         host.roles = [role for role in ROLES if role in host.roles and role not in unused]
         if not host.roles:
-            deployment.skip("", f"host {host.name} would run no service")
+            deployment.skip(Topic.HOSTS, "", f"host {host.name} would run no service")
     deployment.hosts = sorted((host for host in deployment.hosts if host.roles),
                               key=lambda host: CONTROLLER not in host.roles)
     outline.put(("nodes",), [{} for _ in deployment.hosts], "add rack: and power: as failure domains")
@@ -77,7 +85,7 @@ def _layers(outline: Outline, deployment: Deployment, services: list[str], direc
         outline.put(("layers", name), {}, comment)
         for key, value in settings.items():
             if value:
-                outline.put(("layers", name, key), value, optional=key != "services")
+                outline.put(("layers", name, key), value, optional=key not in ("services", "notifications"))
 
     layer("host", "host names, time and kernel settings", time_servers=deployment.time_servers)
     layer("firewall", "only the nodes reach the back ends; list other hosts as backend_clients")
@@ -85,35 +93,47 @@ def _layers(outline: Outline, deployment: Deployment, services: list[str], direc
     layer("messaging", "RabbitMQ")
     layer("cache", "memcached")
     layer("loadbalancer", "HAProxy and Keepalived")
-    if "cinder" in services:
-        layer("etcd", "the locks of cinder-volume")
+    if users := [name for name in services if "etcd" in descriptions(name)[-1].needs_layers]:
+        layer("etcd", f"the locks of {', '.join(users)}")
     if _has(deployment, STORAGE):
         layer("ceph", "images, volumes and instance disks")
         _devices(outline, deployment)
-    elif {"nova", "cinder"} & {*services} or (deployment.uses_ceph and "glance" in services):
+        for path in (*deployment.ceph_configs, *deployment.ceph_keyrings):
+            deployment.inputs.skip_file(Topic.UNNEEDED, path, "Fournines builds a new Ceph cluster")
+    elif {"nova", "cinder", "gnocchi"} & {*services} or (deployment.uses_ceph and "glance" in services):
         layer("ceph", "images, volumes and instance disks")
-        _external_ceph(outline, deployment, directory)
+        _external_ceph(outline, deployment, services, directory)
     elif "glance" in services:
         layer("images", "a replicated directory for Glance")
     if "neutron" in services:
         layer("ovn", "tenant networks, routers and floating IPs")
     layer("api", "the OpenStack services", services=services, region=deployment.region,
-          workers=_number(deployment.workers))
+          workers=_number(deployment.workers), notifications="ceilometer" in services)
+    if "masakari" in services:
+        deployment.skip(Topic.FEATURES, "", "instance recovery by Masakari's monitors",
+                        "add the layers instances and membership, with the hosts' BMCs")
     if "nova" in services:
         layer("compute", "nova-compute with libvirt", hypervisor=deployment.hypervisor)
 
 
-def _external_ceph(outline: Outline, deployment: Deployment, directory: Path) -> None:
+def _external_ceph(outline: Outline, deployment: Deployment, services: list[str], directory: Path) -> None:
     if not deployment.uses_ceph:
-        deployment.skip("", "storage on local disks, LVM or NFS", "Nova and Cinder need Ceph. Use an "
-                        "external cluster, or give three nodes the role storage and list their devices")
-    key, config = ("layers", "ceph", "external"), deployment.ceph_config
+        deployment.skip(Topic.FEATURES, "", "storage on local disks, LVM or NFS",
+                        "Nova and Cinder need Ceph. Use an external cluster, or give three nodes the role "
+                        "storage and list their devices")
+    key, config = ("layers", "ceph", "external"), next(iter(deployment.ceph_configs), None)
     outline.put((*key, "config"), relative(config, directory) if config else "ceph/ceph.conf",
                 todo="" if config else "copy the ceph.conf of your Ceph cluster there")
-    sources = sorted({relative(path.parent, directory) for path in deployment.ceph_keyrings})
-    hint = f"; see {', '.join(sources)}" if sources else ""
+    for path in deployment.ceph_configs:
+        deployment.inputs.take_file(path)
+        if config and not filecmp.cmp(path, config, shallow=False):
+            deployment.inputs.skip_file(Topic.OPTIONS, path, f"this file differs from {config}",
+                                        "all services use one ceph.conf")
+    for path in deployment.ceph_keyrings:
+        deployment.inputs.skip_file(Topic.OPTIONS, path, "this keyring", "copy it to keyrings of layer ceph")
+    users = [name for name in ("glance", "cinder", "nova", "gnocchi") if name in services]
     outline.put((*key, "keyrings"), "ceph",
-                todo=f"copy ceph.client.USER.keyring there for glance, cinder and nova{hint}")
+                todo=f"copy ceph.client.USER.keyring there for {', '.join(users)}")
 
 
 def _devices(outline: Outline, deployment: Deployment) -> None:

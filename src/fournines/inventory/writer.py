@@ -10,6 +10,7 @@ from typing import Any, TypeAlias
 
 from fournines.cluster.notation import one_line
 from fournines.findings import Finding
+from fournines.inventory.notes import by_topic
 
 Key: TypeAlias = tuple[str | int, ...]
 """Keys and list indices from the top of the file."""
@@ -43,16 +44,17 @@ class Outline:
         self.todo |= {key: todo} if todo else {}
         self.optional |= {key: origin} if optional else {}
 
-    def optional_at(self, key: Key) -> Key:
-        """The innermost optional setting that is or contains ``key``, or an empty key."""
-        return next((key[:length] for length in range(len(key), 0, -1) if key[:length] in self.optional), ())
+    def optional_at(self, key: Key) -> list[Key]:
+        """The optional setting that is or contains ``key``. For a section of ``config``, all its options."""
+        around = [key[:length] for length in range(len(key), 0, -1) if key[:length] in self.optional]
+        return around[:1] or [each
+                              for each in self.optional if "config" in key[:3] and each[:len(key)] == key]
 
     def remove(self, key: Key) -> None:
         """Remove an optional setting, and the mappings that exist only for it."""
         parents: list[Any] = [self.settings]
         for part in key[:-1]:
             parents.append(parents[-1][part])
-        self.optional = {each: origin for each, origin in self.optional.items() if each[:len(key)] != key}
         for length in range(len(key), 0, -1):
             del parents[length - 1][key[length - 1]]
             self.optional.pop(key[:length], None)
@@ -65,9 +67,9 @@ class Outline:
         for key, text in _mapping(self.settings, ()):
             comment = one_line(f"TODO: {self.todo[key]}" if key in self.todo else self.comments.get(key, ""))
             lines.append((key, f"{text:<{_COMMENT_COLUMN - 2}}  # {comment}" if comment else text))
-        if self.skipped:
-            lines += [((), ""), ((), "# Not translated:")]
-            lines += [((), f"#   {one_line(str(note))}") for note in self.skipped]
+        for topic, notes in by_topic(self.skipped).items():
+            lines += [((), ""), ((), f"# Not translated, {topic}:")]
+            lines += [((), f"#   {one_line(str(note))}") for note in notes]
         return lines
 
 

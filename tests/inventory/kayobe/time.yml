@@ -1,0 +1,2 @@
+chrony_ntp_servers:
+  - server: ntp.example.net

@@ -1,0 +1,1 @@
+galera_max_connections: 4000

@@ -1,0 +1,2 @@
+operator_user: operator
+chrony_servers: [ntp.example.net]

@@ -1,0 +1,11 @@
+kolla_internal_vip_address: 10.50.0.9
+kolla_internal_fqdn: api.example.net
+kolla_enable_tls_external: "no"
+enable_gnocchi: "yes"
+enable_aodh: "yes"
+enable_ceilometer: "yes"
+enable_masakari: "yes"
+enable_designate: "no"
+glance_backend_ceph: "yes"
+cinder_backend_ceph: "yes"
+nova_backend_ceph: "yes"

@@ -1,0 +1,1 @@
+database_password: not-for-the-output

@@ -1,0 +1,1 @@
+netdata_enabled: true

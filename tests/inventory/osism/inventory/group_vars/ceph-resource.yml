@@ -1,0 +1,3 @@
+ceph_osd_devices:
+  nvme1n1:
+  nvme2n1:
