@@ -268,13 +268,14 @@ def test_openstack_ansibles_variable_files_apply_below_the_user_variables():
            "group_vars/all.yml": "service_region: group\nansible_user: deploy\n",
            "group_vars/nova_all.yml": "nova_nova_conf_overrides: {DEFAULT: {debug: true}}\n",
            "host_vars/k1.yml": "nova_nova_conf_overrides: {libvirt: {cpu_mode: none}}\n",
-           "host_vars/gone.yml": "a: 1\n"})
+           "host_vars/gone.yml": "a: 1\n", "env.d/nova.yml": "container_skel: {}\n"})
     cluster, skipped = translated(".")
     assert (cluster.layers["api"].region, cluster.node("k1").reach.user) == ("user", "deploy")
     assert (options(cluster.node("i2")), options(cluster.node("k1"))) == (
         {("nova", "debug"): "True"}, {("nova", "cpu_mode"): "none"})
     assert "all.yml:1: service_region is overridden" in skipped
     assert "host_vars/gone.yml: not read" in skipped
+    assert "env.d: its groups" in skipped
 
 
 @pytest.mark.parametrize(("cidr", "address", "listed"), [

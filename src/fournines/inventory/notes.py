@@ -46,7 +46,7 @@ _FOR_THE_TOOL = re.compile(
     r"container_(type|interface|tech|bridge)|no_containers|is_metal|used_ips|install_method|config_strategy|"
     r"type|group_binds|is_(container|management|ssh)_address|"
     r"workaround_ansible_.*|(repo.infra|operator)_hosts|kolla_copy_ca_into_containers|openstack_cacert")
-_SWITCH = re.compile(r"(?:kolla_)?enable_(\w+)|([\w-]+)_hosts")
+_SWITCH = re.compile(r"(?:kolla_)?enable_\w+|[a-z-]+(_[a-z]+)?_hosts")
 PROJECTS = frozenset((
     "aodh", "barbican", "blazar", "ceilometer", "cinder", "cloudkitty", "cyborg", "designate",
     "elasticsearch",

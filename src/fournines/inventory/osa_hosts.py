@@ -102,7 +102,11 @@ def add_hosts(deployment: Deployment, config: UserConfig, path: Path) -> dict[st
             host.roles += [role] if role not in host.roles else []
     if not any(CONTROLLER in host.roles for host in hosts.values()):
         raise FourninesError(f"{path} has no host in shared-infra_hosts or identity_hosts",
-                             hint="add the controllers there, or keep the conf.d directory beside the file")
+                             hint="add the controllers there, or keep the conf.d directory beside the file. "
+                                  "Groups that only env.d defines are not known")
+    if (skeletons := path.parent / "env.d").is_dir():
+        deployment.inputs.skip_file(Topic.HOSTS, skeletons, "its groups and its placement of services",
+                                    "hosts get their roles only from the stock groups")
     deployment.hosts = list(hosts.values())
     deployment.services = list(dict.fromkeys(
         ("keystone", *(service for group in groups for service in _SERVICES.get(group, ())))))
