@@ -24,6 +24,7 @@ METADATA_FILES = ("/etc/neutron/neutron_ovn_metadata_agent.ini", f"/etc/systemd/
 CEPH_USERS = ("nova", "cinder")
 """Nova's for instance disks, Cinder's for attached volumes."""
 
+_PORT_EVENT_S = 60
 _LOCAL_OVSDB = f"tcp:127.0.0.1:{backends.OVSDB_LOCAL_PORT}"
 
 
@@ -68,6 +69,10 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             "state_path": "/var/lib/nova",
             "compute_driver": "libvirt.LibvirtDriver",
             "resume_guests_state_on_host_boot": True,
+            # Neutron's hash ring keeps a dead controller's workers for three minutes, and loses their share
+            # of the events that say that a port is up. OVN connects the port all the same.
+            "vif_plugging_is_fatal": False,
+            "vif_plugging_timeout": _PORT_EVENT_S,
             **messaging["DEFAULT"],
         },
         "libvirt": {
