@@ -161,7 +161,8 @@ def up_and_applied(folder: Path, example: Path, changes: Mapping[str, str],
         assert old in text
         text = text.replace(old, new)
     file = Path(kept or folder).resolve() / "cluster.yaml"
-    file.write_text(text)
+    if not (kept and file.exists()):
+        file.write_text(text)
     made = ControlPlane(file)
     try:
         if before is not None:
