@@ -96,4 +96,5 @@ def test_every_instance_runs_once_and_nova_names_its_host(plane: ControlPlane) -
     assert providers(plane, ids["hidden"]) == [dead]
     client(plane, "server reboot --hard --wait hidden", f"{MIGRATE} {live} test")
     assert running(plane, live, dead, "cmp3") == {**before, ids["test"]: live, ids["hidden"]: dead}
+    plane.wait_healthy()   # a metadata agent reports late while it sets up the migrated instance
     plane.assert_no_plan()
