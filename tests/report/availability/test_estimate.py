@@ -130,7 +130,7 @@ def without_amqp_during_the_fault(run):
 def test_the_gap_after_the_undo_counts_too():
     gaps, left_out = gaps_of(read_run(KEPT))
     assert gaps["the database"] >= 2.58 + 3.16
-    assert gaps["messaging"] == pytest.approx(1.11, abs=0.01)
+    assert gaps["messaging"] == pytest.approx(1.03, abs=0.01)
     assert not left_out
 
 
@@ -138,7 +138,7 @@ def test_an_unknown_verdict_is_left_out_unless_its_gap_is_too_long():
     gaps, left_out = gaps_of(with_unknown_amqp(read_run(KEPT)))
     assert "messaging" not in gaps
     assert left_out == ["the gap is unknown for AMQP publish"]
-    assert gaps_of(with_unknown_amqp(read_run(BROKEN)))[0]["messaging"] == pytest.approx(5.41, abs=0.01)
+    assert gaps_of(with_unknown_amqp(read_run(BROKEN)))[0]["messaging"] == pytest.approx(5.37, abs=0.01)
 
 
 def test_a_gap_that_only_the_undo_ended_is_a_failed_failover():

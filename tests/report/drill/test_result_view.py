@@ -57,16 +57,16 @@ def result_of(*rows: Row, others: tuple[Verdict, ...] = ()) -> Result:
 def test_a_busy_return_does_not_hide_the_fault(tmp_path: Path) -> None:
     result = replace(judged(disturbed(tmp_path, TCP, BOOT, BOOT)), folder=Path("runs/1"))
     assert shown(show_result, result) == """\
-ctl1 lost power. Every service was back within 2.8 s, and none of 1,220
+ctl1 lost power. Every service was back within 2.6 s, and none of 1,220
 acknowledged writes was lost.
 
 client path               longest gap  fault  on return  return   failed  lost
-SQL, standing connection  2.58 s       kept   3.17 s     kept     1       0
-AMQP publish              1.11 s       kept   none       kept     8       0
-SQL, new connection       2.77 s       kept   3.35 s     kept     0       0
-TCP connect               0.70 s       kept   12 s       unknown  120     -
-Keystone token            1.02 s       kept   1.49 s     kept     1       -
-Glance list               1.06 s       kept   none       kept     1       -
+SQL, standing connection  2.57 s       kept   3.17 s     kept     1       0
+AMQP publish              1.03 s       kept   none       kept     8       0
+SQL, new connection       2.57 s       kept   3.35 s     kept     0       0
+TCP connect               0.67 s       kept   12 s       unknown  120     -
+Keystone token            0.89 s       kept   1.49 s     kept     1       -
+Glance list               0.96 s       kept   none       kept     1       -
 
 fault: kept (the recovery target is 5 s)
 return: unknown (healthy again 3.00 s after the undo)

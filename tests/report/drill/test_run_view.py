@@ -51,7 +51,8 @@ def test_the_longest_gap_may_be_that_on_return(view: RunView) -> None:
 def test_the_cost_sums_all_gaps(view: RunView) -> None:
     path = view.paths[0]
     assert [gap.on_return for gap in path.gaps] == [False, True]
-    assert path.cost.upper_s == pytest.approx(path.row.gap_upper_s + path.row.return_upper_s, abs=0.001)
+    assert path.cost.upper_s == pytest.approx(sum(gap.upper_s for gap in path.gaps))
+    assert path.cost.upper_s == pytest.approx(5.735, abs=0.001)
     assert path.cost.lower_s == pytest.approx(3.4, abs=0.001)
 
 
