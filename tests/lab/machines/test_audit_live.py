@@ -146,7 +146,8 @@ def test_no_command_runs_but_those_that_are_printed_and_none_changes_a_file(
     run = {match[1].rpartition("/")[2] for call in calls
            if (match := re.match(r'execve\("([^"]*)".*= 0$', call))}
     allowed = {line.split()[1] for line in described() if line.startswith("run ")}
-    assert run - {"python3"} == allowed
+    installed = on(configured, "ctl1", "sh", "-c", 'for x; do command -v "$x" || :; done', "sh", *allowed)
+    assert run - {"python3"} == {Path(each).name for each in installed.split()}
     assert [call for call in calls if changes(call)] == []
 
 
