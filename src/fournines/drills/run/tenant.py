@@ -29,7 +29,7 @@ GUEST_USER = "guest"
 KEY_FILE = "drills_ssh_key"
 NOVA_COMPUTE_CONFIG = "/etc/nova/nova-compute.conf"
 CONVERGE_S = 900.0
-LAB_BASELINE_S, LAB_SLOW_S = 60.0, 3.0   # room for ten uploads at the lab's low request rates
+LAB_BASELINE_S, LAB_SLOW_S = 35.0, 3.0   # room for seven uploads at the lab's low request rates
 LAB_BASELINE_WITHOUT_UPLOADS_S = 20.0
 _ON_INSTANCE = frozenset({TenantPath.FLOATING_IP, TenantPath.VOLUME})
 
