@@ -1,5 +1,6 @@
 """Runs two Keystones behind HAProxy in a network namespace, one of which hangs, for test_sent_again.py.
-Argument: the configuration. Prints each request's result, and what the hung server received."""
+Argument: the configuration. Prints each request's result, what the hung server received, and the results
+of requests that meet a 500 first."""
 
 from __future__ import annotations
 
@@ -20,6 +21,7 @@ class Keystone(Player):
 
     hung = threading.Event()
     given: tuple[str, ...] = ()
+    fails_once = threading.Event()
 
     def answer(self) -> None:
         if Keystone.hung.is_set() and self.server.server_address[0] == "127.42.0.11":
@@ -27,8 +29,11 @@ class Keystone(Player):
             time.sleep(60)
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
         if self.path != "/healthcheck":
+            if Keystone.fails_once.is_set():
+                Keystone.fails_once.clear()
+                return self.say(500)
             time.sleep(1.0)
-        self.say(200)
+        return self.say(200)
 
     do_GET = do_POST = do_DELETE = answer
 
@@ -54,7 +59,11 @@ def main() -> None:
     for address in ("127.42.0.11", "127.42.0.12"):
         listen(address, 5000, Keystone)
     told: dict[str, list[int]] = {kind: [] for kind in KINDS}
+    after_500: list[int] = []
     with haproxy(3.5):
+        for kind in KINDS:
+            Keystone.fails_once.set()
+            ask(kind, after_500)
         Keystone.hung.set()
         asking = [threading.Thread(target=ask, args=(kind, told[kind])) for kind in KINDS for _ in range(2)]
         for each in asking:   # leastconn sends the next one to the other server
@@ -62,7 +71,8 @@ def main() -> None:
             time.sleep(0.05)
         for each in asking:
             each.join()
-    print(json.dumps({"told": told, "given": [kind for kind in KINDS if kind in Keystone.given]}))
+    print(json.dumps({"told": told, "given": [kind for kind in KINDS if kind in Keystone.given],
+                      "after 500": dict(zip(KINDS, after_500, strict=True))}))
 
 
 main()

@@ -1,4 +1,4 @@
-"""Which requests a real HAProxy retries when their server hangs."""
+"""Which requests a real HAProxy retries when their server hangs or answers 500."""
 
 from __future__ import annotations
 
@@ -22,3 +22,5 @@ def test_requests_without_side_effects_survive_a_hung_server(example_site: Site,
     assert told["POST /v3/auth/tokens"] == [200, 200], "a token that nobody saw is nobody's"
     assert sorted(told["POST /v3/users"]) == [200, 502], "it may have been done"
     assert sorted(told["DELETE /v3/auth/tokens"]) == [200, 502]
+    assert played["after 500"] == {"GET /v3/auth/tokens": 200, "POST /v3/auth/tokens": 200,
+                                   "POST /v3/users": 500, "DELETE /v3/auth/tokens": 500}

@@ -30,7 +30,8 @@ _AMQP_HEADER, _AMQP_ANSWER = "414d515000000901", "^0100"   # "AMQP" 0 0 9 1; a m
 _OLD_WORKERS_END_S = 300
 
 Line = tuple[Scalar, ...]
-_RETRY_ON: Line = ("retry-on", "conn-failure", "empty-response")
+# A service answers 500 when it meets a SQL connection that a failover has broken.
+_RETRY_ON: Line = ("retry-on", "conn-failure", "empty-response", "500")
 
 
 def document(site: Site, node: Node) -> haproxy.Document:
@@ -181,8 +182,8 @@ def _http(timers: Timers, listener: Listener) -> Iterator[Line]:
     yield ("option", "httplog")
     yield ("option", "forwardfor")
     yield from _abort_on_close(listener)
-    # Retry a request that got no response only if it changes nothing: METH_GET is GET or HEAD (7.4). A failed
-    # connect is retried for any method, because nothing was sent.
+    # Resend a request only if it changes nothing: METH_GET is GET or HEAD (7.4). A failed connect is retried
+    # for any method, because nothing was sent.
     yield _RETRY_ON
     again: Line = ("METH_GET",)
     if listener.repeatable_post:
