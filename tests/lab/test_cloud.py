@@ -11,7 +11,7 @@ import pytest
 from lab.capture import FRAMES, captured
 from lab.cloud import THIRD_COMPUTE, cloud_up, create_instance, host_of, in_guest, openstack
 from lab.conftest import on
-from lab.controlplane import ControlPlane
+from lab.controlplane import ControlPlane, Done
 
 COMPUTES = {"cmp1", "cmp2"}
 MARK = "written-before-the-outage"
@@ -44,6 +44,29 @@ def test_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:
 def test_every_queue_is_replicated(plane: ControlPlane) -> None:
     types = on(plane.lab, "ctl1", "rabbitmqctl", "--silent", "list_queues", "type").split()
     assert set(types) == {"quorum"}
+
+
+def test_access_rules_allow_only_the_requests_that_they_name(plane: ControlPlane) -> None:
+    allowed = {"compute": ("/v2.1/**", "server list"), "image": ("/v2/images", "image list"),
+               "volumev3": ("/v3/**", "volume list")}
+    rules = [{"service": service, "method": "GET", "path": path} for service, (path, _) in allowed.items()]
+    made = json.loads(openstack(plane, "application", "credential", "create", "read-only", "-fjson",
+                                "--access-rules", json.dumps(rules)))
+    script = ('unset OS_USERNAME OS_PASSWORD OS_PROJECT_NAME OS_PROJECT_DOMAIN_NAME OS_USER_DOMAIN_NAME; '
+              'OS_AUTH_TYPE=v3applicationcredential OS_APPLICATION_CREDENTIAL_ID=$0 '
+              'OS_APPLICATION_CREDENTIAL_SECRET=$1 openstack $2')
+
+    def limited(command: str) -> Done:
+        return plane.run("lab", "run", "--cluster", plane.file, "--", "sh", "-c", script, made["ID"],
+                         made["Secret"], command)
+
+    try:
+        for _, command in allowed.values():
+            done = limited(command)
+            assert done.code == 0, done.err
+        assert "401" in limited("flavor create forbidden").err
+    finally:
+        openstack(plane, "application", "credential", "delete", "read-only")
 
 
 def test_an_instance_keeps_running_through_a_live_migration(plane: ControlPlane, address: str) -> None:
