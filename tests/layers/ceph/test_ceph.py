@@ -114,6 +114,7 @@ def test_requests_for_one_user_are_merged_and_no_key_is_in_a_command_line(build)
     imported = blueprint.step(procedures.USERS).do["ctl1"][0].stdin
     assert ('caps osd = "profile rbd-read-only pool=images, profile rbd pool=vms, profile rbd pool=volumes"'
             in imported)
+    assert "unmanaged-snap' with poolname=vms, allow command" in imported
     keyring = files(blueprint, "osd1")["/etc/ceph/ceph.client.nova.keyring"]
     assert (keyring.mode, keyring.owner, keyring.group, keyring.secret) == (0o640, "root", "nova", True)
     keys = [line.split()[-1] for line in imported.splitlines() if "key =" in line]
@@ -124,6 +125,24 @@ def test_requests_for_one_user_are_merged_and_no_key_is_in_a_command_line(build)
                if not each.secret]
     assert not [key for key in keys if key in " ".join(public)]
     assert not [path for path in files(blueprint, "osd1") if "admin" in path or "mon" in path]
+
+
+def test_verify_accepts_the_capabilities_of_an_earlier_version_and_apply_updates_them(build):
+    blueprint = build()
+    step = blueprint.step(procedures.USERS)
+    [holds] = (each.holds for each in blueprint.invariants if "its key and capabilities" in each.name)
+    [has_users] = holds.part.parts
+    daemons = [each for each in has_users.digests
+               if each.split()[0] not in {former.split()[0] for former in has_users.former}]
+    blank = dict.fromkeys((field.name for field in dataclasses.fields(health.ClusterState)), ())
+
+    def with_users(*digests):
+        state = health.ClusterState(**{**blank, "users": digests})
+        return seen(**{name: {health.CLUSTER: state} for name in ("ctl1", "ctl2", "ctl3")})
+
+    earlier = with_users(*daemons, *has_users.former)
+    assert (holds.judge(earlier, "ctl1").truth, step.unless.judge(earlier, "ctl1").truth) == (True, False)
+    assert holds.judge(with_users(*daemons), "ctl1").truth is False
 
 
 def test_a_new_cluster_starts_only_where_every_node_is_known_to_be_empty(build):

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from fournines.blueprint.contribution import Contribution, Exchange, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.preconditions import precondition
@@ -68,6 +70,7 @@ def contribute(site: Site) -> Contribution:
     names = [node.name for node in nodes]
     imported, pools = users.imported(ceph.monitors, clients), users.pools(clients)
     has_users = health.HasUsers(tuple(user.digest(site.secrets) for user in imported))
+    usable = replace(has_users, former=tuple(user.digest(site.secrets) for user in users.former(clients)))
     keyring = "".join(user.keyring(site.secrets, with_caps=True) for user in imported)
     joining = tuple(name for name in ceph.storage if name in site.joining)
     return Contribution(
@@ -85,7 +88,7 @@ def contribute(site: Site) -> Contribution:
                *procedures.daemon_steps(ceph, keyring, has_users), *procedures.pool_steps(ceph, pools),
                *lost_osds.steps(ceph, joining)),
         probes=(existing_data.probe(names), *health.probes(ceph), *lost_osds.probes(ceph, joining)),
-        invariants=health.invariants(ceph, pools, has_users),
+        invariants=health.invariants(ceph, pools, usable),
         members=health.members(ceph))
 
 

@@ -71,6 +71,8 @@ def config(cluster: Cluster, ceph: Topology, node: Node) -> str:
             **public, "auth_allow_insecure_global_id_reclaim": False,
             # Otherwise each past failure of an OSD lengthens its grace, beyond the recovery target.
             "mon_osd_adjust_heartbeat_grace": False,
+            # A rebooted monitor needs several attempts to reach a peer, and elections repeat until it does.
+            "ms_max_backoff": 1,
             "mon_cluster_log_file_level": "info", "mgr_initial_modules": "iostat",
             "osd_crush_chooseleaf_type": 3 if ceph.racks else 1}
         sections["mgr"] = public

@@ -234,12 +234,15 @@ class HasUsers:
     """The cluster has these users with their keys and capabilities."""
 
     digests: tuple[str, ...]
+    former: tuple[str, ...] = ()
+    """Digests that also pass: those of the same users as earlier versions created them."""
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
         state = snapshot.value(node, CLUSTER)
         if not isinstance(state, ClusterState):
             return Judgement(None, f"{node}: {CLUSTER}: {state}", ((node, CLUSTER, str(state)),))
-        wrong = ", ".join(digest.split()[0] for digest in self.digests if digest not in state.users)
+        found = {digest.split()[0] for digest in (*self.digests, *self.former) if digest in state.users}
+        wrong = ", ".join(user for digest in self.digests if (user := digest.split()[0]) not in found)
         because = f"missing, or with another key or other capabilities: {wrong}" if wrong else str(self)
         return Judgement(not wrong, f"{node}: {because}", ((node, f"{CLUSTER}.users", because),))
 

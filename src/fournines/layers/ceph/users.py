@@ -42,6 +42,9 @@ ADMIN = User("client.admin", dict.fromkeys(("mds", "mgr", "mon", "osd"), "allow 
 BOOTSTRAP_OSD = User("client.bootstrap-osd", {"mon": "allow profile bootstrap-osd"})
 READER = User("client.fournines", {"mgr": "allow r", "mon": "allow r"})
 """Lets storage nodes run ``ok-to-stop`` without the admin key."""
+# Monitors infer this from a user's OSD capabilities, but not for a request that was forwarded again after an
+# election. Without it, an image upload or a snapshot then fails with "permission error".
+_SNAPSHOTS = "allow command 'osd pool op unmanaged-snap'"
 
 
 def manager(node: str) -> User:
@@ -59,13 +62,19 @@ def rbd_users(clients: Iterable[RbdClient]) -> dict[str, User]:
             by_pool.setdefault(pool, "rbd-read-only")
     users = {}
     for name, by_pool in profiles.items():
-        caps = {"mon": "profile rbd",
+        written = sorted(pool for pool, profile in by_pool.items() if profile == "rbd")
+        caps = {"mon": "profile rbd" + "".join(f", {_SNAPSHOTS} with poolname={pool}" for pool in written),
                 "osd": ", ".join(f"profile {profile} pool={pool}"
                                  for pool, profile in sorted(by_pool.items())),
-                "mgr": ", ".join(f"profile rbd pool={pool}" for pool in sorted(by_pool)
-                                 if by_pool[pool] == "rbd")}
+                "mgr": ", ".join(f"profile rbd pool={pool}" for pool in written)}
         users[name] = User(f"client.{name}", {kind: cap for kind, cap in caps.items() if cap})
     return users
+
+
+def former(clients: Iterable[RbdClient]) -> tuple[User, ...]:
+    """The RBD users of a cluster that an earlier version deployed. They work, so ``verify`` accepts them."""
+    return tuple(User(user.entity, {**user.caps, "mon": "profile rbd"})
+                 for user in rbd_users(clients).values())
 
 
 def imported(monitors: Iterable[str], clients: Iterable[RbdClient]) -> tuple[User, ...]:
