@@ -135,13 +135,17 @@ async def remove_tenant(opened: Opened, via: Via, on_notice: Notify) -> None:
 
 
 def _accounts(opened: Opened, secrets: Mapping[str, str]) -> tuple[KeystoneSettings, KeystoneSettings]:
-    """The drills' Keystone user, and the administrator."""
+    """The drills' Keystone user, and Fournines's own. An earlier version's cluster has only the
+    administrator."""
     from fournines.drills.clients.endpoints import clients_of
-    from fournines.layers.api.records import ADMIN, ADMIN_PROJECT, ADMIN_SECRET
+    from fournines.layers.api.records import ADMIN, ADMIN_PROJECT, ADMIN_SECRET, own_login
+    from fournines.layers.layer import Site
 
     drills = clients_of(opened.cluster, opened.timers, secrets)("fixture").keystone
     assert drills is not None   # the compute layer needs Keystone
-    return drills, replace(drills, user=ADMIN, project=ADMIN_PROJECT, password=secrets[ADMIN_SECRET])
+    own = own_login(Site(opened.cluster, opened.timers, secrets))
+    return drills, replace(drills, user=own.user, password=own.password, project=ADMIN_PROJECT,
+                           fallback_user=ADMIN, fallback_password=secrets[ADMIN_SECRET])
 
 
 def _guest_image(on_notice: Notify) -> Path:

@@ -92,6 +92,14 @@ def has_real_hosts(opened: Opened) -> bool:
     return Via.SSH in _noted(opened)
 
 
+def refuse_shared_lab(opened: Opened) -> None:
+    """Raise ``Refused`` if the lab's secret store is also that of real hosts."""
+    if has_real_hosts(opened):
+        raise Refused("this lab shares its secret store with real hosts, which would miss the rotation",
+                      hint="add --via ssh to rotate on them, or try it with a copy of the cluster file in "
+                           "another directory")
+
+
 def _noted(opened: Opened) -> dict[Via, str]:
     note = opened.state / _NOTE
     return {Via(via): keys for via, keys in json.loads(note.read_bytes()).items()} if note.exists() else {}

@@ -94,6 +94,21 @@ def import_secrets(opened: Opened, source: Path, *, replace: bool = False, dry_r
                   tuple(name for name in needs if name not in keys))
 
 
+def keystone_password(source: Path) -> str:
+    """The password that is the only line of a file. Raises ``SecretsError``."""
+    try:
+        with source.open(encoding="utf-8") as file:
+            line = file.read(MOST_BYTES).removesuffix("\n")
+    except (OSError, ValueError) as error:
+        reason = getattr(error, "strerror", None) or "it is not a text file"
+        raise SecretsError(f"cannot read {source}: {reason}", hint="correct the path") from None
+    if not (line.isprintable() and _SHORTEST <= len(line.encode()) <= _LONGEST):
+        raise SecretsError(f"{source} has no usable password",
+                           hint=f"write one line of {_SHORTEST} to {_LONGEST} bytes, with no control "
+                                "characters")
+    return line
+
+
 def _read(source: Path) -> tuple[Document, dict[str, Data]]:
     try:
         with source.open("rb") as file:

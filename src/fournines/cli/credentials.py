@@ -34,6 +34,7 @@ def credentials(
     """Print the OpenStack administrator's credentials, including the password.
 
     They come from the secret store, so no node has to be reachable. The cloud is named after the cluster.
+    If the password was changed with a client, the stored one no longer works: run `fournines rotate admin`.
 
     Examples: `fournines credentials cluster.yaml --out clouds.yaml` ·
     `fournines credentials --format openrc --out openrc`

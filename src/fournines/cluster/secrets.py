@@ -216,13 +216,15 @@ class SecretStore:
             rotated = FernetKeys.from_json(value).rotated(_fernet_key(), max_active_keys)
             self._store({**held, name: (kind, rotated.as_json())})
 
-    def renew_certificates(self, needs: Iterable[SecretNeed]) -> int:
+    def renew_certificates(self, needs: Iterable[SecretNeed], ca: str = "") -> int:
         """Replace the key and certificate of each TLS certificate in ``needs``, and return their number.
 
-        ``ensure`` must have created the CA. Raises ``SecretsError``."""
+        ``ca`` replaces the CA in the same write. Otherwise ``ensure`` must have created it. Raises
+        ``SecretsError``."""
         renewed = [need for need in needs if need.kind is SecretKind.TLS_CERTIFICATE]
         with _locked(self._path):
-            self._store(_with_issued(renewed, self._stored()))
+            changed = {TLS_AUTHORITY: (SecretKind.TLS_AUTHORITY, ca)} if ca else {}
+            self._store(_with_issued(renewed, {**self._stored(), **changed}))
         return len(renewed)
 
     def mask(self, text: str) -> str:
@@ -344,7 +346,8 @@ def _mask_of(held: Held) -> Mask:
     values = []
     for kind, value in held.values():
         if kind in (SecretKind.TLS_AUTHORITY, SecretKind.TLS_CERTIFICATE):
-            values.extend(pem.key(value).splitlines()[1:3])   # the lines with the private number
+            for key in pem.each_key(value):
+                values.extend(key.splitlines()[1:3])   # the lines with the private number
             continue
         values.append(value)
         if kind is SecretKind.FERNET_KEYS:

@@ -25,7 +25,7 @@ from fournines.engine.steps.service_steps import service_steps
 from fournines.engine.steps.step_order import ordered_steps, refuse_twice
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding
-from fournines.layers import config
+from fournines.layers import config, tls
 from fournines.layers.layer import Layer, Site
 
 Item = TypeVar("Item")
@@ -109,7 +109,8 @@ def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
             layers: Sequence[Layer], joining: frozenset[str] = frozenset()) -> Blueprint:
     """Phase two: merge the layers' contributions and order their steps."""
     site = Site(cluster, timers, secrets, exchange(cluster, timers, layers), joining)
-    parts = {layer.name: config.configured(site, layer.contribute(site)) for layer in chosen(cluster, layers)}
+    parts = {layer.name: tls.with_trust_files(site, config.configured(site, layer.contribute(site)))
+             for layer in chosen(cluster, layers)}
     nodes = tuple(node.name for node in cluster.nodes)
     services = {layer: [service_steps(layer, service, part.files, _gates(service, parts))
                         for service in part.services] for layer, part in parts.items()}

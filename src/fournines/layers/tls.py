@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
 
+from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.files import NodeDirectory, NodeFile, digest
 from fournines.blueprint.predicate import Fact, Judgement, Predicate
 from fournines.blueprint.requests import FileFacts, JsonValue, Request, WriteFile
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
-from fournines.blueprint.steps import Gate, On, Step
+from fournines.blueprint.steps import Gate, On, Step, restart_of
 from fournines.cluster.needs import TLS_AUTHORITY, SecretKind, SecretNeed
-from fournines.cluster.tls import pem
+from fournines.cluster.tls import pem, replacement
 from fournines.cluster.topology import CONTROLLER, INTERNAL, PUBLIC, Cluster, Node, Vip
 from fournines.layers.layer import Site
 
@@ -21,6 +23,7 @@ CA = f"{DIRECTORY}/ca.pem"
 STAGE_FILE = f"{DIRECTORY}/stage"
 """The stages of the APIs and of the back ends that were last applied."""
 _LOADED = "/var/lib/fournines/certificates"
+_USES_CA = re.compile(rb"/ca\.pem|https://[^/\s]+:\d")
 _BACKEND_PORT_OFFSET = 10000
 
 
@@ -72,8 +75,9 @@ def _names(cluster: Cluster, node: Node) -> tuple[str, ...]:
 
 
 def authority(secrets: Mapping[str, str]) -> str:
-    """The certificate of the cluster's CA, as PEM."""
-    return pem.certificates(secrets[TLS_AUTHORITY])
+    """The certificate of the cluster's CA, as PEM. While it is replaced, both, in a fixed order."""
+    stored = secrets[TLS_AUTHORITY]
+    return "".join(sorted(pem.each_certificate(stored))) or pem.certificates(stored)
 
 
 def node_pem(secrets: Mapping[str, str], node: Node) -> str:
@@ -206,9 +210,43 @@ class Reload:
                     {name: (*self.requests[name], WriteFile(self._stamp, stamps[name], 0o600))
                      for name in self.nodes},
                     why="it keeps the certificates that it has loaded until it is told to read them again",
-                    unless=_Loaded(self._probe, {name: digest(stamp) for name, stamp in stamps.items()}),
+                    unless=_Loaded(self.layer, self._probe,
+                                   {name: digest(stamp) for name, stamp in stamps.items()}),
                     only_if=self.only_if, refusal="bring the other members back first (fournines status)",
                     until=self.until, needs=self.needs)
+
+
+def reload_steps(steps: Iterable[Step]) -> list[Step]:
+    """Those that ``Reload`` made."""
+    return [step for step in steps if isinstance(step.unless, _Loaded)]
+
+
+def restarts_before(reload: Step) -> list[str]:
+    """The step that restarts the program of one of ``reload_steps``, if it is a service."""
+    assert isinstance(reload.unless, _Loaded)
+    return [name for name in reload.needs if name.startswith(restart_of(reload.unless.layer, ""))]
+
+
+def trust_file(unit: str) -> str:
+    """The path of the file that ``with_trust_files`` gives a service."""
+    return f"{DIRECTORY}/trusted-by-{unit}"
+
+
+def with_trust_files(site: Site, part: Contribution) -> Contribution:
+    """Give each service whose files name the CA or an HTTPS endpoint one more, which changes with the CAs.
+
+    It is then restarted as for any other change. Many programs read the CA only at their start, and others
+    never forget one. A cluster that still has only its first CA gets no such files."""
+    if replacement.is_first(site.secrets.get(TLS_AUTHORITY, "")):
+        return part
+    content, files, services = f"{digest(authority(site.secrets).encode())}\n".encode(), {**part.files}, []
+    for service in part.services:
+        path = trust_file(service.unit)
+        is_reader = any(item.path in service.files and _USES_CA.search(item.content)
+                        for node in service.nodes for item in part.files.get(node, ()))
+        files |= {node: (*files[node], NodeFile(path, content)) for node in service.nodes if is_reader}
+        services.append(replace(service, files=(*service.files, path)) if is_reader else service)
+    return replace(part, files=files, services=tuple(services))
 
 
 def _parse_stamp(reply: JsonValue) -> str:
@@ -220,6 +258,7 @@ def _parse_stamp(reply: JsonValue) -> str:
 
 @dataclass(frozen=True, slots=True)
 class _Loaded:
+    layer: str
     probe: str
     wanted: Mapping[str, str]
 

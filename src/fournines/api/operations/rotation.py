@@ -10,19 +10,22 @@ import hashlib
 from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 
+from fournines.api.operations import certificates
 from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage
 from fournines.api.operations.settled import pending_changes, require_settled
-from fournines.api.rotation import has_real_hosts, promote_staged_key, require_applied, too_early_s
+from fournines.api.rotation import promote_staged_key, refuse_shared_lab, require_applied, too_early_s
 from fournines.cluster import rotation
-from fournines.cluster.needs import SecretKind, SecretNeed
+from fournines.cluster.needs import TLS_AUTHORITY, SecretKind, SecretNeed
 from fournines.cluster.rotation import Accounts
 from fournines.cluster.secrets import generate
+from fournines.cluster.tls import authority
 from fournines.engine.compile import compile
 from fournines.errors import Refused
 from fournines.layers import LAYERS, tls
-from fournines.layers.api.services import chosen
+from fournines.layers.api.records import rotated_users
 from fournines.layers.api.services.keystone import FERNET_SECRET
 from fournines.layers.database import DRILL
+from fournines.layers.host import expiry
 from fournines.layers.layer import Site
 from fournines.layers.membership.fencing import KEY_SECRET
 
@@ -45,30 +48,34 @@ def rotate_fernet_keys(*, install: bool = False) -> Operation:
 
 
 def renew_certificates(*, install: bool = False) -> Operation:
-    """Issue the certificates again in the secret store. Without ``install``, the next apply installs them."""
+    """Issue the certificates again in the secret store. Without ``install``, the next apply installs them.
+
+    With it, a cluster whose certificates have expired is repaired."""
     return Operation("rotate certificates", partial(_certificate_stages, install),
                      "Issue the certificates, and install them?" if install else "")
 
 
 def service_accounts(site: Site) -> dict[Accounts, dict[str, str]]:
     """The accounts that can be rotated: by kind, the plain user name for each password's name."""
-    services = chosen(site.cluster) if "api" in site.cluster.layers else ()
     brokers = site.exchange.broker_accounts if "messaging" in site.cluster.layers else ()
     return {
         Accounts.DATABASE: {each.secret: each.user for each in site.exchange.sql_accounts if each != DRILL},
         Accounts.BROKER: {each.secret: each.user for each in brokers},
-        Accounts.KEYSTONE: {each.identity_secret: each.user for each in services
-                            if each.identity_secret and not each.keeps_user},
+        Accounts.KEYSTONE: rotated_users(site) if "api" in site.cluster.layers else {},
     }
+
+
+def update_scheduled_backups(context: Context) -> list[Stage]:
+    """The last stage of an operation that changes the secret store, if the nodes keep a copy of it."""
+    is_scheduled = "backup" in context.opened.cluster.layers
+    return [Apply("give scheduled backups the new secret store")] if is_scheduled else []
 
 
 async def _password_stages(kinds: Sequence[Accounts], is_choice: bool, on_lab: bool,
                            context: Context) -> Sequence[Stage]:
     opened = context.opened
-    if on_lab and has_real_hosts(opened):
-        raise Refused("this lab shares its secret store with real hosts, which would miss the rotation",
-                      hint="add --via ssh to rotate on them, or try it with a copy of the cluster file in "
-                           "another directory")
+    if on_lab:
+        refuse_shared_lab(opened)
     site = context.site
     state, every = site.rotation, service_accounts(site)
     asked = {secret for kind in kinds for secret in every[kind]}
@@ -95,9 +102,7 @@ async def _password_stages(kinds: Sequence[Accounts], is_choice: bool, on_lab: b
         stages += [Apply(f"switch to the new accounts{_restarts(context, asked)}", every_node=True),
                    Local("record that no service uses the old accounts", _advance)]
     stages += [Apply("remove the old accounts"), Local("forget the old passwords", _advance)]
-    if "backup" in opened.cluster.layers:
-        stages.append(Apply("give scheduled backups the new secret store"))
-    return stages
+    return [*stages, *update_scheduled_backups(context)]
 
 
 def _describe(context: Context, every: Mapping[Accounts, Mapping[str, str]], asked: Collection[str]) -> None:
@@ -195,9 +200,9 @@ async def _fernet_stages(install: bool, context: Context) -> Sequence[Stage]:
 
 async def _certificate_stages(install: bool, context: Context) -> Sequence[Stage]:
     opened, cluster = context.opened, context.opened.cluster
-    if not cluster.tls.apis:
-        raise Refused(f"the cluster {cluster.name} has no certificates",
-                      hint=f"add tls: {{}} to {opened.file}, then apply it")
+    certificates.require_tls(context)
+    if (ca := context.store.get(TLS_AUTHORITY)) and authority.has_expired(ca):
+        raise Refused("the CA has expired", hint=f"run {expiry.REPLACE}")
     for name, own in cluster.tls.own.items():
         context.notice(f"the {name} certificate is your own; to renew it, replace {own.certificate} and "
                        f"{own.key}")
@@ -205,6 +210,8 @@ async def _certificate_stages(install: bool, context: Context) -> Sequence[Stage
     last = [Apply("install the certificates")] if install else []
     if install:
         await context.skip_lost_computes("They get their certificates with the next apply")
+        if expired := await certificates.expired(context):
+            return certificates.repair(context, expired)
         if await _is_generated(context, [need.name for need in needs]):
             return last
 

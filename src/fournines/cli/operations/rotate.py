@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import Annotated
 
 import typer
@@ -19,7 +20,9 @@ def add_to(rotating: typer.Typer) -> None:
     """Register the commands."""
     rotating.command()(fernet)
     rotating.command()(certificates)
+    rotating.command()(ca)
     rotating.command()(passwords)
+    rotating.command()(admin)
     rotating.command()(corosync)
 
 
@@ -34,7 +37,8 @@ def passwords(
 
     Each service moves between two user names, such as `glance` and `glance-alt`. The new accounts are
     created, the services restart on one node at a time, and the old accounts are removed. An interrupted
-    rotation continues when repeated. The passwords of the administrator and of drills stay.
+    rotation continues when repeated. Fournines's own Keystone account is included. The passwords of the
+    administrator (see `rotate admin`) and of drills stay.
 
     Examples: `fournines rotate passwords --dry-run` · `fournines rotate passwords --only database`
     """
@@ -44,6 +48,29 @@ def passwords(
     opened = open_cluster(file)
     return run_operation(opened, rotate_passwords(only or (), on_lab=is_lab(opened, via)), dry_run=dry_run,
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
+
+
+def admin(
+    file: MaybeFile = None,
+    password_file: Annotated[Path | None, typer.Option(
+        "--password-file", metavar="PATH", readable=False,
+        help="Take the password from this file, which has one line, instead of generating one.")] = None,
+    dry_run: DryRun = False, yes: Yes = False, as_json: JsonOperation = False, via: ViaOption = Via.AUTO,
+    ssh_config: SshConfig = None, verbose: Verbose = False,
+) -> int:
+    """Give Keystone's administrator a new password, which `credentials` then prints. No service restarts.
+
+    It does not need the present password, so it also helps if that is lost or was changed with a client. A
+    disabled or deleted administrator comes back.
+
+    Examples: `fournines rotate admin` · `fournines rotate admin --password-file new.txt`
+    """
+    from fournines.api.operations.administrator import rotate_admin_password
+    from fournines.cli.operations.run import run_operation
+
+    opened = open_cluster(file)
+    return run_operation(opened, rotate_admin_password(password_file, on_lab=is_lab(opened, via)), yes=yes,
+                         dry_run=dry_run, as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)
 
 
 def corosync(file: MaybeFile = None, dry_run: DryRun = False, as_json: JsonOperation = False,
@@ -84,6 +111,8 @@ def certificates(file: MaybeFile = None, install: Install = False, dry_run: DryR
 
     The CA stays, so clients need no change. To renew your own certificate, replace its files and apply.
 
+    If the certificates have already expired, `--apply` repairs the cluster, which need not be healthy then.
+
     Examples: `fournines rotate certificates --apply` · `fournines rotate certificates && fournines apply`
     """
     from fournines.api.operations.rotation import renew_certificates
@@ -91,3 +120,27 @@ def certificates(file: MaybeFile = None, install: Install = False, dry_run: DryR
 
     return run_operation(open_cluster(file), renew_certificates(install=install), dry_run=dry_run, yes=yes,
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)
+
+
+def ca(
+    file: MaybeFile = None,
+    prepare: Annotated[bool, typer.Option(
+        "--prepare", help="Stop once the nodes trust both CAs, so that you can give clients the new one.")]
+    = False,
+    dry_run: DryRun = False, yes: Yes = False, as_json: JsonOperation = False, via: ViaOption = Via.AUTO,
+    ssh_config: SshConfig = None, verbose: Verbose = False,
+) -> int:
+    """Replace the cluster's generated CA while the cloud keeps serving.
+
+    The nodes trust both CAs, get certificates from the new one, and drop the old one. Services that use TLS
+    restart twice, on one node at a time. An interrupted run continues when repeated. A CA that has expired is
+    replaced on all nodes at once.
+
+    Examples: `fournines rotate ca --prepare` · `fournines rotate ca`
+    """
+    from fournines.api.operations.certificates import replace_ca
+    from fournines.cli.operations.run import run_operation
+
+    opened = open_cluster(file)
+    return run_operation(opened, replace_ca(prepare=prepare, on_lab=is_lab(opened, via)), dry_run=dry_run,
+                         yes=yes, as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)

@@ -35,7 +35,7 @@ def create(cluster: str) -> str:
 
 def issue(authority: str, subject: str, names: Sequence[str]) -> str:
     """A new key with a certificate for servers and clients. ``names`` are host names and addresses."""
-    signer = serialization.load_pem_private_key(pem.key(authority).encode(), None)
+    signer = serialization.load_pem_private_key(pem.each_key(authority)[0].encode(), None)
     assert isinstance(signer, ec.EllipticCurvePrivateKey)
     issuer, key = _certificate(authority).subject, ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([*issuer.get_attributes_for_oid(NameOID.ORGANIZATION_NAME),
@@ -54,6 +54,11 @@ def names_exactly(issued: str, names: Sequence[str]) -> bool:
     """Whether a certificate from ``issue`` is for these names and no others."""
     extension = _certificate(issued).extensions.get_extension_for_class(x509.SubjectAlternativeName)
     return set(extension.value) == set(map(_general_name, names))
+
+
+def has_expired(text: str) -> bool:
+    """Whether the first certificate has."""
+    return _certificate(text).not_valid_after_utc < datetime.now(UTC)
 
 
 def _builder(subject: x509.Name, key: ec.EllipticCurvePrivateKey, lifetime: timedelta, *,
@@ -79,7 +84,7 @@ def _general_name(name: str) -> x509.GeneralName:
 
 
 def _certificate(text: str) -> x509.Certificate:
-    return x509.load_pem_x509_certificate(pem.certificates(text).encode())
+    return x509.load_pem_x509_certificate(pem.each_certificate(text)[0].encode())
 
 
 def _text(key: ec.EllipticCurvePrivateKey, certificate: x509.Certificate) -> str:

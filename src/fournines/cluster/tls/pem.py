@@ -18,6 +18,16 @@ def key(text: str) -> str:
     return _blocks(_KEY, text)
 
 
+def each_certificate(text: str) -> list[str]:
+    """The certificates in ``text``, in its order."""
+    return [f"{block[0]}\n" for block in _CERTIFICATE.finditer(text)]
+
+
+def each_key(text: str) -> list[str]:
+    """The unencrypted private keys in ``text``, in its order."""
+    return [f"{block[0]}\n" for block in _KEY.finditer(text)]
+
+
 def _blocks(pattern: re.Pattern[str], text: str) -> str:
     if "-----BEGIN" not in text:   # the placeholder that `render` shows instead of a secret
         return f"{text}\n"

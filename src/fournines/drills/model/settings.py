@@ -133,6 +133,9 @@ class KeystoneSettings:
     domain: str = "Default"
     ca: str = ""
     """The roots to trust besides the system's, as PEM."""
+    fallback_user: str = ""
+    """The user that logs in if Keystone refuses ``user``."""
+    fallback_password: str = field(default="", repr=False)
 
 
 @dataclass(frozen=True, slots=True)

@@ -111,7 +111,7 @@ def _own_keys(state: Path) -> tuple[str, str]:
 def preparing(paths: frozenset[TenantPath], options: TenantOptions, prefix: Sequence[str],
               accounts: tuple[KeystoneSettings, KeystoneSettings], state: Path,
               guest_image: Callable[[], Path]) -> PrepareTenant:
-    """``accounts`` are the drills' user and the administrator. ``guest_image`` may block while it builds."""
+    """``accounts`` are the drills' user and Fournines's own. ``guest_image`` may block while it builds."""
     on_instance = bool(paths & _ON_INSTANCE)
     own = on_instance and not options.server
     template = own or TenantPath.SERVER in paths

@@ -12,6 +12,7 @@ from fournines.blueprint.contribution import Contribution, Exchange, Listener
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers.api import (
+    account,
     active_passive,
     agent_check,
     cloud,
@@ -86,9 +87,9 @@ def _contribute(site: Site) -> Contribution:
         services=procedures.services(site),
         steps=(stray_keys.step(site), *procedures.steps(site), *cloud.steps(site)),
         probes=(*health.probes(site), *cloud.probes(site), stray_keys.probe(site),
-                credential_keys.probe(site), *upload_room.probes(site)),
+                credential_keys.probe(site), account.probe(site), *upload_room.probes(site)),
         invariants=(*health.invariants(site), *cloud.invariants(site), stray_keys.invariant(site),
-                    *upload_room.invariants(site)),
+                    account.invariant(site), *upload_room.invariants(site)),
         checks=(credential_keys.check(site),),
         members=health.members(site))
 

@@ -42,10 +42,9 @@ def files(site: Site) -> tuple[NodeFile, ...]:
     return (script("api", SCRIPT),) if any(registries(site)) else ()
 
 
-def login(site: Site, node: Node) -> dict[str, str]:
-    """How a script logs in to the node's own Keystone as the administrator."""
-    return {"url": f"{keystone.SERVICE.member_url(site, node)}/v3", "user": records.ADMIN,
-            "project": records.ADMIN_PROJECT, "password": site.secret(records.ADMIN_SECRET)}
+def login(site: Site, node: Node) -> dict[str, JsonValue]:
+    """How a script logs in to the node's own Keystone with the role admin."""
+    return {"url": f"{keystone.SERVICE.member_url(site, node)}/v3", **records.privileged_login(site)}
 
 
 def _request(site: Site, node: Node, command: str, arguments: Mapping[str, object],

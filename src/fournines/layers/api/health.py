@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from fournines.blueprint.contribution import Invariant, Members
-from fournines.blueprint.predicate import All, Answers, Fact, Judgement, OnAny, OnEvery, Predicate
+from fournines.blueprint.predicate import All, Answers, Either, Fact, Judgement, OnAny, OnEvery, Predicate
 from fournines.blueprint.requests import HttpGet, JsonValue, TcpConnect
 from fournines.blueprint.snapshot import Absent, Probe, Snapshot, Unreadable
 from fournines.blueprint.unit_active import active
@@ -233,7 +233,9 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
         Invariant("Keystone's endpoints lead to the VIP", OnAny(site.controllers, records.bootstrapped(site)),
                   "fournines apply"),
         Invariant("service accounts and catalog are complete",
-                  OnAny(site.controllers, records.complete(site)), "fournines apply"),
+                  OnAny(site.controllers,
+                        Either((records.complete(site), records.complete(site, former=True)))),
+                  "fournines apply"),
         Invariant("every API on every controller passes its synthetic check",
                   OnEvery(site.controllers, Answers(ERRANDS)),
                   "see the journal of the named service on that node"),

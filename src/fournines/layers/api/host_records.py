@@ -19,7 +19,7 @@ _COMMAND_S, _PER_INSTANCE_S = 900.0, 60.0
 
 def requests(site: Site, command: str, controller: str, *, timeout_s: float = _COMMAND_S,
              **arguments: object) -> tuple[Request, ...]:
-    """The script uses the controller's own APIs, as the administrator unless ``login`` is given."""
+    """The script uses the controller's own APIs, with the role admin unless ``login`` is given."""
     node = site.cluster.node(controller)
     urls = {each.name: each.member_url(site, node) for each in chosen(site.cluster) if each.hosts}
     return run_once("api", "host_records.py", command, timeout_s=timeout_s,
@@ -29,7 +29,7 @@ def requests(site: Site, command: str, controller: str, *, timeout_s: float = _C
 def rebind(site: Site, controller: str, hosts: Mapping[str, str]) -> Work:
     """Tell Neutron and Placement the compute of each instance. Neutron lets only a service bind a port."""
     nova = site.login("nova", oslo.identity_secret("nova"))
-    login = {**cloud.login(site, site.cluster.node(controller)), "user": nova.user,
+    login = {"url": cloud.login(site, site.cluster.node(controller))["url"], "user": nova.user,
              "password": nova.password, "project": oslo.SERVICE_PROJECT}
     run = requests(site, "rebind", controller, login=login, instances=hosts,
                    timeout_s=_COMMAND_S + _PER_INSTANCE_S * len(hosts))

@@ -5,11 +5,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from fournines.blueprint.predicate import Fact, OnAny, OnOthers
+from fournines.blueprint.predicate import All, Fact, OnAny, OnOthers
 from fournines.blueprint.requests import Request, RunInUnit
 from fournines.blueprint.steps import Gate, On, Service, Step, restart_of, start_of
 from fournines.cluster.topology import Cluster, Node
-from fournines.layers.api import active_passive, agent_check, health, records, settings, units
+from fournines.layers.api import account, active_passive, agent_check, health, records, settings, units
 from fournines.layers.api.services import chosen
 from fournines.layers.api.services.keystone import SERVICE as KEYSTONE
 from fournines.layers.api.services.service import ApiService, Database
@@ -100,7 +100,7 @@ def steps(site: Site) -> tuple[Step, ...]:
     is_active_passive = settings.is_active_passive(site.cluster)
     keystone_runs = (restart_of("api", active_passive.resource(KEYSTONE)) if is_active_passive else
                      start_of("api", KEYSTONE.unit))
-    bootstrapped = OnAny(site.controllers, records.bootstrapped(site))
+    bootstrapped = All((OnAny(site.controllers, records.bootstrapped(site)), account.usable(site)))
     complete = OnAny(site.controllers, records.complete(site))
     applying: dict[str, tuple[Request, ...]] = {
         node.name: (records.apply_request(site, node),) for node in site.cluster.controllers}
@@ -109,12 +109,13 @@ def steps(site: Site) -> tuple[Step, ...]:
         *_load_metadefs(site),
         Step(BOOTSTRAP, On.FIRST,
              {node.name: (records.bootstrap_request(site, node),) for node in site.cluster.controllers},
-             why="creating accounts needs an administrator, and clients need Keystone's endpoints",
+             why="Fournines logs in with its own account, and clients need Keystone's endpoints",
              unless=bootstrapped, until=Gate(bootstrapped, _SEEN_S), needs=_migration_names(KEYSTONE)),
+        account.create_administrator(site, BOOTSTRAP),
         Step(RECORD, On.FIRST, applying,
              why="each service logs in with its own account, and clients find it in the catalog",
              unless=complete, only_if=health.well(KEYSTONE),
              refusal="Keystone must respond on the node that creates the records",
-             until=Gate(complete, _SEEN_S), needs=(keystone_runs,)),
+             until=Gate(complete, _SEEN_S), needs=(keystone_runs, account.CREATE_ADMINISTRATOR)),
         *(active_passive.steps(site, RECORD) if is_active_passive else ()),
     )

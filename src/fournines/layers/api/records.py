@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from fournines.blueprint.contribution import SecretKind, SecretNeed
 from fournines.blueprint.predicate import All, Fact, Not, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
-from fournines.cluster.rotation import Stage
+from fournines.cluster.rotation import Login, Stage
 from fournines.cluster.topology import Node
 from fournines.layers.api import settings
 from fournines.layers.api.services import chosen
@@ -25,6 +25,8 @@ from fournines.layers.shipped_library import script
 SCRIPT = "/usr/lib/fournines/identity_records.py"
 FACTS = "api.records"
 ADMIN, ADMIN_PROJECT, ADMIN_SECRET = "admin", "admin", "api.admin"
+OWN_USER, OWN_SECRET = "fournines", "api.fournines"
+"""The user with which Fournines reads and changes the cloud. It has the role admin in ``ADMIN_PROJECT``."""
 DRILL_USER, DRILL_PROJECT, DRILL_SECRET = "drills", "drills", "api.drills"
 """The unprivileged user of drills, ``verify`` and synthetic checks."""
 INTERFACES = ("admin", "internal", "public")
@@ -33,7 +35,21 @@ VIP, MEMBER = "vip", "member"
 _CHECK = script("api", "synthetic_check.py").content.decode()
 _RESPONSE_S = 15.0
 
-SECRETS = (SecretNeed(ADMIN_SECRET, SecretKind.PASSWORD), SecretNeed(DRILL_SECRET, SecretKind.PASSWORD))
+SECRETS = tuple(SecretNeed(name, SecretKind.PASSWORD) for name in (ADMIN_SECRET, DRILL_SECRET, OWN_SECRET))
+
+
+def own_login(site: Site) -> Login:
+    """Fournines's user. A rotation changes its name too."""
+    return site.login(OWN_USER, OWN_SECRET)
+
+
+def privileged_login(site: Site) -> dict[str, JsonValue]:
+    """How a script gets the role admin: as ``own``, or as the administrator if Keystone refuses that.
+
+    A cluster of an earlier version has no such user before its next apply, and its scripts ignore ``own``."""
+    own = own_login(site)
+    return {"user": ADMIN, "project": ADMIN_PROJECT, "password": site.secret(ADMIN_SECRET),
+            "own": {"user": own.user, "password": own.password}}
 
 
 def facts_request(site: Site) -> Run:
@@ -44,24 +60,28 @@ def facts_request(site: Site) -> Run:
     return Run((*NODE_PYTHON, SCRIPT, "facts", *databases), timeout_s=15.0)
 
 
-def bootstrap_request(site: Site, node: Node) -> Run:
-    """``keystone-manage bootstrap``, which idempotently creates the administrator and Keystone's endpoints.
+def bootstrap_request(site: Site, node: Node, *, administrator: bool = False) -> Run:
+    """``keystone-manage bootstrap``, which idempotently creates Keystone's endpoints, and Fournines's user or
+    the administrator. It resets that user's password.
 
     It needs only the node's own database member, not a running Keystone. The password is in the environment.
     """
     spec = settings.spec_of(site.cluster)
-    argv = ("keystone-manage", "bootstrap", "--bootstrap-username", ADMIN,
+    login = Login(ADMIN, site.secret(ADMIN_SECRET)) if administrator else own_login(site)
+    argv = ("keystone-manage", "bootstrap", "--bootstrap-username", login.user,
             "--bootstrap-project-name", ADMIN_PROJECT, "--bootstrap-region-id", spec.region,
             *(word for interface in INTERFACES
               for word in (f"--bootstrap-{interface}-url", KEYSTONE.url(site, interface))))
-    secrets = {"OS_BOOTSTRAP_PASSWORD": site.secret(ADMIN_SECRET),
+    secrets = {"OS_BOOTSTRAP_PASSWORD": login.password,
                **settings.own_database(site, KEYSTONE.sql_account, node)}
     return Run(argv, env=secrets, user="keystone", timeout_s=300.0)
 
 
 def apply_request(site: Site, node: Node) -> Run:
     """Create all other records through this node's Keystone."""
+    own = own_login(site)
     wanted = {**_wanted(site), "mark": mark(site), "url": f"{KEYSTONE.member_url(site, node)}/v3",
+              "admin": {"user": own.user, "project": ADMIN_PROJECT, "password": own.password},
               "successors": _successors(site), "retired": _retired(site)}
     return Run((*NODE_PYTHON, SCRIPT, "apply"), stdin=json.dumps(wanted), timeout_s=300.0)
 
@@ -81,15 +101,21 @@ def check_request(site: Site, node: Node) -> Run:
     origins = {VIP: {each.name: each.origin(site.cluster, host) for each in services}}
     if not settings.is_active_passive(site.cluster):
         origins[MEMBER] = {each.name: each.member_url(site, node) for each in services}
-    users = {DRILL_USER: {"project": DRILL_PROJECT, "password": site.secret(DRILL_SECRET)}}
+    users: dict[str, object] = {DRILL_USER: {"project": DRILL_PROJECT, "password": site.secret(DRILL_SECRET)}}
     if any(each.admin_check for each in services):
-        users[ADMIN] = {"project": ADMIN_PROJECT, "password": site.secret(ADMIN_SECRET)}
+        users[ADMIN] = privileged_login(site)
+    return check_of(origins, {
+        each.name: {"path": each.admin_check or each.errand, "headers": dict(each.headers),
+                    "user": ADMIN if each.admin_check else DRILL_USER} for each in services}, users)
+
+
+def check_of(origins: Mapping[str, Mapping[str, str]], requests: Mapping[str, object],
+             users: Mapping[str, object]) -> Run:
+    """Run ``node/synthetic_check.py``, which describes the arguments."""
     asked = {
         "routes": {route: {"identity": f"{each[KEYSTONE.name]}/v3", "origins": each}
                    for route, each in origins.items()},
-        "requests": {each.name: {"path": each.admin_check or each.errand, "headers": dict(each.headers),
-                                 "user": ADMIN if each.admin_check else DRILL_USER} for each in services},
-        "users": users, "tokens": "/run/fournines", "timeout_s": _RESPONSE_S}
+        "requests": requests, "users": users, "tokens": "/run/fournines", "timeout_s": _RESPONSE_S}
     return Run((*NODE_PYTHON, "-"), stdin=_CHECK, env={"FOURNINES_CHECK": json.dumps(asked)},
                timeout_s=4 * _RESPONSE_S)   # a login and a request, after a first attempt that failed early
 
@@ -110,22 +136,23 @@ def headers(site: Site) -> dict[str, dict[str, str]]:
     return {service.name: dict(service.headers) for service in chosen(site.cluster) if service.headers}
 
 
-def mark(site: Site) -> str:
+def mark(site: Site, *, former: bool = False) -> str:
     """The service project's description when all records exist. The digest reveals no password."""
-    digest = hashlib.sha256(json.dumps(_wanted(site), sort_keys=True).encode()).hexdigest()[:16]
+    digest = hashlib.sha256(json.dumps(_wanted(site, former), sort_keys=True).encode()).hexdigest()[:16]
     return f"Accounts of the services, made by Fournines ({digest})"
 
 
 def bootstrapped(site: Site) -> Predicate:
-    """The administrator exists, and Keystone's endpoints point to the VIP. The bootstrap also creates the
-    region, which must exist before other services' endpoints."""
-    return All((Fact(FACTS, "users", Test.HAS, ADMIN), *_endpoints(site, KEYSTONE)))
+    """Keystone's endpoints point to the VIP. The bootstrap also creates the region, which must exist before
+    other services' endpoints."""
+    return All(_endpoints(site, KEYSTONE))
 
 
-def complete(site: Site) -> Predicate:
-    """All other records were applied with the current settings, and still exist."""
-    users = dict.fromkeys(user["name"] for user in _users(site))
-    return All((Fact(FACTS, "mark", wanted=mark(site)),
+def complete(site: Site, *, former: bool = False) -> Predicate:
+    """All other records were applied with the current settings, and still exist. With ``former``, by a
+    version in which Fournines had no user of its own."""
+    users = dict.fromkeys(user["name"] for user in _users(site, former))
+    return All((Fact(FACTS, "mark", wanted=mark(site, former=former)),
                 *(Fact(FACTS, "users", Test.HAS, user) for user in users),
                 *(Not(Fact(FACTS, "users", Test.HAS, user)) for user in _retired(site)),
                 *(Fact(FACTS, "users", Test.HAS, f"{domain.administrator}@{domain.name}")
@@ -151,16 +178,17 @@ def _endpoints(site: Site, service: ApiService) -> tuple[Fact, ...]:
                  for each in INTERFACES)
 
 
-def _wanted(site: Site) -> Mapping[str, JsonValue]:
-    users = _users(site)
+def _wanted(site: Site, former: bool = False) -> Mapping[str, JsonValue]:
+    users = _users(site, former)
+    admin: JsonValue = {"user": ADMIN, "project": ADMIN_PROJECT, "password": site.secret(ADMIN_SECRET)}
     domains: list[JsonValue] = [
         {"name": each.name, "user": each.administrator, "password": site.secret(each.secret),
          "roles": [*each.roles]} for each in _domains(site)]
     return {
-        "admin": {"user": ADMIN, "project": ADMIN_PROJECT, "password": site.secret(ADMIN_SECRET)},
+        **({"admin": admin} if former else {}),
         "region": settings.spec_of(site.cluster).region,
         "roles": [*dict.fromkeys(user["role"] for user in users)],
-        "projects": [settings.SERVICE_PROJECT, DRILL_PROJECT],
+        "projects": [settings.SERVICE_PROJECT, DRILL_PROJECT, *(() if former else (ADMIN_PROJECT,))],
         "users": [dict(user) for user in users],
         "services": [{"type": service.endpoint.type, "name": service.name, "url": service.url(site),
                       "description": service.endpoint.description, **_public_url(site, service)}
@@ -174,20 +202,26 @@ def _public_url(site: Site, service: ApiService) -> dict[str, str]:
     return {"public_url": public} if public != service.url(site) else {}
 
 
+def rotated_users(site: Site) -> dict[str, str]:
+    """The users that a rotation covers, by the name of their password."""
+    return {**{each.identity_secret: each.user for each in chosen(site.cluster)
+               if each.identity_secret and not each.keeps_user}, OWN_SECRET: OWN_USER}
+
+
 def _successors(site: Site) -> dict[str, str]:
     """In the first stage of a rotation, the new user for each old one."""
     rotation = site.rotation
-    return {rotation.user(each.user, each.identity_secret): new.user for each in chosen(site.cluster)
-            if rotation.stage is Stage.CREATE and (new := rotation.second(each.user, each.identity_secret))}
+    return {rotation.user(user, secret): new.user for secret, user in rotated_users(site).items()
+            if rotation.stage is Stage.CREATE and (new := rotation.second(user, secret))}
 
 
 def _retired(site: Site) -> list[str]:
     """In the last stage of a rotation, the old users."""
-    return [user for each in chosen(site.cluster)
-            if (user := site.rotation.retired(each.user, each.identity_secret))]
+    return [old for secret, user in rotated_users(site).items()
+            if (old := site.rotation.retired(user, secret))]
 
 
-def _users(site: Site) -> list[Mapping[str, str]]:
+def _users(site: Site, former: bool) -> list[Mapping[str, str]]:
     """Service users get the role service, which lets them validate tokens, unless their service needs more.
     The drill user is a plain member."""
     services = [{"name": login.user, "password": login.password,
@@ -197,4 +231,6 @@ def _users(site: Site) -> list[Mapping[str, str]]:
                 for role in (service.role, *(("admin",) if service.administrator else ()))]
     drills = {"name": DRILL_USER, "password": site.secret(DRILL_SECRET),
               "project": DRILL_PROJECT, "role": "member"}
-    return [*services, drills]
+    own = [{"name": login.user, "password": login.password, "project": ADMIN_PROJECT, "role": "admin"}
+           for login in site.logins(OWN_USER, OWN_SECRET) if not former]
+    return [*services, drills, *own]

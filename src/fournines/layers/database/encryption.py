@@ -45,8 +45,10 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 
 
 def reloads(site: Site, unit: str) -> tuple[tls.Reload, ...]:
-    """``FLUSH SSL`` also reloads Galera's certificate. Open connections stay."""
-    flush = (Run(("mariadb", "--execute=FLUSH LOCAL SSL")),)
+    """``FLUSH SSL`` also reloads Galera's certificate. Open connections stay.
+
+    The client would refuse an expired certificate, even on the UNIX socket."""
+    flush = (Run(("mariadb", "--skip-ssl", "--execute=FLUSH LOCAL SSL")),)
     return (tls.Reload("database", "mariadb", IDENTITY, site.controllers,
                        dict.fromkeys(site.controllers, flush), needs=(restart_of("database", unit),)),
             ) if site.cluster.tls.backends else ()

@@ -40,7 +40,7 @@ def contribute(site: Site) -> Contribution:
     links = interfaces.wanted(site.cluster)
     return Contribution(
         before_packages=dict.fromkeys(nodes, apt.files(spec, site.distro)),
-        checks=interfaces.checks(links),
+        checks=(*interfaces.checks(links), *secure.checks),
         packages={name: (*site.distro.layers["host"], *secure.packages.get(name, ())) for name in nodes},
         directories=dict.fromkeys(nodes, artifacts.DIRECTORIES),
         files={name: (*files, *secure.files.get(name, ()))

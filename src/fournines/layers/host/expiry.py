@@ -6,29 +6,35 @@ import re
 import ssl
 import time
 from collections.abc import Iterator
+from dataclasses import dataclass, replace
 
 from fournines.blueprint.contribution import Invariant
-from fournines.blueprint.predicate import Fact, OnEvery, Test
+from fournines.blueprint.preconditions import precondition
+from fournines.blueprint.predicate import Fact, Judgement, Not, OnEvery, Surely, Test
 from fournines.blueprint.requests import JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.steps import Step
 from fournines.cluster.tls.settings import WARNING_DAYS
 from fournines.cluster.topology import Cluster, Node
 from fournines.findings import Severity
 from fournines.layers import tls
 
+CA = "CA"
+RENEW, REPLACE = "fournines rotate certificates --apply", "fournines rotate ca"
 _DAY_S = 86400
 _PRINT_CHAIN = 'openssl crl2pkcs7 -nocrl -certfile "$1" | openssl pkcs7 -print_certs -noout -text'
 
 
 def _certificates(cluster: Cluster) -> Iterator[tuple[str, str, tuple[Node, ...]]]:
     """The name, path and nodes of each."""
+    yield CA, tls.CA, cluster.controllers
     yield "node", tls.NODE.certificate, cluster.nodes
     for name in tls.endpoints(cluster):
         yield name, tls.endpoint_path(name), cluster.controllers
 
 
 def _probe(name: str) -> str:
-    return f"tls.{name}_certificate_days"
+    return f"tls.{name.lower()}_certificate_days"
 
 
 def parse_days(reply: JsonValue) -> int:
@@ -47,14 +53,53 @@ def probes(cluster: Cluster) -> Iterator[Probe]:
         yield Probe(_probe(name), {node.name: request for node in nodes}, parse_days)
 
 
+@dataclass(frozen=True, slots=True)
+class _Unexpired:
+    """Its reason has the remedy, so that ``status`` shows it. It consults no number of days, which would make
+    a saved plan stale overnight."""
+
+    name: str
+    remedy: str
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        found = Fact(_probe(self.name), test=Test.GE, wanted=0).judge(snapshot, node)
+        if found.truth is None:
+            return replace(found, consulted=((node, _probe(self.name), "unknown"),))
+        what = str(self) if found.truth else f"the {self.name} certificate has expired: {self.remedy}"
+        return Judgement(found.truth, f"{node}: {what}", ((node, _probe(self.name), what),))
+
+    def __str__(self) -> str:
+        return f"the {self.name} certificate has not expired"
+
+
+def _unexpired(cluster: Cluster, name: str) -> _Unexpired:
+    own = cluster.tls.own.get(name)
+    return _Unexpired(name, f"renew {own.certificate}, then run fournines apply" if own else
+                      f"run {REPLACE if name == CA else RENEW}")
+
+
+def expired(cluster: Cluster, snapshot: Snapshot) -> set[str]:
+    """The names of the generated certificates that have expired on a controller."""
+    return {name for name, _, _ in _certificates(cluster) for node in cluster.controllers
+            if name not in cluster.tls.own
+            and _unexpired(cluster, name).judge(snapshot, node.name).truth is False}
+
+
+def checks(cluster: Cluster) -> Iterator[Step]:
+    """An apply would wait in vain for members that cannot connect. It does repair a compute that has missed a
+    renewal."""
+    for name in (CA, "node"):
+        valid = _unexpired(cluster, name)
+        yield precondition(f"host: check that {valid}", (node.name for node in cluster.controllers),
+                           Not(Surely(Not(valid))), why="the members could not connect to each other",
+                           refusal=valid.remedy)
+
+
 def invariants(cluster: Cluster) -> Iterator[Invariant]:
     """A warning well before a certificate expires, and an error after."""
     for name, _, nodes in _certificates(cluster):
-        own, names = cluster.tls.own.get(name), tuple(node.name for node in nodes)
-        remedy = (f"renew {own.certificate}" if own else "run fournines rotate certificates") + (
-            ", then run fournines apply")
-        yield Invariant(f"the {name} certificate has not expired",
-                        OnEvery(names, Fact(_probe(name), test=Test.GE, wanted=0)), remedy)
+        valid, names = _unexpired(cluster, name), tuple(node.name for node in nodes)
+        yield Invariant(str(valid), OnEvery(names, valid), valid.remedy)
         yield Invariant(f"the {name} certificate is valid for {WARNING_DAYS} more days",
-                        OnEvery(names, Fact(_probe(name), test=Test.GE, wanted=WARNING_DAYS)), remedy,
+                        OnEvery(names, Fact(_probe(name), test=Test.GE, wanted=WARNING_DAYS)), valid.remedy,
                         Severity.WARNING)

@@ -30,4 +30,4 @@ def contribution(site: Site) -> Contribution:
         packages=dict.fromkeys(nodes, _PACKAGES),
         files={node.name: (*tls.NODE.files(site, node), *roots, stage) for node in cluster.nodes},
         steps=(update.step(site),), probes=(update.probe(), *expiry.probes(cluster)),
-        invariants=tuple(expiry.invariants(cluster)))
+        invariants=tuple(expiry.invariants(cluster)), checks=tuple(expiry.checks(cluster)))

@@ -1,4 +1,4 @@
-"""The warning that a password rotation has begun and not ended."""
+"""The warning that a rotation of the passwords or of the CA has begun and not ended."""
 
 from __future__ import annotations
 
@@ -7,7 +7,8 @@ from dataclasses import dataclass
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.predicate import Judgement
 from fournines.blueprint.snapshot import Snapshot
-from fournines.cluster.rotation import Stage
+from fournines.cluster.needs import TLS_AUTHORITY
+from fournines.cluster.tls import replacement
 from fournines.findings import Severity
 from fournines.layers.layer import Site
 
@@ -16,10 +17,11 @@ from fournines.layers.layer import Site
 class _Unfinished:
     """Always false: the secret store knows this, not the nodes."""
 
-    stage: Stage
+    stage: str
+    old: str
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        return Judgement(False, f"it is at the stage {self.stage}, so the old passwords may still work")
+        return Judgement(False, f"it is at the stage {self.stage}, so the old {self.old} may still work")
 
     def __str__(self) -> str:
         return "the rotation has ended"
@@ -27,7 +29,8 @@ class _Unfinished:
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
     """None between rotations."""
-    if (stage := site.rotation.stage) is None:
-        return ()
-    return (Invariant("the password rotation is finished", _Unfinished(stage), "fournines rotate passwords",
-                      Severity.WARNING),)
+    stages = (("password", "passwords", site.rotation.stage),
+              ("CA", "CA", replacement.stage(site.secrets.get(TLS_AUTHORITY, ""))))
+    return tuple(Invariant(f"the {what} rotation is finished", _Unfinished(stage, old),
+                           f"fournines rotate {old.lower()}", Severity.WARNING)
+                 for what, old, stage in stages if stage)

@@ -61,7 +61,8 @@ def token(url: str, user: str, password: str, project: str) -> tuple[str, Json]:
 
 def cached_login(login: Json, cache: Path) -> tuple[str, Json]:
     """Log in with the token in ``cache`` if it is valid, else with the password, whose hash costs Keystone a
-    quarter of a second. ``login`` has ``url``, ``user``, ``password`` and ``project``."""
+    quarter of a second. ``login`` has ``url``, ``user``, ``password`` and ``project``. If it has
+    ``own``, with another user and password, those are tried first."""
     try:
         identity = {"methods": ["token"], "token": {"id": cache.read_text(encoding="ascii")}}
         return issue(login["url"], identity, login["project"])
@@ -70,7 +71,13 @@ def cached_login(login: Json, cache: Path) -> tuple[str, Json]:
     except Refusal as refusal:
         if not 400 <= refusal.status < 500:   # else it has expired, or another probe is writing the file
             raise
-    issued = token(login["url"], login["user"], login["password"], login["project"])
+    first = login.get("own", login)
+    try:
+        issued = token(login["url"], first["user"], first["password"], login["project"])
+    except Refusal as refusal:
+        if first is login or refusal.status != 401:
+            raise
+        issued = token(login["url"], login["user"], login["password"], login["project"])
     cache.parent.mkdir(exist_ok=True)
     cache.touch(0o600)
     cache.write_text(issued[0], encoding="ascii")

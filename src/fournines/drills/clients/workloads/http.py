@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping
+from dataclasses import replace
 
 import httpx
 
@@ -57,6 +58,9 @@ async def authenticate(web: httpx.AsyncClient, keystone: KeystoneSettings) -> ht
     who = {"name": keystone.user, "domain": {"name": keystone.domain}, "password": keystone.password}
     answer = await web.post(f"{keystone.url}/v3/auth/tokens", json={"auth": {
         "identity": {"methods": ["password"], "password": {"user": who}}, "scope": scope(keystone)}})
+    if answer.status_code == httpx.codes.UNAUTHORIZED and keystone.fallback_user:
+        return await authenticate(web, replace(keystone, user=keystone.fallback_user,
+                                               password=keystone.fallback_password, fallback_user=""))
     answer.raise_for_status()
     return answer
 

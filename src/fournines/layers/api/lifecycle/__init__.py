@@ -21,7 +21,7 @@ LIFECYCLE = Lifecycle(
     resume={Resume.INSTANCES: instances.resume},
     depart={Prepare.INSTANCES: departure.prepare, Forget.RECORDS: departure.forget},
     stop=Stop(),
-    # Keystone's bootstrap sets the administrator's current password, and adds a newer release's roles.
+    # Keystone's bootstrap sets Fournines's current password, and adds a newer release's roles.
     restore=Restore(held_back=procedures.before_start, repeated=(procedures.BOOTSTRAP,)),
     upgrade=Upgrade(stop_first=True, uses_schemas=True, migrations=Migrations(
         rolling_upgrade.expanding, rolling_upgrade.holds_meanwhile, rolling_upgrade.online_migrations)),

@@ -50,8 +50,7 @@ def parse_host(reply: JsonValue) -> NovaHost:
 
 def _requests(site: Site, command: str, node: str) -> Mapping[str, Run]:
     source = script("api", "nova_host.py").content.decode()
-    login = {"user": records.ADMIN, "project": records.ADMIN_PROJECT,
-             "password": site.secret(records.ADMIN_SECRET)}
+    login = records.privileged_login(site)
     given = {each.name: {"login": {**login, "url": f"{keystone.SERVICE.member_url(site, each)}/v3"},
                          "url": f"{nova.SERVICE.member_url(site, each)}/v2.1"}
              for each in site.cluster.controllers}

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Reads and creates records of a cloud through its APIs, as the administrator.
+"""Reads and creates records of a cloud through its APIs, with the role admin.
 
     cloud_records.py list      print chosen fields of some collections, as JSON
     cloud_records.py network   create or update the external network and its subnet

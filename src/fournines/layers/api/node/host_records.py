@@ -95,11 +95,21 @@ def rebind_ports(cloud: Cloud, instance: str, host: str) -> None:
         cloud.ask("PUT", "neutron", path, {"port": {"binding:host_id": host, "binding:profile": profile}})
 
 
+def log_in(own: Json | None = None, **login: str) -> tuple[str, Json]:
+    """As in ``openstack_rest.cached_login``, but with a new token, which outlasts a long run."""
+    try:
+        return token(**{**login, **(own or {})})
+    except Refusal as refusal:
+        if not own or refusal.status != 401:
+            raise
+    return token(**login)
+
+
 def main(command: str) -> None:
     """A failure is one line on standard error."""
     arguments = json.load(sys.stdin)
     try:
-        issued, described = token(**arguments["login"])
+        issued, described = log_in(**arguments["login"])
         cloud = Cloud(arguments["urls"], issued, arguments.get("hosts", []))
         if command == "disable":
             disable(cloud)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Drains a compute through Nova's API, as the administrator.
+"""Drains a compute through Nova's API, with the role admin.
 
     facts NODE     print the state of its service and its instances, as JSON
     disable NODE   stop scheduling instances to it

@@ -5,7 +5,7 @@ deployed. Its settings are JSON in the environment variable ``FOURNINES_CHECK``:
 
     routes     for each route, such as ``vip``: the services' ``origins`` and Keystone's ``identity`` URL
     requests   for each service: the ``path`` to GET, its ``headers`` and the ``user`` that sends it
-    users      for each user: the ``password`` and the ``project``
+    users      for each user: the ``password`` and the ``project``, and as ``own`` any login to try first
     tokens     the directory that keeps a token of each user, because a password costs Keystone a hash
     timeout_s  the longest wait for a response
 
@@ -98,6 +98,9 @@ def log_in(settings: Json, route: str, user: str) -> Token:
         except (ValueError, KeyError, TypeError):
             raise Failure(f"POST {url}: the response is not a token") from None
 
+    def with_password(user: str, password: str) -> Token:
+        return issue("password", {"user": {"name": user, "domain": DOMAIN, "password": password}})
+
     try:
         return issue("token", {"id": kept.read_text(encoding="ascii")})
     except FileNotFoundError:
@@ -105,7 +108,12 @@ def log_in(settings: Json, route: str, user: str) -> Token:
     except Failure as failure:
         if not 400 <= failure.status < 500:
             raise
-    token = issue("password", {"user": {"name": user, "domain": DOMAIN, "password": account["password"]}})
+    try:
+        token = with_password(**account.get("own", {"user": user, "password": account["password"]}))
+    except Failure as failure:
+        if "own" not in account or failure.status != http.client.UNAUTHORIZED:
+            raise
+        token = with_password(user, account["password"])
     with suppress(OSError):   # the next run logs in again
         kept.parent.mkdir(exist_ok=True)
         with tempfile.NamedTemporaryFile("w", encoding="ascii", dir=kept.parent, delete=False) as file:
