@@ -1,7 +1,8 @@
-"""A lab that release 0.1.0 built is taken over by today's apply, and keeps its data."""
+"""A lab that a released version built is taken over by today's apply, and keeps its data."""
 
 from __future__ import annotations
 
+import json
 import os
 import subprocess
 import sys
@@ -14,28 +15,35 @@ import pytest
 from lab.conftest import connect, on
 from lab.controlplane import ControlPlane
 from lab.slow_upload import api_request, new_image
-from lab.stalls import VIP, sql
+from lab.stalls import NODES, VIP, sql
+from lab.test_backup import populate, state, succeed
 
-RELEASE = "4dfaf722"
 ROOT = Path(__file__).resolve().parents[2]
 MESSAGE = """
-import configparser, sys, kombu
+import configparser, ssl, sys, kombu
 settings = configparser.ConfigParser(interpolation=None)
 settings.read("/etc/glance/glance-api.conf")
 url = settings["DEFAULT"]["transport_url"].replace("rabbit://", "amqp://")
-with kombu.Connection(url, transport_options={"confirm_publish": True}) as connection:
+tls = {"cert_reqs": ssl.CERT_NONE} if ":5671" in url else False
+with kombu.Connection(url, ssl=tls, transport_options={"confirm_publish": True}) as connection:
     queue = connection.SimpleQueue("kept", queue_args={"x-queue-type": "quorum"})
     queue.put(sys.argv[1]) if sys.argv[1:] else print(queue.get(timeout=60).payload)
 """
 
 
+def released(folder, *argv):
+    """Run a command of the release."""
+    subprocess.run([sys.executable, "-m", "fournines", *argv], cwd=folder, check=True, timeout=1800,
+                   env={**os.environ, "HOME": str(folder), "PYTHONPATH": str(folder / "release" / "src")})
+
+
 @contextmanager
-def released_lab(folder):
+def released_lab(folder, commit):
     """The release's example, built by the release's code."""
-    archive = subprocess.run(["git", "-C", ROOT, "archive", RELEASE, "src", "examples"],
+    archive = subprocess.run(["git", "-C", ROOT, "archive", commit, "src", "examples"],
                              capture_output=True, check=False)
     if archive.returncode:
-        pytest.skip(f"needs a clone with commit {RELEASE}")
+        pytest.skip(f"needs a clone with commit {commit}")
     old = folder / "release"
     old.mkdir()
     subprocess.run(["tar", "-x", "-C", old], input=archive.stdout, check=True)
@@ -43,12 +51,15 @@ def released_lab(folder):
     example = (old / "examples" / "three-controllers.yaml").read_text()
     plane.file.write_text(example.replace("cluster: demo", "cluster: takeover"))
     try:
-        subprocess.run([sys.executable, "-m", "fournines", "lab", "up", plane.file], cwd=folder, check=True,
-                       env={**os.environ, "HOME": str(folder), "PYTHONPATH": str(old / "src")}, timeout=1800)
-        assert "tcp-ut" in on(plane.lab, "ctl1", "cat", "/etc/haproxy/haproxy.cfg"), "not the release's code"
+        released(folder, "lab", "up", plane.file)
+        assert "fournines" not in users(plane), "not the release's code"
         yield plane
     finally:
         assert plane.run("lab", "down", plane.file).code == 0
+
+
+def users(plane):
+    return on(plane.lab, "ctl1", "mariadb", "-Ne", "SELECT name FROM keystone.local_user").split()
 
 
 def assert_apply_keeps_the_data(plane):
@@ -77,7 +88,40 @@ def assert_apply_keeps_the_data(plane):
     assert on(lab, "ctl2", "python3", "-c", MESSAGE) == "from before"
 
 
+def assert_it_is_operated_taken_over_and_restored(plane):
+    """This release has TLS and backups."""
+    def data():
+        found = state(plane)
+        return {**found, "users": [each for each in found["users"] if not each.endswith(" fournines")]}
+
+    populate(plane)
+    before = data()
+    on(plane.lab, "ctl1", "python3", "-c", MESSAGE, "from before")
+    released(plane.file.parent, "backup", "--output", "released.tar.age")
+
+    checked = plane.run("verify", plane.file, "--json", "--wait=2m")
+    assert checked.code == 0, checked.out + checked.err
+    assert [each["holds"] for each in json.loads(checked.out)
+            if "its own account" in each["invariant"]] == [False]
+    for command in ("status", "backup --output new.tar.age", "node drain ctl3", "node resume ctl3", "apply"):
+        succeed(plane, *command.split(), plane.file)
+
+    plane.assert_no_plan()
+    assert (data(), "fournines" in users(plane)) == (before, True)
+    assert on(plane.lab, "ctl2", "python3", "-c", MESSAGE) == "from before"
+
+    succeed(plane, "lab", "reinstall", *NODES)
+    succeed(plane, "restore", "released.tar.age", "--yes")
+
+    plane.assert_no_plan()
+    assert (data(), "fournines" in users(plane)) == (before, True)
+
+
+CHECKS = {"c6e3e032": assert_it_is_operated_taken_over_and_restored, "4dfaf722": assert_apply_keeps_the_data}
+
+
 @pytest.mark.long
-def test_apply_takes_over_a_lab_of_the_release(can_host, tmp_path):
-    with released_lab(tmp_path) as plane:
-        assert_apply_keeps_the_data(plane)
+@pytest.mark.parametrize("commit", CHECKS)
+def test_apply_takes_over_a_lab_of_the_release(can_host, tmp_path, commit):
+    with released_lab(tmp_path, commit) as plane:
+        CHECKS[commit](plane)

@@ -107,12 +107,12 @@ def test_every_service_listens_on_the_vip_and_reaches_the_others_there(site: Sit
     assert text(site, "/etc/neutron/neutron.conf", "ctl1") == text(site, "/etc/neutron/neutron.conf", "ctl2")
 
 
-def test_only_ceilometer_has_the_admin_role(site: Site) -> None:
+def test_of_the_services_only_ceilometer_has_the_admin_role(site: Site) -> None:
     """Cinder lists the volumes of every project to an administrator only."""
     wanted = json.loads(records.apply_request(site, site.cluster.node("ctl1")).stdin)
     roles = {user["name"]: user["role"] for user in wanted["users"]}
     assert roles == {"glance": "service", "cinder": "service", "neutron": "service", "ceilometer": "admin",
-                     "drills": "member"}
+                     "drills": "member", "fournines": "admin"}
     assert set(wanted["roles"]) == set(roles.values())
 
 
@@ -159,7 +159,7 @@ def test_records_are_created_after_keystone_restarts_and_before_the_others(site:
     restarts = {name: step.needs for name, step in steps.items() if name.startswith("api: restart ")}
     keystone = "api: restart p_keystone"
     assert restarts.pop(keystone) == (LOAD_SERVICES,)
-    assert steps[procedures.RECORD].needs == (keystone,)
+    assert steps[procedures.RECORD].needs == (keystone, "api: create the administrator")
     assert len(restarts) == 4
     assert set(restarts.values()) == {(procedures.RECORD,)}
 

@@ -36,7 +36,8 @@ def complete(site: Site) -> Records:
     endpoints = tuple(f"{service.endpoint.type} {interface} RegionOne {service.url(site)}"
                       for service in chosen(site.cluster) if service.endpoint
                       for interface in records.INTERFACES)
-    return Records(CURRENT, records.mark(site), endpoints, ("admin", "drills", "glance"), metadefs=True)
+    return Records(CURRENT, records.mark(site), endpoints, ("admin", "drills", "fournines", "glance"),
+                   metadefs=True)
 
 
 def seen(**values: object) -> Snapshot:
@@ -59,12 +60,12 @@ def test_no_secret_in_an_argument_or_a_description(site: Site) -> None:
     assert [word for word in words if any(value in word for value in site.secrets.values())] == []
 
 
-def test_the_administrators_password_travels_in_the_environment(site: Site) -> None:
+def test_the_bootstraps_password_travels_in_the_environment(site: Site) -> None:
     node = site.cluster.node("ctl2")
     request = records.bootstrap_request(site, node)
-    assert request.env["OS_BOOTSTRAP_PASSWORD"] == site.secret(records.ADMIN_SECRET)
+    assert request.env["OS_BOOTSTRAP_PASSWORD"] == site.secret(records.OWN_SECRET)
     assert f"@{node.management}:3306/keystone?" in request.env["OS_DATABASE__CONNECTION"]
-    assert site.secret(records.ADMIN_SECRET) not in request.describe() + repr(request)
+    assert site.secret(records.OWN_SECRET) not in request.describe() + repr(request)
 
 
 def test_a_complete_cluster_needs_nothing(site: Site) -> None:

@@ -1,0 +1,120 @@
+"""examples/three-controllers.yaml with TLS: certificates that have expired, and a new CA."""
+
+from __future__ import annotations
+
+import ssl
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from datetime import timedelta
+from functools import partial
+from http.client import HTTPException
+
+import pytest
+
+from fournines import api
+from fournines.api.operations import certificates
+from fournines.api.operations.operation import Operation, Steps
+from fournines.cluster.tls import authority, pem
+from fournines.layers import tls
+from fournines.layers.api.records import DRILL_SECRET
+from lab.conftest import on
+from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
+from lab.test_tls import log_in
+
+RENEW, REPLACE = ("rotate", "certificates", "--apply"), ("rotate", "ca")
+
+
+@pytest.fixture(scope="module")
+def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
+    with up_and_applied(tmp_path_factory.mktemp("certificates"), EXAMPLE,
+                        {"cluster: demo": "cluster: certificates"}) as made:
+        yield made
+
+
+def succeed(plane: ControlPlane, *argv: str) -> None:
+    said = plane.run(*argv, plane.file, "--yes", timeout_s=2400)
+    assert said.code == 0, said.out + said.err
+
+
+def trusting(roots: str) -> ssl.SSLContext:
+    return ssl.create_default_context(cadata=roots)
+
+
+def expire(plane: ControlPlane, *, ca: bool) -> None:
+    """Nodes share the host's clock, so they get certificates that ended an hour ago, and load them."""
+    async def stages(context):
+        return [Steps("install", partial(certificates._install, False))]
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("HOME", str(plane.file.parent))
+        patch.setattr(authority, "CA_LIFETIME" if ca else "LIFETIME", timedelta(hours=-1))
+        opened = api.load(plane.file)
+        opened.store().renew_certificates(tls.needs(opened.cluster),
+                                          authority.create(opened.cluster.name) if ca else "")
+        assert api.operate(opened, Operation("expire", stages)).outcome == "done"
+
+
+@pytest.mark.parametrize(("command", "reboot"), [(RENEW, True), (RENEW, False), (REPLACE, True)],
+                         ids=["rebooted", "running", "ca"])
+def test_one_command_repairs_what_has_expired(plane: ControlPlane, command, reboot) -> None:
+    lab = plane.lab
+    on(lab, "ctl1", "mariadb", "-e", "CREATE OR REPLACE TABLE fournines_drill.expiry (id INT PRIMARY KEY); "
+                                     "INSERT INTO fournines_drill.expiry VALUES (7)")
+    expire(plane, ca=command == REPLACE)
+    for act in ("power_off", "power_on", "wait_up") if reboot else ():
+        for machine in lab.machines:
+            getattr(machine, act)()
+    with pytest.raises(OSError):  # noqa: PT011 - refused, or the certificate is
+        log_in(plane, "", trusting(tls.authority(plane.secrets())))
+    said = plane.run("verify", plane.file)
+    assert (said.code, f"fournines {' '.join(command)}" in " ".join(said.out.split())) == (1, True), said.out
+
+    succeed(plane, *command)
+
+    secrets = plane.secrets()
+    assert log_in(plane, secrets[DRILL_SECRET], trusting(tls.authority(secrets))) == 201
+    assert on(lab, "ctl3", "mariadb", "-Ne",
+              "SELECT id FROM fournines_drill.expiry; DROP TABLE fournines_drill.expiry") == "7"
+    plane.assert_no_plan()
+
+
+@contextmanager
+def logging_in(plane: ControlPlane, roots: str) -> Iterator[None]:
+    """No handshake may fail. A restart may fail a request, as in any other apply."""
+    password, context, results, stop = plane.secrets()[DRILL_SECRET], trusting(roots), [], threading.Event()
+
+    def run() -> None:
+        while not stop.wait(1.0):
+            try:
+                results.append(log_in(plane, password, context))
+            except (OSError, HTTPException) as problem:
+                results.append(problem)
+
+    thread = threading.Thread(target=run)
+    thread.start()
+    try:
+        yield
+    finally:
+        stop.set()
+        thread.join()
+    failed = [each for each in results if each != 201]
+    print(f"{len(failed)} of {len(results)} logins failed: {failed}")
+    assert not any(isinstance(each, ssl.SSLCertVerificationError) for each in failed)
+    assert len(failed) < len(results) / 10
+
+
+def test_the_ca_is_replaced_while_a_client_logs_in(plane: ControlPlane) -> None:
+    old = tls.authority(plane.secrets())
+    with logging_in(plane, old):
+        succeed(plane, *REPLACE, "--prepare")
+    both = plane.run("credentials", plane.file, "--format=ca").out
+    with logging_in(plane, both):
+        succeed(plane, *REPLACE)
+
+    (new,) = set(pem.each_certificate(both)) - {old}
+    assert on(plane.lab, "ctl2", "cat", tls.CA) == new.strip()
+    assert log_in(plane, plane.secrets()[DRILL_SECRET], trusting(new)) == 201
+    with pytest.raises(ssl.SSLCertVerificationError):
+        log_in(plane, "", trusting(old))
+    plane.assert_no_plan()
