@@ -195,3 +195,5 @@ def test_the_clouds_services_restart_only_when_the_trusted_cas_change(tmp_path, 
                      "nova-compute"}
     assert units.isdisjoint({"keepalived", "ceph-osd", "libvirtd", "openvswitch-switch", "ovn-controller"})
     assert both.stamps == switched.stamps
+    assert [[each.remedy for each in blueprint.invariants if "rotation" in each.name]
+            for blueprint in (first, both)] == [[], ["fournines rotate ca"]]
