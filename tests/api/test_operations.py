@@ -131,6 +131,24 @@ def test_a_stage_may_wait_for_the_invariants(opened) -> None:
     assert api.operate(opened, rebuild(Steps("check", Work(), 0.0, without=("ctl1",)))).outcome == "done"
 
 
+def test_ctrl_c_runs_the_steps_that_undo_the_work(opened, world) -> None:
+    def interrupt(event: object) -> None:
+        if type(event).__name__ == "ActionDone" and not sent:
+            sent.append(os.kill(os.getpid(), signal.SIGINT))
+
+    sent: list[None] = []
+    stop = Step("store: stop it", On.EACH, {"ctl1": (STOP,)}, "", unless=STOPPED)
+    wait = Step("store: wait", On.EACH, {"ctl1": ()}, "", until=Gate(READY, 60.0), needs=(stop.name,))
+    start = Step("store: start it", On.EACH, {"ctl1": (Unit("start", STORE_UNIT),)}, "", unless=READY)
+
+    async def stages(context: Context) -> list[Stage]:
+        return [Steps("pause", Work((stop, wait), undo=(start,)))]
+
+    assert api.operate(opened, Operation("pause", stages), on_event=interrupt).outcome == "interrupted"
+    assert STOP in world.changes()
+    assert world.ready("ctl1")
+
+
 def test_after_ctrl_c_it_continues_with_what_it_remembered(opened, world, capsys) -> None:
     seen: list[str] = []
 

@@ -108,6 +108,29 @@ def test_a_removed_storage_node_is_emptied_before_it_is_purged() -> None:
     assert "ceph: remove the monitor of ctl4" in before   # four controllers have three monitors
 
 
+def test_an_interrupted_removal_gives_the_weights_back() -> None:
+    _, work = departing(cloud(5), "ctl5", returns=False)
+    assert "host_weight.py empty ctl5" in commands(work.steps)
+    assert "host_weight.py restore ctl5" in commands(work.undo)
+    assert "Ceph has room for its data without ctl5" in [each.name for each in work.requires]
+
+
+def test_an_exchanged_storage_node_must_be_dead_and_nothing_waits_for_its_data() -> None:
+    before, four = cloud(), cloud(4)
+    site = site_of(replace(four, cluster=replace(four.cluster, nodes=tuple(
+        node for node in four.cluster.nodes if node.name != "ctl3"))))
+    context = Context(before, {})
+    context.site = site
+    work = members.departing(context, Departure(before.cluster, ("ctl3",), ("ctl1", "ctl2", "cmp1"), False))
+    names = [step.name for step in work.steps]
+    assert "ceph: purge the OSDs of ctl3" in names
+    assert "ceph: move the data off ctl3" not in names
+    [dead] = [each.holds for each in work.requires if "OSDs of ctl3 are down" in each.name]
+    for down, expected in (((), False), (("osd.2",), True)):
+        host = {lost_osds.host_name("ctl3"): lost_osds.CrushHost(True, ("osd.2",), down)}
+        assert dead.judge(Snapshot({"ctl1": host, "ctl2": host}, {}), "").truth is expected
+
+
 def test_a_running_node_gives_up_the_vips_first_and_keeps_its_network() -> None:
     before = cloud(5)
     site, _ = departing(before, "ctl4", "ctl5", returns=False)

@@ -22,10 +22,12 @@ class Work:
     """Conditions that must hold before the first step runs. They are ignored if there is nothing to do."""
     destroys: tuple[str, ...] = ()
     """What is lost for good, for the operator to confirm: ``the database files on ctl1``."""
+    undo: tuple[Step, ...] = ()
+    """They run if the operator interrupts the steps."""
 
     def __add__(self, other: Work) -> Work:
         return Work(self.steps + other.steps, self.probes + other.probes, self.requires + other.requires,
-                    self.destroys + other.destroys)
+                    self.destroys + other.destroys, self.undo + other.undo)
 
     def then(self, other: Work) -> Work:
         """Both, with every step of ``other`` after every step of this."""

@@ -80,4 +80,9 @@ async def run_steps(context: Context, stage: Steps, on_plan: Callable[[Plan], No
     ended = await apply(plan, blueprint, context.nodes, on_event, context.mask, stop=context.stop,
                         comes_late_s=stage.healthy_within_s or 0.0, always_wait=True,
                         without=(*stage.without, *context.skipped), paced=context.paced)
+    if ended.outcome == ActionOutcome.INTERRUPTED and work.undo:
+        undo = Work(work.undo, work.probes)
+        blueprint = replace(blueprint_of(context, stage, undo), invariants=())
+        on_plan(plan := await plan_now(context, blueprint, undo))
+        await apply(plan, blueprint, context.nodes, on_event, context.mask)
     return ActionOutcome(ended.outcome)

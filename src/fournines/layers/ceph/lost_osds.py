@@ -33,6 +33,11 @@ class CrushHost:
     osds: tuple[str, ...] = ()
     down: tuple[str, ...] = ()
 
+    @property
+    def all_down(self) -> bool:
+        """None of its OSDs is up."""
+        return self.down == self.osds
+
 
 def parse_host(reply: JsonValue) -> CrushHost:
     """From ``ceph osd tree-from``."""

@@ -1,0 +1,70 @@
+"""Whether the OSDs that stay can take the data of those that leave."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.layers.ceph.topology import REPLICAS
+
+USAGE = "ceph.usage"
+NEARFULL = 0.85   # Ceph's default. It stops backfilling at 0.90
+_KIB_PER_GIB = 1 << 20
+
+
+@dataclass(frozen=True, slots=True)
+class Usage:
+    """In KiB."""
+
+    used: int
+    """On all OSDs, so with every replica."""
+    sizes: Mapping[str, int]
+    """Of each host's OSDs that are up and in."""
+
+
+def parse_usage(reply: JsonValue) -> Usage:
+    """From ``ceph osd df tree``."""
+    try:
+        items = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")["nodes"]
+        osds = {item["id"]: item for item in items if item["type"] == "osd"}
+        usable = {key: osd["kb"] for key, osd in osds.items() if osd["status"] == "up" and osd["reweight"]}
+        return Usage(sum(osd["kb_used"] for osd in osds.values()),
+                     {item["name"]: sum(usable.get(child, 0) for child in item["children"])
+                      for item in items if item["type"] == "host"})
+    except (ValueError, KeyError, TypeError):
+        raise Unreadable("not the output of ceph osd df tree") from None
+
+
+def probe(monitors: tuple[str, ...]) -> Probe:
+    """The probe for ``HasRoom``."""
+    return Probe(USAGE, dict.fromkeys(monitors, Run(("ceph", "osd", "df", "tree", "--format=json"))),
+                 parse_usage, costly=True)
+
+
+@dataclass(frozen=True, slots=True)
+class HasRoom:
+    """All replicas fit on these hosts. A failure domain takes at most one replica of each object."""
+
+    domains: Mapping[str, str]
+    """The failure domain of each host."""
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        usage = snapshot.value(node, USAGE)
+        if not isinstance(usage, Usage):
+            return Judgement(None, f"{node}: {USAGE}: {usage}", ((node, USAGE, str(usage)),))
+        sizes: Counter[str] = Counter()
+        for host, domain in self.domains.items():
+            sizes[domain] += usage.sizes.get(host, 0)
+        replica = usage.used // REPLICAS
+        fits = sum(min(int(NEARFULL * size), replica) for size in sizes.values())
+        because = (f"of {usage.used / _KIB_PER_GIB:.1f} GiB, the other OSDs can take "
+                   f"{fits / _KIB_PER_GIB:.1f} GiB before they are {NEARFULL:.0%} full")
+        return Judgement(fits >= REPLICAS * replica, because, ((node, USAGE, because),))
+
+    def __str__(self) -> str:
+        return "the other OSDs have room for all replicas"
