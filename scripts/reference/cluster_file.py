@@ -12,8 +12,11 @@ from markdown import block, code, table
 from ruamel.yaml import YAML
 
 from fournines.cluster import document, notation, rules
+from fournines.cluster.changes import keys
+from fournines.cluster.changes.compare import sections
+from fournines.cluster.changes.impact import Impact, Kind
 from fournines.cluster.rules import addresses
-from fournines.cluster.schema import schema
+from fournines.cluster.schema import file_model, schema
 from fournines.layers import SPECS
 
 Schema: TypeAlias = Mapping[str, object]
@@ -44,6 +47,9 @@ def page() -> str:
         f"{root['description']} It is YAML 1.2. Unknown settings are errors, and `fournines check "
         "FILE` reports each error with its line. `fournines schema` prints the JSON Schema for editors. A "
         "complete example: [three-controllers.yaml](../../examples/three-controllers.yaml).",
+        "The last column says what changing a setting does to a running cluster. Cases that it does not name "
+        "are harmless, and a group without that column counts as one setting. See "
+        "[Change the cluster file](../how-to/change-the-file.md).",
         "## The file", *_section(root, root, ()), *_shown((), _example(root, root, ())),
         *_below(root, root, ()), *_spellings(), *_limits())
 
@@ -110,15 +116,27 @@ def _inner(root: Schema, field: Schema, path: Path) -> tuple[Schema | None, Path
 def _section(root: Schema, section: Schema, path: Path) -> Iterator[str]:
     """The table of a section's settings."""
     required = cast(list[str], section.get("required", []))
-    rows = []
+    rows, impacts = [], sections(file_model(SPECS)).get(_heading(path).replace(".NAME", ""), {})
     for name, field in _fields(section).items():
         inner, here = _inner(root, field, (*path, name))
         what = _kind(field) if inner is None else _link(_heading(here))
         about = _about(field) or _about(inner or {})
-        rows.append((code(name), what, _default(field, name in required), about))
+        rows.append((code(name), what, _default(field, name in required), about,
+                     _impact(impacts.get(name, ()))))
     if isinstance(others := section.get("additionalProperties"), dict):
-        rows.append(("the name of a network", _kind(others), "", _about(others)))
-    yield table(("setting", "type", "default", "description"), rows)
+        rows.append(("the name of a network", _kind(others), "", _about(others),
+                     _impact((keys.NODE_ADDRESS,))))
+    columns = ("setting", "type", "default", "description", "changing it")[:4 + any(impacts.values())]
+    yield table(columns, [row[:len(columns)] for row in rows])
+
+
+def _impact(impacts: tuple[Impact, ...]) -> str:
+    def words(each: Impact) -> str:
+        case = f" ({each.case.words})" if each.case.words else ""
+        remedy = f"; {each.remedy}" if each.kind is Kind.OPERATION else ""
+        return f"**{each.kind}**{case}: {each.effect}{remedy}." if each.effect else str(each.kind)
+
+    return " ".join(map(words, impacts))
 
 
 def _kind(field: Schema) -> str:

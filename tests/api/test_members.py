@@ -11,6 +11,7 @@ import pytest
 from cli.test_apply import run
 from fake_compute import ComputeSpec
 from fournines.api.operations import roster
+from fournines.api.record import applied
 from fournines.artifacts.document import notice
 from fournines.blueprint import predicate
 from fournines.blueprint.contribution import Contribution, Exchange, Invariant
@@ -349,7 +350,9 @@ def test_a_running_compute_keeps_its_role(machines, monkeypatch, capsys) -> None
 
 
 @pytest.mark.parametrize("command", ["apply", "plan"])
-def test_a_changed_internal_vip_is_refused_before_any_step(machines, capsys, command) -> None:
+def test_without_a_record_of_the_file_a_changed_internal_vip_is_refused(machines, capsys, command) -> None:
+    for node in machines.nodes.values():
+        node.files.pop(applied.FILE, None)
     machines.file.write_text(machines.file.read_text().replace("192.0.2.101", "192.0.2.102"))
     assert run(command) == 1
     assert "cannot change from 192.0.2.101 to 192.0.2.102" in said(capsys)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
@@ -16,6 +16,7 @@ from fournines.api.operations.backup.progress import refuse_half_loaded
 from fournines.api.operations.lab_nodes import boot_added_machines, predates_lab
 from fournines.api.planning import check_hosts, snapshot_for_plan
 from fournines.api.record import applied
+from fournines.api.record.changes import announce, pending
 from fournines.api.record.guard import locked, refuse_outdated_store
 from fournines.api.rotation import note_keys
 from fournines.cluster.secrets import SecretStore
@@ -28,7 +29,7 @@ from fournines.engine.lock import only_one
 from fournines.engine.plan import Plan
 from fournines.engine.plan_file import refuse_stale
 from fournines.engine.planner import make_plan
-from fournines.findings import Severity
+from fournines.findings import Finding, Severity
 from fournines.nodes.node import Node
 
 _JOINED_S = 600.0   # a joining node may still be copying data after the last step
@@ -36,7 +37,8 @@ _JOINED_S = 600.0   # a joining node may still be copying data after the last st
 
 def apply(opened: Opened, saved: Plan | None = None, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
           on_plan: Callable[[Plan], None] = ignore, on_event: Callable[[Event], None] = ignore,
-          on_notice: Notify = ignore, preflight: bool = True) -> ApplyEnded:
+          on_notice: Notify = ignore, preflight: bool = True,
+          accepted: Collection[Finding] | None = None) -> ApplyEnded:
     """Bring the nodes to the state in the cluster file, then check every invariant.
 
     With ``saved``, an earlier result of ``plan``, raises ``PlanStale`` if anything that it relied on has
@@ -44,16 +46,18 @@ def apply(opened: Opened, saved: Plan | None = None, *, via: Via = Via.AUTO, ssh
     lock. A step that fails raises nothing: check that the result's ``outcome`` is ``done``.
 
     ``on_plan`` gets the plan before it runs, and ``on_event`` each event after it is in the journal.
-    ``preflight`` is as for ``plan``, and ``on_notice`` gets its warnings.
+    ``preflight`` is as for ``plan``, and ``on_notice`` gets its warnings and the disruptive changes. With
+    ``accepted``, raises ``Unconfirmed`` if the plan's ``disruptive`` has others than those.
 
     Turning TLS on in a running cluster takes three plans, each with its own events. ``saved`` covers one.
+    Changing a VIP takes two, and ``saved`` covers both.
     """
     async def run() -> ApplyEnded:
         async with connected(opened, via, ssh_config) as nodes, locked(opened, nodes, what):
             await refuse_outdated_store(opened, store, nodes, via, ssh_config, on_notice)
             await refuse_half_loaded(nodes, [node.name for node in opened.cluster.controllers])
             return await apply_connected(opened, store, nodes, saved=saved, via=via, on_plan=on_plan,
-                                         on_event=on_event, on_notice=on_notice,
+                                         on_event=on_event, on_notice=on_notice, accepted=accepted,
                                          preflight=preflight and is_real(opened, via, ssh_config))
 
     what = f"apply of {opened.cluster.name}"
@@ -67,14 +71,18 @@ def apply(opened: Opened, saved: Plan | None = None, *, via: Via = Via.AUTO, ssh
 async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str, Node],
                           stop: asyncio.Event | None = None, *, via: Via, on_plan: Callable[[Plan], None],
                           on_event: Callable[[Event], None], on_notice: Notify, preflight: bool,
-                          saved: Plan | None = None,
+                          saved: Plan | None = None, accepted: Collection[Finding] | None = None,
                           adapt: Callable[[Blueprint], Blueprint] | None = None) -> ApplyEnded:
     """``apply`` for a caller that holds the lock and has checked the store.
 
     With ``stop``, the caller also handles signals.
     """
     def compiled(stage: Opened) -> Blueprint:
-        return adapt(stage.blueprint(store)) if adapt else stage.blueprint(store)
+        whole = stage.blueprint(store)
+        return adapt(whole) if adapt else changes.completed(whole, stage, store)
+
+    async def planned(blueprint: Blueprint) -> Plan:
+        return make_plan(blueprint, await snapshot_for_plan(blueprint, nodes), store.mask)
 
     async def carry_out(plan: Plan, blueprint: Blueprint) -> ApplyEnded:
         before = last_run(opened.state)
@@ -94,6 +102,7 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
             return await run_plan(plan, blueprint, nodes, tell, store.mask, stop=stopping, resumes=resumes,
                                   comes_late_s=_JOINED_S if members.joining else COMES_LATE_S)
 
+    changes = await pending(opened, store, nodes)
     blueprint = compiled(opened)
     files = applied.Files.of(opened, store)
     for note in store.notes:
@@ -106,20 +115,32 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
     for finding in findings:
         if finding.severity is not Severity.ERROR:
             on_notice(finding.as_lines())
+    findings = (*members.findings, *(() if changes.is_known else members.unrecorded_vip), *findings)
     stages = await tls_stages.stages(opened, store, nodes)
+    is_announced = False
     for stage in stages:
         staged = blueprint if stage is opened else compiled(stage)
-        plan = make_plan(staged, await snapshot_for_plan(staged, nodes), store.mask)
+        plan = changes.classified(await planned(staged)).after_preflight(findings)
         is_saved = saved is not None and (stage is opened or plan.exit_code != 0)
         if saved is not None and is_saved:
             refuse_stale(saved, plan)
         if len(stages) > 1:
             on_notice(tls_stages.describe(stage))
-        ended = await carry_out(plan.after_preflight((*members.findings, *findings)), staged)
+        if plan.disruptive and not plan.blocking and not is_announced:
+            announce(plan.disruptive, accepted, on_notice)
+            is_announced = True
+        if not plan.blocking and (halt := changes.stopping(staged, stage, store)) \
+                and (first := await planned(halt)).waves:
+            if (ended := await carry_out(first, halt)).outcome != ActionOutcome.DONE:
+                return ended
+            plan = await planned(staged)
+        ended = await carry_out(plan, staged)
         if stage is not opened and (is_saved or ended.outcome != ActionOutcome.DONE):
             on_notice("TLS is not fully on yet; the next apply continues")
             break
     if ended.outcome in (*CARRIED_OUT, ActionOutcome.PARTIAL):   # every controller has the Fernet keys
         note_keys(opened, store, via)
         await roster.record(members.finished(skipped), members, nodes)
+        if not changes.is_known or (stage is opened and adapt is None):
+            await applied.save(opened, store, nodes, files, completed=True)
     return ended

@@ -26,6 +26,7 @@ def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
     """Compare the nodes with the cluster file. Secrets that do not exist yet are generated and stored.
 
     The plan's ``actions`` are what ``apply`` would do, and ``blocking`` has any reasons why it would refuse.
+    ``disruptive`` has the changes since the last apply that users will notice.
     While TLS is being turned on in a running cluster, it is the plan of the next stage.
     With ``preflight``, real hosts are first checked for what would make the deployment fail.
     Raises ``Refused`` if the secret store is older than the cluster's.
@@ -37,6 +38,7 @@ def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
             from fournines.api import tls_stages
             from fournines.api.operations.roster import survey
             from fournines.api.planning import check_hosts, plan_with_diffs
+            from fournines.api.record.changes import pending
             from fournines.api.record.guard import refuse_outdated_store
 
             await refuse_outdated_store(opened, store, nodes, via, ssh_config, on_notice)
@@ -45,13 +47,20 @@ def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
             entering = replace(opened, joining=members.joining)
             if members.joining:
                 blueprint = entering.blueprint(store)
-            findings = (*members.findings, *(await check_hosts(opened, blueprint, nodes) if checked else ()))
-            for stage in (await tls_stages.stages(entering, store, nodes))[:-1]:
-                staged = await plan_with_diffs(stage.blueprint(store), nodes, store.mask)
-                if staged.exit_code:
+            changes = await pending(opened, store, nodes)
+            findings = (*members.findings, *(() if changes.is_known else members.unrecorded_vip),
+                        *(await check_hosts(opened, blueprint, nodes) if checked else ()))
+            for stage in await tls_stages.stages(entering, store, nodes):
+                staged = changes.completed(blueprint if stage is entering else stage.blueprint(store), stage,
+                                           store)
+                found = await plan_with_diffs(staged, nodes, store.mask)
+                if stage is not entering and found.exit_code:
                     on_notice(f"{tls_stages.describe(stage)}; apply continues with the later stages")
-                    return staged.after_preflight(findings)
-            return (await plan_with_diffs(blueprint, nodes, store.mask)).after_preflight(findings)
+                    break
+            if halt := changes.stopping(staged, stage, store):
+                first = await plan_with_diffs(halt, nodes, store.mask)
+                found = replace(found, waves=(*first.waves, *found.waves))
+            return changes.classified(found).after_preflight(findings)
 
     return asyncio.run(run())
 

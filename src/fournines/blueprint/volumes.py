@@ -9,10 +9,11 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from typing import Final, Literal, Protocol
+from typing import Annotated, Final, Literal, Protocol
 
 from fournines.blueprint.predicate import All, Fact, OnEvery, Predicate, Test
 from fournines.blueprint.resources import Colocation, Operation, Order, Primitive, Resources
+from fournines.cluster.changes.impact import HOLDS_DATA, SHRINKS, Harmless, disruptive
 from fournines.cluster.notation import Wrong
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
@@ -27,6 +28,10 @@ FILE_SYSTEM = "ocf:heartbeat:Filesystem"
 # The timeout is what the agent's metadata advises. It is monitored rarely, because each monitor starts dozens
 # of processes and a mount does not vanish by itself. The service's monitor checks the disk: see on_disk.
 MOUNT_S, MOUNT_EVERY = 60.0, 10
+VOLUMES = disruptive("it is unmounted, and its data stay on the disks", case=SHRINKS)
+"""For a layer's list of volumes."""
+_IN_USE = disruptive("the volume and the services on it stop until they have the new setting")
+_DISK = disruptive("no data are copied, so the new path must lead to the same disk")
 
 
 class Volume(Protocol):
@@ -81,13 +86,13 @@ class MirroredVolume:
     other node's disk, which must be blank.
     """
 
-    name: str
-    minor: int
-    port: int
-    disk: str
-    mount: str
-    filesystem: Literal["xfs"] = "xfs"
-    existing_data: str = ""
+    name: Annotated[str, HOLDS_DATA]
+    minor: Annotated[int, _IN_USE]
+    port: Annotated[int, _IN_USE]
+    disk: Annotated[str, _DISK]
+    mount: Annotated[str, _IN_USE]
+    filesystem: Harmless[Literal["xfs"]] = "xfs"
+    existing_data: Harmless[str] = ""
 
     @property
     def device(self) -> str:
@@ -142,11 +147,11 @@ class SharedVolume:
     ``uuid`` is the UUID of an existing file system to adopt. Without it the disk must be blank at first.
     """
 
-    name: str
-    disk: str
-    mount: str
-    filesystem: Literal["xfs"] = "xfs"
-    uuid: str = ""
+    name: Annotated[str, HOLDS_DATA]
+    disk: Annotated[str, _DISK]
+    mount: Annotated[str, _IN_USE]
+    filesystem: Harmless[Literal["xfs"]] = "xfs"
+    uuid: Harmless[str] = ""
 
     @property
     def device(self) -> str:

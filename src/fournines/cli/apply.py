@@ -22,6 +22,7 @@ from fournines.cli.options import (
     SshConfig,
     Verbose,
     ViaOption,
+    Yes,
 )
 
 rotating = typer.Typer(no_args_is_help=True, help="Rotate keys, passwords and certificates.")
@@ -47,6 +48,7 @@ def plan(
     """Show what `apply` would do, on which nodes, in which order and why. Changes no node.
 
     On real hosts it begins with a preflight: platform, addresses, disk, memory, clock, ports and upgrades.
+    It compares the file with the one that was applied last, and names the changes that users will notice.
 
     Exit code 0: nothing to do; 2: there are changes; 1: an error or an unreachable node. An unreachable
     compute-only node is skipped, and gives 1 only if there are no other changes.
@@ -82,7 +84,7 @@ def apply(
     file: Annotated[Path | None, typer.Argument(
         metavar="[FILE | PLAN.json]", help=f"{FILE_HELP} Or a saved plan.")] = None,
     as_json: JsonEvents = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None,
-    verbose: Verbose = False, no_preflight: NoPreflight = False,
+    verbose: Verbose = False, no_preflight: NoPreflight = False, yes: Yes = False,
 ) -> int:
     """Bring the nodes to the state in the cluster file, then check every invariant.
 
@@ -90,6 +92,7 @@ def apply(
     anything that it relied on has changed. After changes, the invariants get up to two minutes to hold.
     A compute-only node that is unreachable or fails is skipped, and the other nodes are finished.
     It is refused while another run holds the cluster's lock, or if your secret store is outdated: see `pull`.
+    On a terminal it asks before a change that users will notice. Otherwise it warns and proceeds.
 
     Exit code 0: applied and healthy; 1: an error, a skipped node or a failing invariant; 130: interrupted.
 
@@ -103,4 +106,5 @@ def apply(
     opened = open_cluster(saved.cluster_file if saved else file)
     opened.tell_warnings()
     return bring_about(opened, via, ssh_config, as_json=as_json, saved=saved.plan if saved else None,
-                       verbose=verbose, preflight=not no_preflight)
+                       verbose=verbose, preflight=not no_preflight,
+                       ask=not yes and saved is None and sys.stdin is not None and sys.stdin.isatty())

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import shlex
 import sys
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import asdict
 from functools import partial
@@ -14,9 +15,12 @@ from fournines.api.applying import apply
 from fournines.api.connection import Via, is_lab
 from fournines.api.context import Opened
 from fournines.api.credentials import has_keystone
-from fournines.engine.events import Event
+from fournines.api.record.changes import Unconfirmed
+from fournines.cli.options import confirm
+from fournines.engine.events import ApplyEnded, Event
 from fournines.engine.plan import Plan
-from fournines.errors import Interrupted
+from fournines.errors import Interrupted, PlanStale
+from fournines.findings import Finding
 
 EXIT_CODES = {"done": 0, "interrupted": Interrupted.exit_code}
 # The reader may be gone, as after Ctrl-C on `apply | tee` or when the terminal closes. That must not abandon
@@ -25,10 +29,26 @@ READER_GONE = (OSError, SystemExit)
 
 
 def bring_about(opened: Opened, via: Via, ssh_config: Path | None, *, as_json: bool,
-                saved: Plan | None = None, verbose: bool = False, preflight: bool = True) -> int:
-    """Apply, print the progress, and return the exit code."""
-    run = partial(apply, opened, saved, via=via, ssh_config=ssh_config, on_notice=print_note,
-                  preflight=preflight)
+                saved: Plan | None = None, verbose: bool = False, preflight: bool = True,
+                ask: bool = False) -> int:
+    """Apply, print the progress, and return the exit code. With ``ask``, confirm disruptive changes first."""
+    accepted: tuple[Finding, ...] | None = () if ask else None
+    content = opened.file.read_bytes()
+    while True:
+        run = partial(apply, opened, saved, via=via, ssh_config=ssh_config, on_notice=print_note,
+                      preflight=preflight, accepted=accepted)
+        try:
+            return _shown(run, opened, via, as_json=as_json, verbose=verbose)
+        except Unconfirmed as question:   # the lock is free while the operator thinks
+            accepted = question.disruptive
+        for finding in accepted:
+            print(f"{finding.severity}: {finding.as_lines()}", file=sys.stderr)
+        confirm("Apply these changes?", yes=False, hint="add --yes")
+        if opened.file.read_bytes() != content:
+            raise PlanStale(f"{opened.file} has changed meanwhile, so nothing was done", hint="apply again")
+
+
+def _shown(run: Callable[..., ApplyEnded], opened: Opened, via: Via, *, as_json: bool, verbose: bool) -> int:
     if as_json:
         return EXIT_CODES.get(run(on_event=print_json).outcome, 1)
     from fournines.report.cluster.progress import ApplyView

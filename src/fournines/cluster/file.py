@@ -10,7 +10,7 @@ import json
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from ipaddress import IPv4Address
 from pathlib import Path as FilePath
 from typing import cast
@@ -81,6 +81,25 @@ def load(path: FilePath, specs: Mapping[str, type]) -> Cluster:
     except ClusterFileError as impossible:
         raise _refusal(path, document, map(_timer_problem, impossible.findings)) from None
     return cluster
+
+
+@dataclass(frozen=True, slots=True)
+class Version:
+    """A cluster file as far as its own text tells: ``cluster`` has no policies."""
+
+    settings: ClusterFile
+    cluster: Cluster
+
+
+def version_of(content: bytes, specs: Mapping[str, type]) -> Version | None:
+    """Read a file that was valid when it was applied. None if this version of Fournines cannot."""
+    data = _with_settings(read_document(content).data)
+    if (model := _validated(data, specs)[0]) is None:
+        data = respelled(data, schema(specs))
+        model = _validated(data, specs)[0]
+    if model is None:
+        return None
+    return Version(model, _cluster(model, draft_of(data, _sound_layers(data, specs, ()))))
 
 
 def places_of(path: FilePath, findings: Sequence[Finding]) -> list[Place]:

@@ -1,6 +1,7 @@
 """The structure of a cluster file: pydantic models, and the JSON Schema for editors.
 
-Each layer defines its own settings as a frozen dataclass. Rules between values are in ``rules/``.
+Each layer defines its own settings as a frozen dataclass. Rules between values are in ``rules/``. Every key
+declares what its change does to a running cloud, see ``changes/impact.py``.
 """
 
 from __future__ import annotations
@@ -25,6 +26,8 @@ from pydantic.json_schema import GenerateJsonSchema, JsonSchemaValue
 from pydantic_core.core_schema import DictSchema
 
 from fournines.cluster import notation, platforms
+from fournines.cluster.changes import keys
+from fournines.cluster.changes.impact import HARMLESS, Harmless
 from fournines.cluster.config.values import Config
 from fournines.distros import DISTROS
 
@@ -58,6 +61,7 @@ Release = Annotated[str, PlainValidator(platforms.parse_release),
                     WithJsonSchema({"enum": platforms.release_values()})]
 DistroName = Annotated[str, PlainValidator(platforms.parse_distro),
                        WithJsonSchema({"type": "string", "enum": [*DISTROS]})]
+Roles = Annotated[tuple[Literal["controller", "compute", "storage", "gateway"], ...], Field(min_length=1)]
 FilePath = Annotated[str, Field(min_length=1)]
 
 RuleId = Annotated[str, PlainValidator(notation.parse_rule_id), _written(notation.RULE_PATTERN)]
@@ -83,20 +87,20 @@ class RecoverySection(Section):
 class NetworkSection(Section):
     """A layer-2 segment that connects the nodes."""
 
-    cidr: Cidr = Field(description="Its IPv4 prefix.", examples=["192.168.42.0/24"])
-    switch: DomainValue | None = Field(
+    cidr: Annotated[Cidr, keys.CIDR] = Field(description="Its IPv4 prefix.", examples=["192.168.42.0/24"])
+    switch: Harmless[DomainValue | None] = Field(
         default=None, description="Its switch, as a failure domain. sw-a+sw-b means that either one "
                                   "suffices.", examples=["sw-a"])
-    gateway: Address | None = Field(
+    gateway: Annotated[Address | None, keys.GATEWAY_ADDRESS] = Field(
         default=None, description="The network's router. In management it must answer pings: two members "
                                   "without an arbitrator use it to find out which of them lost its link.",
         examples=["192.168.42.1"])
-    interface: Interface | None = Field(
+    interface: Annotated[Interface | None, keys.INTERFACE] = Field(
         default=None, examples=["bond0.10"],
         description="Its interface on the nodes: a port, a bond or a VLAN that the host has configured. It "
                     "is checked before any change. With it, gateways need no address in the external "
                     "network.")
-    routed: tuple[Cidr, ...] = Field(
+    routed: Harmless[tuple[Cidr, ...]] = Field(
         default=(), examples=[["192.168.44.0/24"]],
         description="Its further subnets, in racks behind routers. Controllers, arbitrators and VIPs stay in "
                     "cidr.")
@@ -105,9 +109,9 @@ class NetworkSection(Section):
 class VipSection(Section):
     """A virtual IP address. NAME: ADDRESS is short for NAME: {address: ADDRESS}."""
 
-    address: Address = Field(description="An address of one of the networks that no node has.",
-                             examples=["203.0.113.10"])
-    fqdn: Fqdn | None = Field(
+    address: Annotated[Address, keys.ADDRESS] = Field(
+        description="An address of one of the networks that no node has.", examples=["203.0.113.10"])
+    fqdn: Annotated[Fqdn | None, keys.FQDN] = Field(
         default=None, examples=["cloud.example.org"],
         description="For the VIPs named public and internal: the DNS name in their endpoints. Fournines "
                     "writes it to /etc/hosts on the nodes. The DNS record for clients is yours.")
@@ -147,27 +151,29 @@ class NodeSection(Section):
 
     model_config = ConfigDict(extra="allow", json_schema_extra={"additionalProperties": _AN_ADDRESS})
 
-    name: HostLabel = Field(examples=["ctl1"], description="Its host name, with or without a domain. Other "
-                            "settings and commands use the part before the first dot.")
-    roles: Annotated[tuple[Literal["controller", "compute", "storage", "gateway"], ...],
-                     Field(min_length=1)] = Field(
+    name: Annotated[HostLabel, keys.NODE_NAME] = Field(
+        examples=["ctl1"], description="Its host name, with or without a domain. Other settings and commands "
+                                       "use the part before the first dot.")
+    roles: Annotated[Roles, keys.ROLES] = Field(
         default=("controller",), examples=[["controller", "storage", "gateway"], ["compute"]],
         description="What runs on the node. controller: the control plane. compute: instances. storage: "
                     "Ceph's OSDs and Swift's storage servers. gateway: routers and floating IPs.")
-    rack: DomainValue | None = Field(default=None, description="Its rack.", examples=["r1"])
-    power: DomainValue | None = Field(default=None, description="Its power feed.", examples=["pdu-a"])
-    switch: DomainValue | None = Field(default=None, description="Its switch.", examples=["sw-a"])
-    domains: dict[Label, DomainValue] = Field(
+    rack: Annotated[DomainValue | None, keys.RACK] = Field(
+        default=None, description="Its rack.", examples=["r1"])
+    power: Harmless[DomainValue | None] = Field(
+        default=None, description="Its power feed.", examples=["pdu-a"])
+    switch: Harmless[DomainValue | None] = Field(default=None, description="Its switch.", examples=["sw-a"])
+    domains: Harmless[dict[Label, DomainValue]] = Field(
         default={}, description="Further failure domains that it shares with other "
                                 "nodes.", examples=[{"room": "b1"}])
-    arbitrator: bool = Field(
+    arbitrator: Annotated[bool, keys.ARBITRATOR] = Field(
         default=False, description="The node runs no service and keeps no data. With layer membership it "
                                    "breaks a tie between the members. It has no vote in Galera and RabbitMQ.")
-    reach: ReachSection | None = None
-    interfaces: dict[Label, Interface] = Field(
+    reach: Harmless[ReachSection | None] = None
+    interfaces: Annotated[dict[Label, Interface], keys.INTERFACE] = Field(
         default={}, examples=[{"management": "eno1"}],
         description="Its interface for a network or provider network, where that differs from the usual one.")
-    config: Config = Field(
+    config: Harmless[Config] = Field(
         default={}, description="Options for this node only. They replace those of the top-level config.",
         examples=[{"nova": {"DEFAULT": {"reserved_host_memory_mb": 8192}}}])
 
@@ -220,16 +226,16 @@ CertificateEntry = Annotated[CertificateSection | None, BeforeValidator(
 class TlsSection(Section):
     """Encrypt the cluster's traffic. {} encrypts all of it, with a CA that Fournines generates."""
 
-    public: CertificateEntry = Field(
+    public: Annotated[CertificateEntry, keys.CERTIFICATE] = Field(
         default=None, examples=[{"certificate": "certs/cloud.pem", "key": "certs/cloud.key"}],
         description="The certificate of the public VIP. It must cover its fqdn, or else its address.")
-    internal: CertificateEntry = Field(
+    internal: Annotated[CertificateEntry, keys.CERTIFICATE] = Field(
         default=None, examples=["generated"],
         description="The certificate of the internal API endpoints. It must cover the VIP's address.")
-    backends: bool | None = Field(
+    backends: Annotated[bool | None, keys.BACKENDS] = Field(
         default=None, description="Also encrypt the traffic behind the VIPs, with the generated CA. The "
                                   "default is true, except on zed, which does not support it.")
-    plain_text: Literal["refuse", "accept"] = Field(
+    plain_text: Annotated[Literal["refuse", "accept"], keys.PLAIN_TEXT] = Field(
         default="refuse", description="accept: servers also answer clients that do not use TLS yet.")
 
 
@@ -285,43 +291,44 @@ class Layers(Section):
 class ClusterFile(Section):
     """One file describes the cluster and its recovery target."""
 
-    cluster: Label = Field(description="The name of the cluster.", examples=["demo"])
-    release: Release = Field(description="The OpenStack release. It selects the distribution: " + ", ".join(
-        f"{distro.release} on {distro.title}" for distro in DISTROS.values()) + ".")
-    distro: DistroName | None = Field(
+    cluster: Annotated[Label, keys.NAME] = Field(description="The name of the cluster.", examples=["demo"])
+    release: Annotated[Release, keys.PLATFORM] = Field(
+        description="The OpenStack release. It selects the distribution: " + ", ".join(
+            f"{distro.release} on {distro.title}" for distro in DISTROS.values()) + ".")
+    distro: Annotated[DistroName | None, keys.PLATFORM] = Field(
         default=None, description="The distribution on the nodes. The default follows from release.")
-    recovery: RecoverySection
-    networks: Annotated[dict[Label, NetworkSection], Field(min_length=1)] = Field(
+    recovery: Harmless[RecoverySection]
+    networks: Annotated[dict[Label, NetworkSection], Field(min_length=1), keys.NETWORKS] = Field(
         description="The networks by name. One must be named management: services and clients use it. "
                     "Traffic between cluster members uses the one named replication, if there is one.",
         examples=[{"management": {"cidr": "192.168.42.0/24", "switch": "sw-a"}}],
         json_schema_extra={"required": ["management"]})
-    vips: dict[Label, VipEntry] | None = Field(
+    vips: Annotated[dict[Label, VipEntry] | None, keys.VIPS] = Field(
         default=None,
         description="Virtual IP addresses by name. Services use internal. public serves the public API "
                     "endpoints and nothing else, and may be in a network of its own.",
         examples=[{"internal": "192.168.42.101",
                    "public": {"address": "203.0.113.10", "fqdn": "cloud.example.org"}}])
-    nodes: Annotated[tuple[NodeSection, ...], Field(min_length=1)] = Field(
+    nodes: Annotated[tuple[NodeSection, ...], Field(min_length=1), keys.NODES] = Field(
         description="The machines.",
         examples=[[{"name": "ctl1", "management": "192.168.42.11", "rack": "r1", "power": "pdu-a"}]])
-    layers: Layers
-    tls: TlsSection | None = None
-    overrides: dict[str, Override] | None = Field(
+    layers: Harmless[Layers]
+    tls: Annotated[TlsSection | None, keys.TLS] = None
+    overrides: Harmless[dict[str, Override] | None] = Field(
         default=None, description="Your own values for timers, by name. fournines render --explain lists "
                                   "them.",
         examples=[{"vrrp.advert_int": "500ms"}])
-    config: Config = Field(
+    config: Harmless[Config] = Field(
         default={}, examples=[{"nova": {"DEFAULT": {"cpu_allocation_ratio": 4.0}}}],
         description="Options of OpenStack services, by service and section. They replace what Fournines "
                     "would write. A value may also be a list, {secret: NAME}, or {unchecked: VALUE} for an "
                     "option of a plugin.")
-    policies: dict[str, str] = Field(
+    policies: Harmless[dict[str, str]] = Field(
         default={}, examples=[{"nova": "policy/nova.yaml"}],
         description="An oslo.policy file for each service, relative to the cluster file.")
-    drills: DrillsSection | None = None
-    audit: AuditSection | None = None
-    availability: AvailabilitySection | None = None
+    drills: Harmless[DrillsSection | None] = None
+    audit: Harmless[AuditSection | None] = None
+    availability: Harmless[AvailabilitySection | None] = None
 
 
 class _Generator(GenerateJsonSchema):
@@ -352,10 +359,11 @@ def file_model(specs: Mapping[str, type]) -> type[ClusterFile]:
 @cache   # building a model takes far longer than validating a file
 def _models(specs: tuple[tuple[str, type], ...]) -> tuple[type[Layers], type[ClusterFile]]:
     settings: dict[str, Any] = {
-        name: (spec | None, Field(default=None, description=_summary(spec))) for name, spec in specs}
+        name: (Annotated[spec | None, getattr(spec, "CHANGES", ())],
+               Field(default=None, description=_summary(spec))) for name, spec in specs}
     layers = create_model("Layers", __base__=Layers, __doc__=Layers.__doc__, **settings)
-    named = (layers, Field(description="The layers to deploy.",
-                           examples=[{name: {} for name, _ in specs[:1]}]))
+    named: Any = (Annotated[layers, HARMLESS],
+                  Field(description="The layers to deploy.", examples=[{name: {} for name, _ in specs[:1]}]))
     return layers, create_model("ClusterFile", __base__=ClusterFile, __doc__=ClusterFile.__doc__,
                                 layers=named)
 

@@ -88,6 +88,8 @@ class Plan:
     """The unreachable compute-only nodes, as (node, reason). It has no actions for them."""
     preflight: tuple[Finding, ...] = ()
     """The warnings of the preflight. Its errors are in ``blocking``."""
+    disruptive: tuple[Finding, ...] = ()
+    """The changes of the cluster file that users will notice."""
 
     def after_preflight(self, findings: Sequence[Finding]) -> Plan:
         """This plan with the findings of the preflight."""

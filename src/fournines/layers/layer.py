@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from fournines.blueprint.contribution import Contribution, Exchange, SecretNeed
 from fournines.blueprint.datasets import Dataset
+from fournines.blueprint.operation import Work
 from fournines.blueprint.ports import Port
 from fournines.cluster.rotation import SECRET as ROTATION_SECRET
 from fournines.cluster.rotation import Login, Rotation
@@ -95,6 +96,11 @@ class Layer:
     """Between the phases: its data that a backup holds."""
     lifecycle: Callable[[], Lifecycle] | None = None
     """Its part in operations. Without it the layer can be applied, but operations and the audit refuse."""
+    uses_vip: bool = False
+    """Its services run on every controller, and cannot change to another VIP one at a time."""
+    after_change: Callable[[Site, Sequence[Cluster]], Work] | None = None
+    """Further steps of an apply, given the former files that nodes may still run with. Their ``needs`` may
+    name any step."""
 
 
 def lifecycles(cluster: Cluster, layers: Iterable[Layer]) -> dict[str, Lifecycle]:

@@ -155,7 +155,7 @@ def test_a_cluster_and_a_store_of_the_first_release_gain_the_record(world, capsy
     for node in world.nodes.values():
         del node.files[applied.FILE]
     assert (run("plan"), run("apply")) == (0, 0)
-    assert [request.path for request in world.changes()] == [applied.FILE] * 3
+    assert [request.path for request in world.changes()] == [applied.FILE] * 6   # begun, and completed
     assert store_of(OURS).read_bytes() == old
     assert (run("rotate", "passwords"), run("apply", THEIRS)) == (0, 1)
     assert "is outdated" in capsys.readouterr().err

@@ -144,6 +144,14 @@ class Survey:
         """The differences that an apply must not act on."""
         return tuple(Finding(Severity.ERROR, *words) for words in self._differences())
 
+    @property
+    def unrecorded_vip(self) -> tuple[Finding, ...]:
+        """Refuses another VIP. For a cluster without a record of the applied file, which a move needs."""
+        was = self.roster.vip
+        return (Finding(Severity.ERROR, f"the internal VIP cannot change from {was} to {self.vip} yet",
+                        f"the controllers have no record of the applied file. Apply once with {was}"),
+                ) if self.vip and was not in ("", self.vip) else ()
+
     def _differences(self) -> Iterator[tuple[str, str]]:
         if names := self.reinstalled:
             yield (f"reinstalled, but still a member for the other nodes: {name_list(names)}",
@@ -159,11 +167,6 @@ class Survey:
                        and node.name in recorded and recorded[node.name].has(CONTROLLER)]:
             yield (f"a running controller cannot give up that role: {name_list(demoted)}",
                    "take it out of the file, run fournines node remove, reinstall it, and add it again")
-        if self.vip and self.roster.vip not in ("", self.vip):
-            yield (f"the internal VIP of a running cluster cannot change from {self.roster.vip} "
-                   f"to {self.vip}",
-                   f"the APIs would go down, and apply could not finish. Write {self.roster.vip} again. For "
-                   "clients in another network, add a VIP named public")
         # A node whose first apply never reached it may have been recorded with a mistake.
         unused = self.blank | (self.roster.joining - self.deployed)
         running = [(recorded[node.name], node) for node in self.cluster.nodes

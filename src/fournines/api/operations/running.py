@@ -20,6 +20,7 @@ from fournines.api.operations.lab_nodes import predates_lab
 from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage, Steps
 from fournines.api.planning import plan_with_diffs
 from fournines.api.record import applied
+from fournines.api.record.changes import pending
 from fournines.api.record.guard import locked, refuse_outdated_store
 from fournines.blueprint.operation import Work
 from fournines.durable import make_private_directory, write_durably
@@ -28,7 +29,7 @@ from fournines.engine.events import Event, NodeSkipped, OperationBegan, Operatio
 from fournines.engine.journal import Journal
 from fournines.engine.lock import only_one
 from fournines.engine.plan import Plan, PlannedStage, Preview
-from fournines.errors import FourninesError, Interrupted, PlanStale
+from fournines.errors import FourninesError, Interrupted, PlanStale, Refused
 
 _AGAIN = "run the same command to continue"
 
@@ -41,7 +42,7 @@ def preview(opened: Opened, operation: Operation, *, via: Via = Via.AUTO, ssh_co
             context = Context(opened, nodes, on_notice, is_cloud_lab(opened, via),
                               _Unfinished.of(opened, operation, via).read()[1], operation.uses_secrets,
                               via=via, ssh_config=ssh_config, closing=closing)
-            stages = await _stages(context, operation)
+            stages = await _stages(context, operation, announce=True)
             planned: list[PlannedStage] = []
             for stage in stages:
                 is_next = all(each.is_idle for each in planned)
@@ -83,11 +84,18 @@ def operate(opened: Opened, operation: Operation, confirmed: Preview | None = No
         return signals.run(run(), _AGAIN)
 
 
-async def _stages(context: Context, operation: Operation) -> Sequence[Stage]:
+async def _stages(context: Context, operation: Operation, *, announce: bool = False) -> Sequence[Stage]:
     if operation.uses_secrets:
         await refuse_outdated_store(context.opened, context.store, context.nodes, context.via,
                                     context.ssh_config, context.notice)
-    return await operation.stages(context)
+    stages = await operation.stages(context)
+    if any(isinstance(stage, Apply) for stage in stages):   # its apply must not be refused halfway
+        changes = await pending(context.opened, context.store, context.nodes)
+        if refused := changes.refused:
+            raise Refused("\n".join(each.summary for each in refused), hint=refused[0].remedy)
+        for finding in changes.disruptive if announce else ():
+            context.notice(finding.as_lines())
+    return stages
 
 
 def _destroyed(stages: Sequence[Stage]) -> tuple[str, ...]:

@@ -12,13 +12,14 @@ from fournines.api.operations.operation import Context
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Fact
 from fournines.blueprint.requests import JsonValue, Run, UnitFacts
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.errors import LabError
 from fournines.layers import LAYERS
 from fournines.layers.departure import Departure
 from fournines.layers.layer import Site, lifecycles
 from fournines.layers.lifecycle import Stop
+from fournines.layers.retired_units import parse_running
 
 _HOST_NAME = "members.host name"
 _STOP_S = 600.0
@@ -55,7 +56,7 @@ def stop_services(site: Site, departure: Departure) -> Work:
     """The VIPs move first. Then the layers stop in the reverse order of their start."""
     work = Work()
     for title, units in _groups(site) if departure.running else ():
-        probe = Probe(f"members.{title}", dict.fromkeys(departure.running, UnitFacts(units)), _parse_running)
+        probe = Probe(f"members.{title}", dict.fromkeys(departure.running, UnitFacts(units)), parse_running)
         stopped = Fact(probe.name, wanted=())
         request = Run(("sh", "-c", _STOP, "sh", *units), timeout_s=_STOP_S)
         step = Step(title, On.EACH, dict.fromkeys(departure.running, (request,)),
@@ -80,11 +81,3 @@ def _groups(site: Site) -> Iterator[tuple[str, tuple[str, ...]]]:
 
 def _parse_host_name(reply: JsonValue) -> str:
     return str(reply.get("stdout") if isinstance(reply, dict) else "").strip().partition(".")[0]
-
-
-def _parse_running(reply: JsonValue) -> tuple[str, ...]:
-    """The units that run, or would start at boot."""
-    if not isinstance(reply, dict):
-        raise Unreadable("no table of units")
-    return tuple(unit for unit, facts in reply.items() if isinstance(facts, dict)
-                 and (facts.get("active") not in ("inactive", "failed") or facts.get("enabled") == "enabled"))

@@ -2,7 +2,8 @@
 
 Every controller has a copy, encrypted for the operator's identity, and the highest serial number is valid. It
 is written before the first step, because from then on a node may have any secret of that store. It is no part
-of the blueprint, so plans never show it.
+of the blueprint, so plans never show it. It also keeps the earlier cluster files that nodes may still
+run with.
 """
 
 from __future__ import annotations
@@ -70,6 +71,10 @@ class Record:
     files: Files
     secrets: Contents
     """What the store in ``files`` holds."""
+    completed: bytes | None = None
+    """The last cluster file for which an apply has run all its steps."""
+    begun: tuple[bytes, ...] = ()
+    """The cluster files whose apply has begun since."""
 
     def is_of(self, secrets: Contents) -> bool:
         """Whether these are secrets of the same deployment, of whatever age."""
@@ -116,10 +121,12 @@ async def read(keepers: Mapping[str, Node], identity: Identity) -> Copies:
     return Copies(by_node, {name: str(why) for name, why in found.gone.items()})
 
 
-async def save(opened: Opened, store: SecretStore, nodes: Mapping[str, Node], files: Files | None) -> None:
+async def save(opened: Opened, store: SecretStore, nodes: Mapping[str, Node], files: Files | None, *,
+               completed: bool = False) -> None:
     """Record the files on each controller that answers and has others. The caller holds the lock.
 
-    Without ``files``, only the store is brought up to date, and only if there is a record.
+    Without ``files``, only the store is brought up to date, and only if there is a record. ``completed``
+    says that their apply has run all its steps.
     """
     copies = await read(controllers(opened, nodes), store.identity)
     record = copies.newest(store.contents)
@@ -127,11 +134,16 @@ async def save(opened: Opened, store: SecretStore, nodes: Mapping[str, Node], fi
         if record is None:
             return
         files = replace(record.files, store=opened.secrets_file.read_bytes())
-    if record is None or record.files != files:
+    last, begun = (record.completed, record.begun) if record else (None, ())
+    if completed:
+        last, begun = files.cluster_file, ()
+    elif last is not None and files.cluster_file not in (last, *begun):
+        begun = (*begun, files.cluster_file)
+    if record is None or (record.files, record.completed, record.begun) != (files, last, begun):
         newest = copies.newest()
         record = Record(newest.serial + 1 if newest else 1, datetime.now(UTC).isoformat(timespec="seconds"),
                         operator(), opened.cluster.name, files,
-                        decrypt_contents(files.store, store.identity, opened.secrets_file))
+                        decrypt_contents(files.store, store.identity, opened.secrets_file), last, begun)
     request = WriteFile(FILE, _encrypted(record, store.identity), 0o600)
 
     async def write(name: str) -> None:
@@ -151,6 +163,7 @@ def _encrypted(record: Record, identity: Identity) -> bytes:
     return identity.encrypt(json.dumps({
         "version": _VERSION, "serial": record.serial, "at": record.at, "by": record.by,
         "cluster": record.cluster, "cluster_file": text(files.cluster_file), "store": text(files.store),
+        "completed": record.completed and text(record.completed), "begun": [*map(text, record.begun)],
         "named": {path: text(content) for path, content in files.named.items()}}).encode())
 
 
@@ -167,7 +180,9 @@ def _parse(reply: JsonValue, identity: Identity) -> Record | Sealed | None:
                       {path: decode(content) for path, content in data["named"].items()},
                       decode(data["store"]))
         return Record(int(data["serial"]), str(data["at"]), str(data["by"]), str(data["cluster"]), files,
-                      decrypt_contents(files.store, identity, Path(FILE)))
+                      decrypt_contents(files.store, identity, Path(FILE)),
+                      decode(data["completed"]) if data.get("completed") else None,
+                      tuple(map(decode, data.get("begun", ()))))
     except WrongIdentity:
         return Sealed()
     except (Damaged, ValueError, KeyError, TypeError, AttributeError):

@@ -5,10 +5,11 @@ Each service is one file in ``services``. The other modules are common to all se
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from fournines.blueprint.contribution import Contribution, Exchange, Listener
+from fournines.blueprint.operation import Work
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers.api import (
@@ -93,6 +94,12 @@ def _contribute(site: Site) -> Contribution:
         members=health.members(site))
 
 
+def _after_change(site: Site, former: Sequence[Cluster]) -> Work:
+    from fournines.layers.api.lifecycle import removal
+
+    return removal.after_change(site, former)
+
+
 def _lifecycle() -> Lifecycle:
     from fournines.layers.api.lifecycle import LIFECYCLE
 
@@ -101,4 +108,5 @@ def _lifecycle() -> Lifecycle:
 
 LAYER = Layer("api", ApiSpec, after=("database", "messaging", "cache", "images", "ceph", "etcd", "ovn",
                                      "swift", "loadbalancer"),
-              exchange=_exchange, contribute=_contribute, ports=ports.ports, lifecycle=_lifecycle)
+              exchange=_exchange, contribute=_contribute, ports=ports.ports, lifecycle=_lifecycle,
+              uses_vip=True, after_change=_after_change)

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING, Annotated, Literal
 
+from fournines.cluster.changes.impact import NEEDED, REBUILD, SHRINKS, Harmless, disruptive, impossible
 from fournines.cluster.document import Problem
 from fournines.cluster.notation import Wrong
 from fournines.distros import Distro
@@ -18,6 +19,11 @@ else:
     ServiceName = Literal[tuple(service.name for service in SERVICES)]
 
 ONCE_ONLY = ("ceilometer-central",)   # two instances would record every sample twice
+_RETIRED = disruptive("its API and daemons stop, and it leaves the catalog. Its data stay",
+                      "add it again to get it back", SHRINKS)
+_PLACED = impossible("Pacemaker and systemd would both run the services", REBUILD)
+_REGION = disruptive("the former region's endpoints stay in the catalog, and are no longer updated",
+                     "then run fournines credentials again")
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,13 +41,15 @@ class ApiSpec:
     the database's file system. 0 leaves Glance's limit of 1 TiB, unchecked.
     """
 
-    services: tuple[ServiceName, ...] = ("keystone", "glance")
-    pattern: Literal["active-active", "active-passive"] = "active-active"
-    vip: str = ""
-    workers: int = 2
-    region: str = "RegionOne"
-    notifications: bool = False
-    max_image_gib: int = 0
+    CHANGES = NEEDED
+
+    services: Annotated[tuple[ServiceName, ...], _RETIRED] = ("keystone", "glance")
+    pattern: Annotated[Literal["active-active", "active-passive"], _PLACED] = "active-active"
+    vip: Annotated[str, _PLACED] = ""
+    workers: Harmless[int] = 2
+    region: Annotated[str, _REGION] = "RegionOne"
+    notifications: Harmless[bool] = False
+    max_image_gib: Harmless[int] = 0
 
     def __post_init__(self) -> None:
         if not self.services:

@@ -5,9 +5,12 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 
+from fournines.cluster.changes.impact import REMOVED, Harmless, disruptive
 from fournines.cluster.notation import Wrong, shown
 
 _DAY_MINUTES = 24 * 60
+_LEFT = disruptive("the timers go on, and write archives with an outdated cluster file",
+                   "disable them on the controllers", REMOVED)
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,13 +23,15 @@ class BackupSpec:
     stands for its path. warn_after_hours: the age of the last backup at which verify warns, by default one
     and a half times the longest interval."""
 
-    at: tuple[str, ...] = ("02:30",)
-    nodes: tuple[str, ...] = ()
-    directory: str = "/var/backups/fournines"
-    keep: int = 7
-    images: bool = True
-    copy: tuple[str, ...] = ()
-    warn_after_hours: int = 0
+    CHANGES = _LEFT
+
+    at: Harmless[tuple[str, ...]] = ("02:30",)
+    nodes: Harmless[tuple[str, ...]] = ()
+    directory: Harmless[str] = "/var/backups/fournines"
+    keep: Harmless[int] = 7
+    images: Harmless[bool] = True
+    copy: Harmless[tuple[str, ...]] = ()
+    warn_after_hours: Harmless[int] = 0
 
     def __post_init__(self) -> None:
         if not self.at:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from fournines.cluster.changes.impact import REMOVED, Harmless, disruptive
 from fournines.cluster.notation import Wrong
 
 
@@ -13,8 +14,10 @@ class CacheSpec:
 
     memory_mb: the memory limit of each instance. connections: its limit of concurrent clients."""
 
-    memory_mb: int = 256
-    connections: int = 4096
+    CHANGES = disruptive("the APIs get slower, and memcached runs on", case=REMOVED)
+
+    memory_mb: Harmless[int] = 256
+    connections: Harmless[int] = 4096
 
     def __post_init__(self) -> None:
         if not 16 <= self.memory_mb <= 1 << 20:

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from fournines.blueprint.contribution import Contribution, Exchange, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.operation import Work
 from fournines.blueprint.preconditions import precondition
+from fournines.cluster.changes.keys import racks_of
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.errors import ClusterFileError
@@ -89,6 +93,14 @@ def contribute(site: Site) -> Contribution:
         members=health.members(ceph))
 
 
+def _after_change(site: Site, former: Sequence[Cluster]) -> Work:
+    spec = _spec(site.cluster)
+    if spec.external or all(bool(racks_of(each)) == bool(racks_of(site.cluster)) for each in former):
+        return Work()
+    return Work(procedures.rule_steps(topology.topology(site.cluster, spec, ""),
+                                      users.pools(site.exchange.rbd_clients)))
+
+
 def _packages(ceph: topology.Topology, node: str) -> tuple[str, ...]:
     # ceph-base creates the daemons' directories, and Debian's ceph-mon does not depend on it.
     return (*external.CLIENT_PACKAGES,
@@ -133,4 +145,4 @@ def _lifecycle() -> Lifecycle:
 
 
 LAYER = Layer("ceph", CephSpec, after=("host",), exchange=exchange, contribute=contribute, secrets=secrets,
-              ports=ports.ports, datasets=backup.datasets, lifecycle=_lifecycle)
+              ports=ports.ports, datasets=backup.datasets, lifecycle=_lifecycle, after_change=_after_change)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, TypeVar
@@ -22,6 +23,7 @@ from fournines.blueprint.predicate import (
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, UnixAsk
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import Meter
+from fournines.findings import Severity
 from fournines.layers.ceph.artifacts import OSD_FILE, QUERY, SETUP
 from fournines.layers.ceph.topology import MIN_SIZE, REPLICAS, Topology
 
@@ -219,9 +221,30 @@ MANAGER_ACTIVE = Fact(CLUSTER, "manager_active")
 MAY_STOP_OSDS = Either((Fact(OSDS, "active", Test.EQ, 0), Fact(STOP, "ok", reason="reason")))
 
 
-def pool_ready(ceph: Topology, pool: str) -> Fact:
-    """The pool exists, is initialised for RBD, and is replicated as it should be."""
-    return Fact(CLUSTER, f"pools.{pool}", Test.EQ, f"size {REPLICAS}, min_size {MIN_SIZE}, rule {ceph.rule}")
+def pool_exists(pool: str) -> Fact:
+    """The pool exists and is initialised for RBD, with whatever rule and size."""
+    return Fact(CLUSTER, "pools", Test.HAS, pool)
+
+
+@dataclass(frozen=True, slots=True)
+class Replicated:
+    """The pool has at least our size and min_size, and not the rule ``outdated``. It may have any other."""
+
+    pool: str
+    outdated: str
+    sized: bool = True
+    """Whether the sizes matter."""
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        seen = str(Fact(CLUSTER, f"pools.{self.pool}").seen(snapshot, node))
+        found = re.fullmatch(r"size (\d+), min_size (\d+), rule (.*)", seen)
+        truth = found and found[3] != self.outdated and (
+            not self.sized or (int(found[1]) >= REPLICAS and int(found[2]) >= MIN_SIZE))
+        return Judgement(truth, f"{node}: pool {self.pool}: {seen}",
+                         ((node, f"{CLUSTER}.pools.{self.pool}", seen),))
+
+    def __str__(self) -> str:
+        return f"pool {self.pool} has {'enough replicas, and ' * self.sized}not the rule {self.outdated}"
 
 
 def placed(ceph: Topology, node: str) -> Fact:
@@ -254,7 +277,8 @@ def invariants(ceph: Topology, pools: Iterable[str], has_users: HasUsers) -> tup
 
     logs = "see `ceph health detail` on a controller, and /var/log/ceph on the node"
     members = ", ".join(sorted(ceph.monitors))
-    replicated = [*(pool_ready(ceph, pool) for pool in pools), *(placed(ceph, node) for node in ceph.racks)]
+    pools = tuple(pools)
+    built = [*map(pool_exists, pools), *(placed(ceph, node) for node in ceph.racks)]
     return (
         Invariant("every Ceph monitor is in the quorum", OnEvery(ceph.monitors, IN_QUORUM), logs),
         Invariant(f"the Ceph monitor map has exactly {members}",
@@ -271,8 +295,13 @@ def invariants(ceph: Topology, pools: Iterable[str], has_users: HasUsers) -> tup
                   reported(Fact(CLUSTER, "clean", reason="placement_groups")),
                   "recovery is automatic while enough OSDs are up; follow it with `ceph status`",
                   meter=recovery(ceph.monitors)),
+        *([Invariant("Ceph has the pools and racks of the cluster file", reported(*built),
+                     "run fournines apply")] if built else []),
         *([Invariant(f"every Ceph pool has {REPLICAS} replicas on different {ceph.failure_domain}s",
-                     reported(*replicated), "run fournines apply")] if replicated else []),
+                     reported(*(Replicated(pool, ceph.other_rule) for pool in pools)),
+                     f"apply keeps a pool's settings. Use ceph osd pool set POOL with size {REPLICAS}, "
+                     f"min_size {MIN_SIZE} or crush_rule {ceph.rule}; that moves data",
+                     Severity.WARNING)] if pools else []),
         Invariant(str(has_users), reported(has_users), "run fournines apply"),
     )
 

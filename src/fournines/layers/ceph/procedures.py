@@ -112,7 +112,7 @@ def daemon_steps(ceph: Topology, keyring: str, has_users: Predicate) -> tuple[St
 
 
 def pool_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
-    """The CRUSH rule, the racks and the pools."""
+    """The CRUSH rule, the racks and the pools. A pool that exists keeps its rule and size."""
     # An OSD creates its host in the right rack, but never moves a host that exists.
     racks = [_on_a_monitor(ceph, f"ceph: move {node} to its rack", "replicas go to different racks",
                            health.placed(ceph, node),
@@ -125,12 +125,25 @@ def pool_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
         start_of("ceph", OSDS), *(step.name for step in racks))
     settings = {"crush_rule": ceph.rule, "size": str(REPLICAS), "min_size": str(MIN_SIZE)}
     return (*racks, rule, *(
-        _on_a_monitor(ceph, f"ceph: create pool {pool}", "a client stores its RBD images there",
-                      health.pool_ready(ceph, pool),
+        _on_a_monitor(ceph, _creation(pool), "a client stores its RBD images there",
+                      health.pool_exists(pool),
                       (_ceph("osd", "pool", "create", pool, str(ceph.placement_groups(len(pools)))),
                        *(_ceph("osd", "pool", "set", pool, *setting) for setting in settings.items()),
                        Run(("rbd", "pool", "init", pool), timeout_s=START_S)),
                       RULE, start_of("ceph", MANAGERS)) for pool in pools))
+
+
+def rule_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
+    """After the failure domain has changed: the pools that have our former rule get the new one."""
+    return tuple(_on_a_monitor(ceph, f"ceph: change the CRUSH rule of pool {pool}",
+                               f"replicas go to different {ceph.failure_domain}s, so most data move",
+                               health.Replicated(pool, ceph.other_rule, sized=False),
+                               (_ceph("osd", "pool", "set", pool, "crush_rule", ceph.rule),), RULE,
+                               _creation(pool)) for pool in pools)
+
+
+def _creation(pool: str) -> str:
+    return f"ceph: create pool {pool}"
 
 
 def _on_a_monitor(ceph: Topology, name: str, why: str, done: Predicate, requests: tuple[Request, ...],

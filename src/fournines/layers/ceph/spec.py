@@ -5,15 +5,27 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import Annotated
 
 from fournines.blueprint.contribution import RbdClient
+from fournines.cluster.changes.impact import ADDED, NEEDED, SHRINKS, Case, disruptive, impossible
 from fournines.cluster.notation import USER_PATTERN, Wrong, shown
+from fournines.cluster.topology import STORAGE
 
 _SIZE = re.compile(r"([1-9][0-9]{0,5}) ?([GT])(?:iB)?")
 _DEVICE = re.compile(r"/dev/[A-Za-z0-9][A-Za-z0-9_.:+@/-]*")
 _NAME = re.compile(r"[a-z][a-z0-9_-]{0,62}")
 _SMALLEST_FILE = 2 << 30
 RESERVED_USERS = ("admin", "bootstrap-osd", "fournines")
+_DEVICES = disruptive("an OSD on that device runs on", "retire it with ceph osd out and ceph osd purge", Case(
+    "removing a node's device", lambda edit: any(
+        set(edit.former.devices_of(node.name)) - set(edit.section.devices_of(node.name))
+        for node in edit.new.with_role(STORAGE) if node in edit.old.nodes)))
+_FORM = impossible("images and volumes would stay on the former OSDs",
+                   case=Case("adding or removing it", lambda edit: bool(edit.before) != bool(edit.after)))
+_CLIENTS = disruptive("a removed user keeps its access", "run ceph auth rm", SHRINKS)
+_LATE = disruptive("Glance and Cinder change to RBD, and cannot read what they have stored so far",
+                   "save the images first, and upload them again", ADDED)
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,11 +53,13 @@ class CephSpec:
     clients: RBD users besides those of the OpenStack services, such as one for backups.
     """
 
-    devices: tuple[str, ...] = ()
-    node_devices: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    file_size: str = ""
-    external: ExternalCeph | None = None
-    clients: tuple[RbdClient, ...] = ()
+    CHANGES = (NEEDED, _LATE)
+
+    devices: Annotated[tuple[str, ...], _DEVICES] = ()
+    node_devices: Annotated[Mapping[str, tuple[str, ...]], _DEVICES] = field(default_factory=dict)
+    file_size: Annotated[str, _FORM] = ""
+    external: Annotated[ExternalCeph | None, _FORM] = None
+    clients: Annotated[tuple[RbdClient, ...], _CLIENTS] = ()
 
     def __post_init__(self) -> None:
         stores = {"devices": self.devices or self.node_devices, "file_size": self.file_size,

@@ -51,6 +51,11 @@ class Topology:
         """The name of the pools' CRUSH rule."""
         return f"replicated_{self.failure_domain}"
 
+    @property
+    def other_rule(self) -> str:
+        """The name of our rule for the other failure domain."""
+        return f"replicated_{'host' if self.racks else 'rack'}"
+
     def placement_groups(self, pools: int) -> int:
         """``pg_num`` of a new pool: a power of two that gives each OSD up to 100 groups in all. It is not
         left to the autoscaler, because Debian 13's manager cannot load its Python modules."""

@@ -106,4 +106,5 @@ def _lifecycle() -> Lifecycle:
 
 
 LAYER = Layer("compute", ComputeSpec, after=("membership", "ceph", "ovn", "api"), exchange=_exchange,
-              contribute=_contribute, ports=ports.ports, lifecycle=_lifecycle)
+              contribute=_contribute, ports=ports.ports, lifecycle=_lifecycle,
+              after_change=telemetry.after_change)

@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Literal
+from typing import Annotated, Literal
 
+from fournines.cluster.changes.impact import NEEDED, SHRINKS, disruptive
 from fournines.cluster.notation import Wrong
 from fournines.distros import Distro
+
+_HYPERVISOR = disruptive("running instances cannot be live-migrated until their next hard reboot")
+_CONSOLES = disruptive("its proxy stops, and open consoles close", case=SHRINKS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,8 +23,10 @@ class ComputeSpec:
     its next hard reboot.
     """
 
-    hypervisor: Literal["kvm", "qemu"] = "kvm"
-    consoles: tuple[Literal["novnc", "spice"], ...] = ("novnc",)
+    CHANGES = NEEDED
+
+    hypervisor: Annotated[Literal["kvm", "qemu"], _HYPERVISOR] = "kvm"
+    consoles: Annotated[tuple[Literal["novnc", "spice"], ...], _CONSOLES] = ("novnc",)
 
     def __post_init__(self) -> None:
         if not self.consoles or len(set(self.consoles)) != len(self.consoles):

@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from fournines.artifacts import ini, systemd
 from fournines.blueprint.contribution import BrokerAccount, Invariant
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Fact, OnEvery
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, Service
 from fournines.blueprint.unit_active import active
-from fournines.cluster.topology import Cluster, Node
+from fournines.cluster.topology import COMPUTE, Cluster, Node
 from fournines.layers import oslo
 from fournines.layers.compute import artifacts
 from fournines.layers.layer import Site
+from fournines.layers.retired_units import retire
 
 UNIT = "ceilometer-agent-compute.service"
 CONFIG, UNIT_FILE = "/etc/ceilometer/ceilometer-compute.conf", f"/etc/systemd/system/{UNIT}"
@@ -47,6 +51,13 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 def services(cluster: Cluster, nodes: tuple[str, ...]) -> tuple[Service, ...]:
     """The agent."""
     return (Service(UNIT, nodes, (CONFIG, UNIT_FILE), Gate(Fact(_RUNS), _READY_S)),) * _is_wanted(cluster)
+
+
+def after_change(site: Site, former: Sequence[Cluster]) -> Work:
+    """Stop the agent if the service was removed."""
+    is_removed = any(map(_is_wanted, former)) and not _is_wanted(site.cluster)
+    computes = tuple(node.name for node in site.cluster.with_role(COMPUTE))
+    return retire("compute", (UNIT,) * is_removed, computes)
 
 
 def probes(cluster: Cluster, nodes: tuple[str, ...]) -> tuple[Probe, ...]:

@@ -3,7 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Literal
+from typing import Annotated, Literal
+
+from fournines.cluster.changes.impact import HOLDS_DATA, NEEDED, Harmless, impossible
+
+_VIP = impossible("the services would lose the database before they learn its new address")
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,15 +27,17 @@ class DatabaseSpec:
 
     ``buffer_pool_mib`` is InnoDB's cache. Give it what the data need and the node can spare."""
 
-    pattern: Literal["active-active", "active-passive"] = "active-active"
-    volume: str = "mysql"
-    vip: str = ""
-    existing_data: str = ""
-    buffer_pool_mib: int = 512
-    gcache_mib: int = 256
-    max_connections: int = 2000
-    applier_threads: int = 4
-    serve_as_donor: bool = True
+    CHANGES = NEEDED
+
+    pattern: Annotated[Literal["active-active", "active-passive"], HOLDS_DATA] = "active-active"
+    volume: Annotated[str, HOLDS_DATA] = "mysql"
+    vip: Annotated[str, _VIP] = ""
+    existing_data: Harmless[str] = ""
+    buffer_pool_mib: Harmless[int] = 512
+    gcache_mib: Harmless[int] = 256
+    max_connections: Harmless[int] = 2000
+    applier_threads: Harmless[int] = 4
+    serve_as_donor: Harmless[bool] = True
 
     def __post_init__(self) -> None:
         """Sizes and counts must be positive, and only active-passive can move existing data."""

@@ -4,8 +4,14 @@ from __future__ import annotations
 
 from dataclasses import dataclass, fields
 from ipaddress import IPv4Network
+from typing import Annotated
 
+from fournines.cluster.changes.impact import REMOVED, SHRINKS, disruptive
 from fournines.cluster.notation import Wrong, shown
+
+_CLOSED = disruptive("that client can open no more connections", case=SHRINKS)
+_LEFT = disruptive("the table stays, and would keep new nodes out",
+                   "run systemctl disable --now fournines-firewall.service on each node", REMOVED)
 
 
 @dataclass(frozen=True, slots=True)
@@ -18,9 +24,11 @@ class FirewallSpec:
     api_clients: may use the internal API endpoints, as the management network always may.
     metrics_clients: may read the Prometheus endpoints of HAProxy and RabbitMQ."""
 
-    backend_clients: tuple[str, ...] = ()
-    api_clients: tuple[str, ...] = ()
-    metrics_clients: tuple[str, ...] = ()
+    CHANGES = _LEFT
+
+    backend_clients: Annotated[tuple[str, ...], _CLOSED] = ()
+    api_clients: Annotated[tuple[str, ...], _CLOSED] = ()
+    metrics_clients: Annotated[tuple[str, ...], _CLOSED] = ()
 
     def __post_init__(self) -> None:
         for setting in fields(self):

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from ipaddress import IPv4Address
 
+from fournines.cluster.changes.impact import REMOVED, Harmless, disruptive
 from fournines.cluster.notation import HOST_PATTERN, Wrong
 
 _SERVER = r"https?://[A-Za-z0-9][A-Za-z0-9.-]*(:[0-9]{1,5})?"
@@ -24,14 +25,16 @@ class HostSpec:
     the components of both. ``proxy`` is the URL of an HTTP proxy for apt, and ``no_proxy`` are the hosts that
     apt reaches without it."""
 
-    time_servers: tuple[str, ...] = ()
-    time_pool: str = "2.debian.pool.ntp.org"
-    hosts: Mapping[str, IPv4Address] = field(default_factory=dict)
-    mirror: str = ""
-    security_mirror: str = ""
-    mirror_components: tuple[str, ...] = _COMPONENTS
-    proxy: str = ""
-    no_proxy: tuple[str, ...] = ()
+    CHANGES = disruptive("host names, clocks and certificates are no longer kept up to date", case=REMOVED)
+
+    time_servers: Harmless[tuple[str, ...]] = ()
+    time_pool: Harmless[str] = "2.debian.pool.ntp.org"
+    hosts: Harmless[Mapping[str, IPv4Address]] = field(default_factory=dict)
+    mirror: Harmless[str] = ""
+    security_mirror: Harmless[str] = ""
+    mirror_components: Harmless[tuple[str, ...]] = _COMPONENTS
+    proxy: Harmless[str] = ""
+    no_proxy: Harmless[tuple[str, ...]] = ()
 
     def __post_init__(self) -> None:
         for server in (*self.time_servers, self.time_pool):

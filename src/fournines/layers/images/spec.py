@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Annotated
+
+from fournines.cluster.changes.impact import HOLDS_DATA, NEEDED
 
 
 @dataclass(frozen=True, slots=True)
@@ -13,7 +16,9 @@ class ImagesSpec:
     ``brick`` is where a node keeps its replica. Give it a file system of its own, so that images cannot fill
     the root file system."""
 
-    brick: str = "/srv/fournines/images"
+    CHANGES = NEEDED
+
+    brick: Annotated[str, HOLDS_DATA] = "/srv/fournines/images"
 
     def __post_init__(self) -> None:
         """Gluster and systemd must accept the path without quoting."""

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Annotated
 
+from fournines.cluster.changes.impact import REMOVED, Harmless, disruptive
 from fournines.cluster.notation import Wrong, parse_duration
 
 _SHORTEST_S, _LONGEST_S = 5, 300
+_OFF = disruptive("the instances of a failed compute stay down", case=REMOVED)
 
 
 @dataclass(frozen=True, slots=True)
@@ -18,9 +21,11 @@ class InstancesSpec:
     compute may leave Pacemaker without an answer, from 5s to 5min. recover_within: how soon an instance must
     answer again in a drill, its boot included."""
 
-    recover: bool = False
-    fence_after: str = "15s"
-    recover_within: str = "90s"
+    CHANGES = _OFF
+
+    recover: Annotated[bool, _OFF] = False
+    fence_after: Harmless[str] = "15s"
+    recover_within: Harmless[str] = "90s"
 
     def __post_init__(self) -> None:
         if not _SHORTEST_S <= self.fence_after_s <= _LONGEST_S:

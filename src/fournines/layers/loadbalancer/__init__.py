@@ -56,4 +56,5 @@ def _lifecycle() -> Lifecycle:
 
 
 LAYER = Layer("loadbalancer", LoadbalancerSpec, after=("host", "database", "messaging", "cache", "etcd"),
-              exchange=_exchange, contribute=_contribute, ports=ports.ports, lifecycle=_lifecycle)
+              exchange=_exchange, contribute=_contribute, ports=ports.ports, lifecycle=_lifecycle,
+              uses_vip=True)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal
 
+from fournines.cluster.changes.impact import NEEDED, Harmless
 from fournines.cluster.notation import Wrong
 
 
@@ -17,9 +18,11 @@ class LoadbalancerSpec:
     roundrobin it gets its share until its check fails, and with source all requests of its clients.
     metrics: serve Prometheus metrics on port 9101 of each controller's management address."""
 
-    connections: int = 4000
-    balance: Literal["leastconn", "roundrobin", "source"] = "leastconn"
-    metrics: bool = False
+    CHANGES = NEEDED
+
+    connections: Harmless[int] = 4000
+    balance: Harmless[Literal["leastconn", "roundrobin", "source"]] = "leastconn"
+    metrics: Harmless[bool] = False
 
     def __post_init__(self) -> None:
         if not 100 <= self.connections <= 1_000_000:

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Literal, TypeAlias
 
+from fournines.cluster.changes.impact import NEEDED, Harmless
 from fournines.cluster.fencing_speed import WATCHDOG as WATCHDOG
 from fournines.cluster.notation import HOST_PATTERN, Wrong, parse_duration
 
@@ -113,9 +114,11 @@ class MembershipSpec:
     ``fencing_ca`` is a PEM file, relative to the cluster file, with the certificates that ``fence_redfish``
     trusts instead of the system's: the CA of the BMCs, or each BMC's self-signed certificate."""
 
-    fencing: tuple[FencingDevice, ...] | Literal["lab"] = ()
-    arbitrator: str = ""
-    fencing_ca: str = ""
+    CHANGES = NEEDED
+
+    fencing: Harmless[tuple[FencingDevice, ...] | Literal["lab"]] = ()
+    arbitrator: Harmless[str] = ""
+    fencing_ca: Harmless[str] = ""
 
     def __post_init__(self) -> None:
         if self.fencing_ca:

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Literal
+from typing import Annotated, Literal
 
+from fournines.cluster.changes.impact import HOLDS_DATA, NEEDED, Harmless, disruptive
 from fournines.cluster.notation import Wrong
+
+_VIP = disruptive("the services cannot use the broker until they have restarted")
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,14 +27,16 @@ class MessagingSpec:
     metrics: for active-active, serve Prometheus metrics on port 15692 of each management address.
     """
 
-    pattern: Literal["active-active", "active-passive"] = "active-active"
-    volume: str = "rabbitmq"
-    vip: str = ""
-    memory_share: float = 0.4
-    memory_limit_mb: int = 0
-    disk_reserve_mb: int = 1000
-    schedulers: int = 0
-    metrics: bool = False
+    CHANGES = NEEDED
+
+    pattern: Annotated[Literal["active-active", "active-passive"], HOLDS_DATA] = "active-active"
+    volume: Annotated[str, HOLDS_DATA] = "rabbitmq"
+    vip: Annotated[str, _VIP] = ""
+    memory_share: Harmless[float] = 0.4
+    memory_limit_mb: Harmless[int] = 0
+    disk_reserve_mb: Harmless[int] = 1000
+    schedulers: Harmless[int] = 0
+    metrics: Harmless[bool] = False
 
     def __post_init__(self) -> None:
         if not 0 < self.memory_share <= 0.8:

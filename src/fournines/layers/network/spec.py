@@ -4,9 +4,13 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from typing import Literal
+from typing import Annotated, Literal
 
+from fournines.cluster.changes.impact import NEEDED, ONCE_SET, Harmless, disruptive
 from fournines.cluster.notation import Wrong
+
+_HOST = disruptive("routers and DHCP servers stop until Neutron has moved them to the new agents")
+_EXTERNAL = disruptive("floating IPs stop until the new interface works", case=ONCE_SET)
 
 
 @dataclass(frozen=True, slots=True)
@@ -17,9 +21,11 @@ class NetworkSpec:
     external_interface: every node's interface to the external network. Without it there are only tenant
     networks."""
 
-    pattern: Literal["active-passive"] = "active-passive"
-    host: str = "network-controller"
-    external_interface: str = ""
+    CHANGES = NEEDED
+
+    pattern: Harmless[Literal["active-passive"]] = "active-passive"
+    host: Annotated[str, _HOST] = "network-controller"
+    external_interface: Annotated[str, _EXTERNAL] = ""
 
     def __post_init__(self) -> None:
         if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9.-]*", self.host):

@@ -6,12 +6,22 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from ipaddress import IPv4Address
-from typing import Literal
+from typing import Annotated, Literal
 
+from fournines.cluster.changes.impact import NEEDED, Case, disruptive, impossible
 from fournines.cluster.notation import INTERFACE_PATTERN, Wrong
 
 _PROVIDER_NAME = r"[a-z][a-z0-9-]{0,11}"   # its bridge, br-NAME, is an interface
 _TAKEN_NAMES = ("external", "ex", "int", "geneve")
+_RANGE = disruptive("addresses outside the new range stay in use until they are released", case=Case(
+    "narrowing it", lambda edit: (was := edit.former.floating_ips)[0] < edit.section.floating_ips[0]
+    or was[1] > edit.section.floating_ips[1]))
+_EXTERNAL = impossible("routers and floating IPs have addresses in the former network")
+_TRAFFIC = disruptive("tenants' traffic between nodes stops until all of them have changed")
+_MTU = disruptive("existing networks and running instances keep their MTU", "run openstack network set --mtu")
+_PROVIDERS = disruptive("instances on that physical network lose their connection", case=Case(
+    "changing or removing one",
+    lambda edit: any(edit.after.get(name) != each for name, each in edit.before.items())))
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,12 +64,14 @@ class OvnSpec:
     names in Neutron.
     """
 
-    floating_range: str
-    external_network: str = "external"
-    tunnel_network: str = "management"
-    datapath: Literal["kernel", "userspace"] = "kernel"
-    mtu: int = 1500
-    provider_networks: Mapping[str, ProviderNetwork] = field(default_factory=dict)
+    CHANGES = NEEDED
+
+    floating_range: Annotated[str, _RANGE]
+    external_network: Annotated[str, _EXTERNAL] = "external"
+    tunnel_network: Annotated[str, _TRAFFIC] = "management"
+    datapath: Annotated[Literal["kernel", "userspace"], _TRAFFIC] = "kernel"
+    mtu: Annotated[int, _MTU] = 1500
+    provider_networks: Annotated[Mapping[str, ProviderNetwork], _PROVIDERS] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         try:

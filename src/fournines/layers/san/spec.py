@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
+from typing import Annotated
 
-from fournines.blueprint.volumes import SharedVolume, sound
+from fournines.blueprint.volumes import VOLUMES, SharedVolume, sound
+from fournines.cluster.changes.impact import NEEDED
 from fournines.cluster.notation import Wrong
 
 _UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", re.IGNORECASE)
@@ -18,7 +20,9 @@ class SanSpec:
     The array and the paths to it must have no single point of failure.
     volumes: the disks and their mount points."""
 
-    volumes: tuple[SharedVolume, ...]
+    CHANGES = NEEDED
+
+    volumes: Annotated[tuple[SharedVolume, ...], VOLUMES]
 
     def __post_init__(self) -> None:
         sound(self.volumes, "volume")

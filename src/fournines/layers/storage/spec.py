@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Annotated
 
-from fournines.blueprint.volumes import MirroredVolume, sound
+from fournines.blueprint.volumes import VOLUMES, MirroredVolume, sound
+from fournines.cluster.changes.impact import NEEDED, Harmless
 from fournines.cluster.notation import Wrong
 
 
@@ -17,9 +19,11 @@ class StorageSpec:
     activity_log_mib: how much of a device can be written without a metadata update. That much is resynced
     after the primary is lost. DRBD counts it in extents of 4 MiB, and needs at least 67."""
 
-    resources: tuple[MirroredVolume, ...]
-    resync_mib_s: int = 100
-    activity_log_mib: int = 268
+    CHANGES = NEEDED
+
+    resources: Annotated[tuple[MirroredVolume, ...], VOLUMES]
+    resync_mib_s: Harmless[int] = 100
+    activity_log_mib: Harmless[int] = 268
 
     def __post_init__(self) -> None:
         sound(self.resources, "resource", ("name", "minor", "port", "disk", "mount"))

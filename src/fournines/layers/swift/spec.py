@@ -5,12 +5,16 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import Annotated
 
+from fournines.cluster.changes.impact import NEEDED, Harmless, disruptive, impossible
 from fournines.cluster.notation import Wrong, shown
 
 _DEVICE = re.compile(r"/dev/[A-Za-z0-9][A-Za-z0-9_.:+@/-]{0,180}(?<!/)")
 _PART_POWERS = range(4, 23)
 _MOST_WEIGHT, _MOST_HOURS = 1_000_000, 255   # the ring builder counts hours in one byte
+_MOVES = disruptive("Swift moves data, and is slower meanwhile")
+_FORM = impossible("the stored objects would no longer be found")
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,12 +30,14 @@ class SwiftSpec:
     min_part_hours: how long a partition stays after one of its replicas has moved.
     """
 
-    devices: tuple[str, ...] = ()
-    node_devices: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    plain_directory: bool = False
-    weights: Mapping[str, int] = field(default_factory=dict)
-    part_power: int = 14
-    min_part_hours: int = 1
+    CHANGES = NEEDED
+
+    devices: Annotated[tuple[str, ...], _MOVES] = ()
+    node_devices: Annotated[Mapping[str, tuple[str, ...]], _MOVES] = field(default_factory=dict)
+    plain_directory: Annotated[bool, _FORM] = False
+    weights: Annotated[Mapping[str, int], _MOVES] = field(default_factory=dict)
+    part_power: Annotated[int, _FORM] = 14
+    min_part_hours: Harmless[int] = 1
 
     def __post_init__(self) -> None:
         if bool(self.devices or self.node_devices) == self.plain_directory:

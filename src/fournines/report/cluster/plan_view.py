@@ -28,6 +28,8 @@ def show_plan(console: Console, plan: Plan, *, raw: bool = False) -> None:
     reasons = (f"{node}: {reason}" for node, reason in plan.skipped)
     for reason in grouped(reasons, dict(plan.skipped)):
         console.print(line(("will be skipped: ", DOUBTFUL), reason))
+    if plan.disruptive and not plan.blocking:
+        show_findings(console, plan.disruptive)
     if plan.blocking:
         show_findings(console, plan.blocking)
         console.print(line(("nothing will be done", BAD), " until this is fixed"))

@@ -1,0 +1,127 @@
+"""Compare the cluster file with the record, and derive the work that only the difference calls for."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from fournines import layers
+from fournines.api.record import applied
+from fournines.blueprint.predicate import All, Either
+from fournines.blueprint.requests import Run
+from fournines.blueprint.steps import Gate, On, Step
+from fournines.cluster.changes.compare import Change, compare
+from fournines.cluster.file import version_of
+from fournines.engine import graph
+from fournines.engine.compile import Blueprint, chosen
+from fournines.engine.steps.desired_state import FilesAsWanted, PathState, Phase, UnitIn
+from fournines.errors import Refused
+
+if TYPE_CHECKING:
+    from fournines.api.context import Notify, Opened
+    from fournines.cluster.secrets import SecretStore
+    from fournines.cluster.topology import Cluster
+    from fournines.engine.plan import Plan
+    from fournines.findings import Finding
+    from fournines.nodes.node import Node
+
+STOP = "vips: stop what uses the former address"
+_STOP_S = 300.0
+
+
+class Unconfirmed(Refused):
+    """The plan has disruptive changes that the caller has not accepted. Nothing was changed."""
+
+    def __init__(self, disruptive: tuple[Finding, ...]) -> None:
+        super().__init__("\n".join(each.summary for each in disruptive), hint="accept them, or undo the edit")
+        self.disruptive = disruptive
+
+
+@dataclass(frozen=True, slots=True)
+class Changes:
+    """How the file differs from those that nodes may still run with."""
+
+    found: tuple[Change, ...] = ()
+    former: tuple[Cluster, ...] = ()
+    """The clusters of those files."""
+    is_known: bool = False
+    """Whether the record has a file whose apply was completed."""
+
+    @property
+    def refused(self) -> tuple[Finding, ...]:
+        """The changes that ``apply`` cannot make."""
+        return tuple(each.finding for each in self.found if each.is_refused)
+
+    @property
+    def disruptive(self) -> tuple[Finding, ...]:
+        """The changes that users will notice."""
+        return tuple(each.finding for each in self.found if not each.is_refused)
+
+    def classified(self, plan: Plan) -> Plan:
+        """The plan with these findings."""
+        return replace(plan, blocking=(*plan.blocking, *self.refused),
+                       disruptive=self.disruptive if plan.waves else ())
+
+    def completed(self, blueprint: Blueprint, opened: Opened, store: SecretStore) -> Blueprint:
+        """The blueprint with the layers' steps that clear away what the former files had."""
+        if not self.former:
+            return blueprint
+        site = opened.site(store)
+        works = [layer.after_change(site, self.former) for layer in chosen(opened.cluster, layers.LAYERS)
+                 if layer.after_change]
+        steps = {step.name: step for step in (*blueprint.steps, *(s for work in works for s in work.steps))}
+        order = graph.levels({name: step.needs for name, step in steps.items()})
+        return replace(blueprint, steps=tuple(steps[name] for wave in order for name in wave),
+                       probes=(*blueprint.probes, *(probe for work in works for probe in work.probes)))
+
+    def stopping(self, blueprint: Blueprint, opened: Opened, store: SecretStore) -> Blueprint | None:
+        """What must run before the blueprint if a VIP moves.
+
+        Members with the old and the new address cannot work together, and each service's gate needs the
+        others. Once stopped, they are configured and started in the order of a first deployment."""
+        if not any(each.impact.stops_vip_users for each in self.found):
+            return None
+        site = opened.site(store)
+        services = [service for layer in chosen(opened.cluster, layers.LAYERS) if layer.uses_vip
+                    for service in layer.contribute(site).services]
+        if not services:
+            return None
+        moved = All(tuple(Either((UnitIn(each.unit, Phase.STOPPED), FilesAsWanted({
+            node: tuple(PathState.wanted(item) for item in blueprint.files[node] if item.path in each.files)
+            for node in each.nodes}))) for each in services))
+        # Unchecked, because a service that the file adds has no unit yet.
+        stop = Run(("systemctl", "stop", *(each.unit for each in services)), check=False, timeout_s=_STOP_S)
+        step = Step(STOP, On.EACH, dict.fromkeys(site.controllers, (stop,)),
+                    "they start again with the new one, so the later waves are planned again",
+                    unless=moved, until=Gate(moved, _STOP_S))
+        return replace(blueprint, steps=(step,), invariants=(), computes=frozenset())
+
+
+async def pending(opened: Opened, store: SecretStore, nodes: Mapping[str, Node]) -> Changes:
+    """Only the last completed file decides what is refused, so that a failed apply can be corrected."""
+    record = (await applied.read(applied.controllers(opened, nodes), store.identity)).newest(store.contents)
+    if record is None or record.completed is None:
+        return Changes()
+    content = opened.file.read_bytes()
+    others = [each for each in (record.completed, *record.begun) if each != content]
+    now = version_of(content, layers.SPECS) if others else None
+    found: dict[tuple[str, object], Change] = {}
+    former = []
+    for each in others:
+        if now and (was := version_of(each, layers.SPECS)):
+            former.append(was.cluster)
+            for change in compare(was, now):
+                if each is record.completed or not change.is_refused:
+                    found.setdefault((change.key, change.impact), change)
+    return Changes(tuple(found.values()), tuple(former), is_known=True)
+
+
+def announce(disruptive: tuple[Finding, ...], accepted: Collection[Finding] | None,
+             on_notice: Notify) -> None:
+    """Tell of the changes, or with ``accepted`` raise ``Unconfirmed`` unless it has them all."""
+    if accepted is None:
+        for finding in disruptive:
+            on_notice(finding.as_lines())
+    elif not set(disruptive) <= set(accepted):
+        raise Unconfirmed(disruptive)

@@ -1,0 +1,1 @@
+"""What changing a key of the cluster file does to a running cloud."""
