@@ -22,8 +22,8 @@ def test_only_the_endpoints_of_our_region_go(monkeypatch, regions, expected) -> 
                 "endpoints": [{"id": at, "region_id": region} for at, region in enumerate(regions)]}, {}
 
     monkeypatch.setattr(unlist_services, "ask", ask)
-    monkeypatch.setattr(unlist_services, "token", lambda *_: ("token", {}))
-    unlist_services.unlist(dict.fromkeys(("url", "user", "password", "project"), ""), [["image", "One"]])
+    monkeypatch.setattr(unlist_services, "cached_login", lambda *_: ("token", {}))
+    unlist_services.unlist({"url": ""}, [["image", "One"]])
     assert sent == expected
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from fournines import layers
 from fournines.api.record import applied
-from fournines.blueprint.predicate import All, Either
+from fournines.blueprint.predicate import All, Either, Judgement
 from fournines.blueprint.requests import Run
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.cluster.changes.compare import Change, compare
@@ -20,6 +20,7 @@ from fournines.errors import Refused
 
 if TYPE_CHECKING:
     from fournines.api.context import Notify, Opened
+    from fournines.blueprint.snapshot import Snapshot
     from fournines.cluster.secrets import SecretStore
     from fournines.cluster.topology import Cluster
     from fournines.engine.plan import Plan
@@ -36,6 +37,22 @@ class Unconfirmed(Refused):
     def __init__(self, disruptive: tuple[Finding, ...]) -> None:
         super().__init__("\n".join(each.summary for each in disruptive), hint="accept them, or undo the edit")
         self.disruptive = disruptive
+
+
+@dataclass(frozen=True, slots=True)
+class _NoneOutdated:
+    """Each of these units is stopped, or has its current files."""
+
+    units: Mapping[str, FilesAsWanted]
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        found = All(tuple(Either((UnitIn(unit, Phase.STOPPED), files))
+                          for unit, files in self.units.items())).judge(snapshot, node)
+        because = str(self) if found.truth else "services run with the former address"
+        return found if found.truth is None else replace(found, because=f"{node}: {because}")
+
+    def __str__(self) -> str:
+        return "no service runs with the former address"
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,9 +104,9 @@ class Changes:
                     for service in layer.contribute(site).services]
         if not services:
             return None
-        moved = All(tuple(Either((UnitIn(each.unit, Phase.STOPPED), FilesAsWanted({
+        moved = _NoneOutdated({each.unit: FilesAsWanted({
             node: tuple(PathState.wanted(item) for item in blueprint.files[node] if item.path in each.files)
-            for node in each.nodes}))) for each in services))
+            for node in each.nodes}) for each in services})
         # Unchecked, because a service that the file adds has no unit yet.
         stop = Run(("systemctl", "stop", *(each.unit for each in services)), check=False, timeout_s=_STOP_S)
         step = Step(STOP, On.EACH, dict.fromkeys(site.controllers, (stop,)),

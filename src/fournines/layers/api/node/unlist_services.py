@@ -9,14 +9,17 @@ from __future__ import annotations
 import json
 import sys
 import urllib.parse
+from pathlib import Path
 
 sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
-from fournines.layers.node.openstack_rest import Json, Refusal, ask, token
+from fournines.layers.node.openstack_rest import Json, Refusal, ask, cached_login
+
+TOKEN_CACHE = Path("/run/fournines/admin.token")   # that of cloud_records.py
 
 
 def unlist(login: Json, entries: list[list[str]]) -> None:
     """Endpoints in other regions stay. Ours go last, because they tell a plan that work is left."""
-    issued = token(login["url"], login["user"], login["password"], login["project"])[0]
+    issued = cached_login(login, TOKEN_CACHE)[0]
 
     def call(method: str, path: str, body: Json | None = None) -> Json:
         return ask(method, login["url"] + path, body, {"X-Auth-Token": issued})[0]
