@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from fournines.layers.messaging.node.broker_guard import (
-    APART_S,
+    PARTITIONED_S,
     AWAY_S,
     HUNG_S,
     Answer,
@@ -18,7 +18,7 @@ from fournines.layers.messaging.node.broker_guard import (
 )
 
 HEALTHY, ALONE = Answer(running=3, members=3), Answer(running=1, members=3)
-SILENT, SYNCING, BOOTING = Answer(), Answer(agreeing=True), Answer()
+SILENT, SYNCING, BOOTING = Answer(), Answer(syncing=True), Answer()
 THREE, FIVE = [f"rabbit@ctl{number}" for number in (1, 2, 3)], [f"rabbit@n{number}" for number in range(1, 6)]
 
 
@@ -26,15 +26,15 @@ def seen(*answers: tuple[float, Answer], broker: str = "rabbit@ctl1",
          brokers: list[str] = THREE) -> list[bool]:
     """Whether the watchdog acts after each poll, given as its time in seconds and its result."""
     watch = Watch(broker, brokers)
-    return [bool(watch.wrong(answer, at_s)) for at_s, answer in answers]
+    return [bool(watch.restart_reason(answer, at_s)) for at_s, answer in answers]
 
 
-@pytest.mark.parametrize(("answer", "alone"), [
+@pytest.mark.parametrize(("answer", "serves_in_minority"), [
     (SILENT, False), (Answer(running=3, members=3), False), (Answer(running=2, members=3), False),
     (Answer(running=1, members=3), True), (Answer(running=1, members=2), True),
     (Answer(running=1, members=1), False)])
-def test_only_a_serving_minority_is_restarted(answer: Answer, alone: bool) -> None:
-    assert seen((0, answer), (3, answer)) == [False, alone]
+def test_only_a_serving_minority_is_restarted(answer: Answer, serves_in_minority: bool) -> None:
+    assert seen((0, answer), (3, answer)) == [False, serves_in_minority]
 
 
 @pytest.mark.parametrize(("reached", "serving", "acts"), [
@@ -117,46 +117,51 @@ def test_a_failed_boot_is_restarted() -> None:
     assert seen((0, failed), (3, BOOTING), (6, failed), (9, failed)) == [False] * 3 + [True]
 
 
-def apart(*brokers: str, serving: int = 2, running: int = 3) -> Answer:
-    return Answer(running=running, members=3, serving=serving, apart=[f"rabbit@{each}" for each in brokers])
+def partitioned(*brokers: str, serving: int = 2, running: int = 3) -> Answer:
+    return Answer(running=running, members=3, serving=serving,
+                  partitioned=[f"rabbit@{each}" for each in brokers])
 
 
 def test_partitioned_brokers_restart_one_at_a_time() -> None:
     """The higher priority goes first. The other restarts once that one serves again, even though the
     partition has ended, because it has missed declarations."""
-    both, first_down, together = apart("ctl3", "ctl1", running=2), apart(serving=1, running=2), apart()
-    polls = ((0, both), (APART_S - 1, both), (APART_S, both))
+    both, first_down, together = partitioned("ctl3", "ctl1", running=2), partitioned(serving=1,
+                                                                                     running=2), partitioned()
+    polls = ((0, both), (PARTITIONED_S - 1, both), (PARTITIONED_S, both))
     assert seen(*polls, broker="rabbit@ctl1") == [False, False, True]
-    assert seen(*polls, (APART_S + 3, first_down), (APART_S + 20, together), broker="rabbit@ctl3") \
+    assert seen(*polls, (PARTITIONED_S + 3, first_down), (PARTITIONED_S + 20, together),
+                broker="rabbit@ctl3") \
         == [False] * 4 + [True]
-    assert seen(*polls, (APART_S + 20, together), broker="rabbit@ctl2") == [False] * 4
+    assert seen(*polls, (PARTITIONED_S + 20, together), broker="rabbit@ctl2") == [False] * 4
 
 
 def test_a_partition_from_a_serving_minority_restarts_no_other_broker() -> None:
     """The minority broker had hung. Its own watchdog is stopping it, which takes 20 s on a busy host."""
-    woken, away = replace(apart("ctl1", "ctl2", "ctl3", running=2), astray=1), apart(serving=1, running=2)
-    polls = ((0, woken), (APART_S, woken), (2 * APART_S, woken), (30, away), (60, apart()))
+    woken, away = replace(partitioned("ctl1", "ctl2", "ctl3", running=2),
+                          in_minority=1), partitioned(serving=1, running=2)
+    polls = ((0, woken), (PARTITIONED_S, woken), (2 * PARTITIONED_S, woken), (30, away), (60, partitioned()))
     assert seen(*polls, broker="rabbit@ctl1") == seen(*polls, broker="rabbit@ctl2") == [False] * 5
 
 
 def test_a_brief_partition_is_ignored() -> None:
-    there, away = apart("ctl2"), apart("ctl2", serving=1)
-    assert seen((0, there), (APART_S - 1, away), (APART_S, there), (2 * APART_S - 1, there), (30, apart()),
+    there, away = partitioned("ctl2"), partitioned("ctl2", serving=1)
+    assert seen((0, there), (PARTITIONED_S - 1, away), (PARTITIONED_S, there), (2 * PARTITIONED_S - 1, there),
+                (30, partitioned()),
                 broker="rabbit@ctl2") == [False] * 5
 
 
-DISK_ALARM = Answer(running=3, members=3, serving=2, lacks=10**9)
+DISK_ALARM = Answer(running=3, members=3, serving=2, disk_needed=10**9)
 
 
 @pytest.mark.parametrize(("answer", "stopped"), [
-    (DISK_ALARM, True), (replace(DISK_ALARM, lacks=0), False), (replace(DISK_ALARM, serving=1), False),
-    (replace(DISK_ALARM, running=2), False), (replace(DISK_ALARM, apart=["rabbit@ctl2"]), False),
+    (DISK_ALARM, True), (replace(DISK_ALARM, disk_needed=0), False), (replace(DISK_ALARM, serving=1), False),
+    (replace(DISK_ALARM, running=2), False), (replace(DISK_ALARM, partitioned=["rabbit@ctl2"]), False),
     (replace(DISK_ALARM, running=2, members=2, serving=1), False)])
 def test_a_disk_alarm_stops_the_broker_only_if_the_others_can_continue(answer: Answer, stopped: bool) -> None:
-    assert answer.in_the_way is stopped
+    assert answer.blocks_publishers is stopped
 
 
-MEMORY_ALARM = replace(DISK_ALARM, lacks=0, swollen=True)
+MEMORY_ALARM = replace(DISK_ALARM, disk_needed=0, memory_alarm=True)
 
 
 @pytest.mark.parametrize(("answers", "restarted"), [

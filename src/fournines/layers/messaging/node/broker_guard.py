@@ -45,10 +45,10 @@ from pathlib import Path
 
 UNIT = "rabbitmq-server.service"
 KILL = ("kill", "--signal=KILL", "--kill-who=all")
-STRIKES = 2   # a single poll may come just before a minority pauses or the others reconnect
+CONFIRMATIONS = 2   # a single poll may come just before a minority pauses or the others reconnect
 SOONER = 1 / 3   # of the interval, while publishers are blocked: two full polls exceed the recovery target
 HUNG_S = 30   # RabbitMQ's own workaround starts after 20 s; normally the wait is brief
-APART_S = 10  # RabbitMQ may pause or restart a broker by itself, which clears the partition
+PARTITIONED_S = 10  # RabbitMQ may pause or restart a broker by itself, which clears the partition
 AWAY_S = 180  # a higher-priority broker is unreachable while it restarts, which can take minutes
 ASK_TIMEOUT_S, RESTART_TIMEOUT_S = 6, 700
 DATA = Path("/var/lib/rabbitmq/mnesia")
@@ -65,7 +65,7 @@ Turn = lists:all(Stays, rabbit_nodes:all() -- [node()]),
 persistent_term:put(fournines_leaving, Turn),
 io:format("~s", [Turn]).
 """
-WAS_APART = "was partitioned from the others, and all serve"
+WAS_PARTITIONED = "was partitioned from the others, and all serve"
 
 
 @dataclass(frozen=True)
@@ -78,15 +78,15 @@ class Answer:
     """The size of the cluster."""
     serving: int = 0
     """How many of the brokers that it reaches are serving."""
-    astray: int = 0
+    in_minority: int = 0
     """How many of those are not known to see a majority."""
-    apart: Collection[str] = ()
+    partitioned: Collection[str] = ()
     """The serving brokers that do not see another serving broker, or that record a partition."""
-    lacks: int = 0
+    disk_needed: int = 0
     """Its disk reserve in bytes, if it has the only disk alarm and the others have headroom. Otherwise 0."""
-    swollen: bool = False
+    memory_alarm: bool = False
     """It has the only memory alarm, the others have headroom, and it holds no unreplicated messages."""
-    agreeing: bool = False
+    syncing: bool = False
     """It is waiting to synchronize Erlang's global names."""
     loading: bool = False
     """It is waiting for Mnesia tables."""
@@ -100,16 +100,17 @@ class Answer:
     """The Erlang nodes that those are connected to. Only reported while it is not serving."""
 
     @property
-    def alone(self) -> bool:
+    def serves_in_minority(self) -> bool:
         """It serves without a majority, and is not the last broker serving."""
         return (self.running is not None and 2 * self.running <= self.members
                 and (self.serving > 0 or not self.reached))
 
     @property
-    def in_the_way(self) -> bool:
+    def blocks_publishers(self) -> bool:
         """Only this broker blocks publishers, and the others are a connected majority without it."""
-        return ((self.lacks > 0 or self.swollen) and self.serving + 1 == self.members == self.running
-                and not self.apart and 2 * self.serving > self.members)
+        return ((self.disk_needed > 0 or self.memory_alarm)
+                and self.serving + 1 == self.members == self.running
+                and not self.partitioned and 2 * self.serving > self.members)
 
 
 def evaluate(address: str, expressions: str) -> str:
@@ -147,58 +148,60 @@ class Watch:
 
     broker: str
     brokers: Sequence[str]
-    strikes: int = 0
-    agreeing_since_s: float | None = None
+    bad_polls: int = 0
+    syncing_since_s: float | None = None
     loading_since_s: float | None = None
-    heir_since_s: float | None = None
-    apart_since_s: float | None = None
-    was_apart: bool = False
-    was_lean: bool = False
+    successor_since_s: float | None = None
+    partitioned_since_s: float | None = None
+    was_partitioned: bool = False
+    ran_without_alarm: bool = False
 
     @property
-    def _seniors(self) -> Sequence[str]:
+    def _higher_priority(self) -> Sequence[str]:
         return self.brokers[:self.brokers.index(self.broker)]
 
-    def wrong(self, answer: Answer, now_s: float) -> str:
+    def restart_reason(self, answer: Answer, now_s: float) -> str:
         """The reason for a restart, or an empty string. No reason applies after a single poll."""
         heard = {self.broker, *answer.reached} & {*self.brokers}
         enough = answer.paused and 2 * len(heard) > len(self.brokers)
-        unheard = [each for each in self._seniors if each not in heard]
-        self.was_lean = self.was_lean or (answer.running is not None and not answer.swollen)
-        swollen = answer.swollen and answer.in_the_way and self.was_lean
-        strike = answer.alone or swollen or answer.failed or (enough and not unheard)
-        self.strikes = self.strikes + 1 if strike else 0
-        heir = enough and bool(unheard) and not {*unheard} & {*answer.beyond}
-        self.heir_since_s = _since(self.heir_since_s, heir, now_s)
-        all_serve = answer.running is not None and answer.serving - answer.astray + 1 == answer.members
-        self.apart_since_s = _since(self.apart_since_s, all_serve and self.broker in answer.apart, now_s)
-        if self.apart_since_s is not None and now_s - self.apart_since_s >= APART_S:
-            self.was_apart = True
-        if self.strikes >= STRIKES and answer.alone:
+        unheard = [each for each in self._higher_priority if each not in heard]
+        self.ran_without_alarm = self.ran_without_alarm or (answer.running is not None
+                                                            and not answer.memory_alarm)
+        memory_alarm = answer.memory_alarm and answer.blocks_publishers and self.ran_without_alarm
+        is_bad = answer.serves_in_minority or memory_alarm or answer.failed or (enough and not unheard)
+        self.bad_polls = self.bad_polls + 1 if is_bad else 0
+        successor = enough and bool(unheard) and not {*unheard} & {*answer.beyond}
+        self.successor_since_s = _since(self.successor_since_s, successor, now_s)
+        all_serve = answer.running is not None and answer.serving - answer.in_minority + 1 == answer.members
+        self.partitioned_since_s = _since(self.partitioned_since_s, all_serve
+                                          and self.broker in answer.partitioned, now_s)
+        if self.partitioned_since_s is not None and now_s - self.partitioned_since_s >= PARTITIONED_S:
+            self.was_partitioned = True
+        if self.bad_polls >= CONFIRMATIONS and answer.serves_in_minority:
             return f"serves while it sees {answer.running} of {answer.members}"
-        if self.strikes >= STRIKES and swollen:
+        if self.bad_polls >= CONFIRMATIONS and memory_alarm:
             return "holds all publishers back, for it alone is short of memory"
-        if self.strikes >= STRIKES and answer.failed:
+        if self.bad_polls >= CONFIRMATIONS and answer.failed:
             return "has failed to start again, and systemd does not know"
-        if self.strikes >= STRIKES:
+        if self.bad_polls >= CONFIRMATIONS:
             return f"waits, though it reaches {', '.join(sorted(answer.reached))} and outranks the rest"
-        if self.heir_since_s is not None and now_s - self.heir_since_s >= AWAY_S:
-            away_s = now_s - self.heir_since_s
+        if self.successor_since_s is not None and now_s - self.successor_since_s >= AWAY_S:
+            away_s = now_s - self.successor_since_s
             return f"waits, though no broker has reached {', '.join(unheard)} for {away_s:.0f} s"
-        if self.was_apart and all_serve and not {*answer.apart} & {*self._seniors}:
-            return WAS_APART
+        if self.was_partitioned and all_serve and not {*answer.partitioned} & {*self._higher_priority}:
+            return WAS_PARTITIONED
         return self._hung(answer, now_s)
 
     def _hung(self, answer: Answer, now_s: float) -> str:
         """What the boot is stuck on, or an empty string. Tables that are merely large cost only one restart,
         because the watchdog waits for that restart to finish."""
-        self.agreeing_since_s = _since(self.agreeing_since_s, answer.agreeing, now_s)
-        to_be_had = answer.loading and 2 * answer.serving > len(self.brokers)
-        self.loading_since_s = _since(self.loading_since_s, to_be_had, now_s)
+        self.syncing_since_s = _since(self.syncing_since_s, answer.syncing, now_s)
+        tables_available = answer.loading and 2 * answer.serving > len(self.brokers)
+        self.loading_since_s = _since(self.loading_since_s, tables_available, now_s)
         if self.loading_since_s is not None and now_s - self.loading_since_s >= HUNG_S:
             return f"has waited for tables for {now_s - self.loading_since_s:.0f} s, while a majority serves"
-        if self.agreeing_since_s is not None and now_s - self.agreeing_since_s >= HUNG_S:
-            waited_s = now_s - self.agreeing_since_s
+        if self.syncing_since_s is not None and now_s - self.syncing_since_s >= HUNG_S:
+            waited_s = now_s - self.syncing_since_s
             return f"has not agreed with the others on Erlang's global names for {waited_s:.0f} s"
         return ""
 
@@ -210,13 +213,13 @@ def _since(before_s: float | None, true: bool, now_s: float) -> float | None:
     return now_s if before_s is None else before_s
 
 
-def restart(*, in_good_order: bool) -> None:
+def restart(*, gracefully: bool) -> None:
     """Restart the broker, gracefully only if it belongs to the majority.
 
     A hung broker would ignore a graceful stop for 90 s. A broker in a minority would keep accepting clients
     meanwhile (20 s were observed).
     """
-    if not in_good_order:
+    if not gracefully:
         systemctl(*KILL)
     systemctl("restart")
 
@@ -252,19 +255,19 @@ def main(arguments: list[str]) -> int:
             systemctl("start", "--no-block")
             SHORT.unlink()
         answer = ask(address)
-        reason = watch.wrong(answer, time.monotonic())
-        in_good_order = reason == WAS_APART
-        if answer.in_the_way and answer.lacks:
-            print(f"this broker holds all publishers back, for {DATA} has less than {answer.lacks // 10**6} "
+        reason = watch.restart_reason(answer, time.monotonic())
+        gracefully = reason == WAS_PARTITIONED
+        if answer.blocks_publishers and answer.disk_needed:
+            print(f"this broker holds all publishers back, for {DATA} has less than {answer.disk_needed // 10**6} "
                   "MB free: stopping it until there is room", flush=True)
-            SHORT.write_text(str(answer.lacks), encoding="ascii")
+            SHORT.write_text(str(answer.disk_needed), encoding="ascii")
             stop()
             watch = Watch(broker, brokers)
-        elif reason and (not in_good_order or take_turn(address)):
+        elif reason and (not gracefully or take_turn(address)):
             print(f"this broker {reason}: restarting it", flush=True)
-            restart(in_good_order=in_good_order)
+            restart(gracefully=gracefully)
             watch = Watch(broker, brokers)
-        time.sleep(float(poll_s) * (SOONER if answer.swollen and watch.strikes else 1))
+        time.sleep(float(poll_s) * (SOONER if answer.memory_alarm and watch.bad_polls else 1))
 
 
 if __name__ == "__main__":
