@@ -12,7 +12,7 @@ from fournines.drills.analysis.observed import Observed
 from fournines.drills.faults.effects import Sight
 from fournines.drills.model.operation import Outcome
 from fournines.drills.model.redundancy import Redundancy
-from fournines.drills.model.schedule import Deed, Window
+from fournines.drills.model.schedule import Injection, Window
 from fournines.drills.model.settings import AMQP, SQL_NEW, SQL_STANDING
 from fournines.drills.observe.host_cpu import Reading
 from fournines.drills.observe.leftovers import Traces
@@ -41,10 +41,10 @@ def run_of_all() -> Recorded:
     back."""
     run = kept_run()
     zero_s, healed_s = run.timeline.injected_s, run.timeline.healed_s
-    off = (Deed("power off", "power on", name, zero_s + after_s, healed_s)
+    off = (Injection("power off", "power on", name, zero_s + after_s, healed_s)
            for name, after_s in (("ctl2", 0.0), ("ctl3", 0.2), ("ctl1", 0.4)))
-    killed = Deed("kill haproxy.service", "start haproxy.service", "ctl2", zero_s + 30.0, zero_s + 35.0)
-    return replace(run, deeds=(*off, killed),
+    killed = Injection("kill haproxy.service", "start haproxy.service", "ctl2", zero_s + 30.0, zero_s + 35.0)
+    return replace(run, injections=(*off, killed),
                    spec=replace(run.spec, machines=dict.fromkeys(("ctl1", "ctl2", "ctl3"), "uml")))
 
 
@@ -79,7 +79,7 @@ def recorded_today(folder: Path) -> tuple[Path, Observed]:
              if event["event"] == "ok" and event["op"] == "insert" else event for event in events]
     pooled = {"event": "pooled", "path": SQL_STANDING, "works": 3, "broken": 1, "silent": 0}
     (copy / "history.jsonl").write_text("".join(f"{json.dumps(event)}\n" for event in (*taken, pooled)))
-    RunFolder(copy).write(TIMELINE, {**asdict(run.timeline), "deeds": run.deeds,
+    RunFolder(copy).write(TIMELINE, {**asdict(run.timeline), "deeds": run.injections,
                                      "clocks": {node: [{"lo_s": 0.0, "hi_s": 0.0}] for node in NODES}})
     rows = [item.value for path in (SQL_STANDING, SQL_NEW) for item in run.history.of(path)
             if item.outcome is Outcome.OK]

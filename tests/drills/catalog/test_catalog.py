@@ -56,7 +56,7 @@ def runs_in(drill: Drill, cluster: Cluster) -> bool:
     return not why_not_of(drill, cluster)
 
 
-def deeds(drill: Drill) -> list[tuple[Intervention, Intervention]]:
+def injections(drill: Drill) -> list[tuple[Intervention, Intervention]]:
     """The injection and the undo of each of its faults."""
     cluster = next(each for each in EVERY if runs_in(drill, each))
     node = cluster.controllers[0].name
@@ -73,13 +73,13 @@ def test_every_fault_has_an_undo_and_a_capability(drill: Drill) -> None:
 
 @every
 def test_an_undo_survives_serialization(drill: Drill) -> None:
-    for _, undo in deeds(drill):
+    for _, undo in injections(drill):
         assert from_data(json.loads(json.dumps(undo.as_data()))) == undo
 
 
 @every
 def test_a_fault_inside_a_node_can_be_armed_there(drill: Drill) -> None:
-    for injected, undo in deeds(drill):
+    for injected, undo in injections(drill):
         if actions.is_outside(injected.act):
             continue
         assert node_requests.requests(injected)
@@ -166,9 +166,10 @@ def test_a_link_fault_involves_only_the_timers_of_that_network() -> None:
 
 
 def test_fencing_is_blocked_at_the_devices_addresses() -> None:
-    deed = injection(DRILLS["power-off-with-fencing-unreachable"].beside, GUIDE, "node2")  # type: ignore[arg-type]
-    assert str(deed) == "block route to 192.168.42.254"
-    (asked,) = node_requests.requests(deed)
+    injection = injection(DRILLS["power-off-with-fencing-unreachable"].beside, GUIDE,
+                          "node2")  # type: ignore[arg-type]
+    assert str(injection) == "block route to 192.168.42.254"
+    (asked,) = node_requests.requests(injection)
     assert isinstance(asked, Run)
     assert asked.argv[-1] == "192.168.42.254"
     with pytest.raises(Refused, match="no fencing device"):
@@ -181,21 +182,21 @@ def test_a_wrong_password_needs_a_fence_device() -> None:
 
 
 def test_a_cut_without_names_affects_every_network() -> None:
-    deed = injection(DRILLS["cut-all-links-of-vip-holder"].fault, CLUSTER, "ctl2")
-    assert deed.networks == ("management", "replication")
-    assert str(deed) == "cut management and replication"
+    injection = injection(DRILLS["cut-all-links-of-vip-holder"].fault, CLUSTER, "ctl2")
+    assert injection.networks == ("management", "replication")
+    assert str(injection) == "cut management and replication"
 
 
 def test_a_partition_is_from_the_other_controllers_only() -> None:
-    deed = injection(DRILLS["asymmetric-partition"].fault, CLUSTER, "ctl1")
-    assert deed.peers == ("192.168.42.12", "192.168.42.13")
+    injection = injection(DRILLS["asymmetric-partition"].fault, CLUSTER, "ctl1")
+    assert injection.peers == ("192.168.42.12", "192.168.42.13")
     both = injection(DRILLS["partition-halves"].fault, CLUSTER, "ctl1")
     assert both.peers == ("192.168.42.12", "192.168.42.13", "10.0.42.12", "10.0.42.13")
 
 
 def test_a_partial_partition_is_from_one_of_the_others() -> None:
-    deed = injection(DRILLS["partial-partition"].fault, CLUSTER, "ctl2")
-    assert deed.peers == ("192.168.42.11", "10.0.42.11")
+    injection = injection(DRILLS["partial-partition"].fault, CLUSTER, "ctl2")
+    assert injection.peers == ("192.168.42.11", "10.0.42.11")
 
 
 def test_every_process_fails_in_every_way() -> None:
@@ -212,7 +213,7 @@ def test_every_process_fails_in_every_way() -> None:
 
 
 def test_injections_are_described_with_their_amounts() -> None:
-    told = {name: str(deeds(DRILLS[name])[0][0]) for name in (
+    told = {name: str(injections(DRILLS[name])[0][0]) for name in (
         "lose-packets-of-vip-holder", "delay-packets-of-vip-holder", "starve-database-writer",
         "full-disk-of-broker", "clock-jumps-ahead", "full-disk-of-images", "kill-brick")}
     assert told == {

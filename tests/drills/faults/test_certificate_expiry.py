@@ -37,8 +37,8 @@ def content(database: Path) -> dict[str, bytes]:
 @pytest.mark.parametrize("role", NAMES)
 def test_only_the_copy_has_expired(tool: str, role: str, tmp_path: Path) -> None:
     database = as_applied(role, tmp_path / "nssdb")
-    deed = Intervention(Act.EXPIRE_CERTIFICATE, "node1", "x.service", setting=str(database))
-    making, drop_in, _, restart = node_requests.requests(deed)
+    injection = Intervention(Act.EXPIRE_CERTIFICATE, "node1", "x.service", setting=str(database))
+    making, drop_in, _, restart = node_requests.requests(injection)
     assert isinstance(making, Run)
     assert isinstance(drop_in, WriteFile)
     folder = drop_in.path.removesuffix(".conf")

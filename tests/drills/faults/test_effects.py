@@ -125,8 +125,8 @@ NETEM = "qdisc netem 8001: dev eth0 root refcnt 2 delay 200ms\n Sent 840 bytes {
     (Effect.NO_ROUTE, "unreachable 192.0.2.9 metric 1024\n", True),
     (Effect.NO_ROUTE, "unreachable 192.0.2.90\n", False)])
 def test_effects_are_parsed_from_command_output(effect: Effect, text: str, shown: bool) -> None:
-    deed = Intervention(Act.LIMIT, "ctl1", UNIT, amount=120, setting="/var/lib/mysql",
-                        addresses=("192.0.2.9",))
+    injection = Intervention(Act.LIMIT, "ctl1", UNIT, amount=120, setting="/var/lib/mysql",
+                             addresses=("192.0.2.9",))
     reply: Reply = {"rc": 0, "stdout": text, "stderr": ""}
-    assert of_text(effect, reply, deed, now_s=1000.0).shown is shown
-    assert not of_text(effect, Failed("no such command"), deed, now_s=1000.0).shown
+    assert of_text(effect, reply, injection, now_s=1000.0).shown is shown
+    assert not of_text(effect, Failed("no such command"), injection, now_s=1000.0).shown

@@ -86,7 +86,7 @@ def test_driver_faults_have_no_node_requests(act: Act) -> None:
 @pytest.mark.parametrize("direction", list(Direction))
 def test_the_rules_drop_the_named_peers_and_are_removed_together(direction: Direction) -> None:
     """In its own network namespace, on loopback."""
-    deed = Intervention(Act.DROP, "ctl1", peers=("127.0.0.2",), direction=direction)
+    injection = Intervention(Act.DROP, "ctl1", peers=("127.0.0.2",), direction=direction)
     name = f"fn-rules-{os.getpid()}"
 
     def inside(*argv: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
@@ -108,7 +108,7 @@ def test_the_rules_drop_the_named_peers_and_are_removed_together(direction: Dire
         inside("ip", "link", "set", "lo", "up")
         assert connect("127.0.0.2")
         for _ in range(2):   # again in place of the first
-            assert inside("nft", "-f", "-", stdin=node_requests.rules(deed)).returncode == 0
+            assert inside("nft", "-f", "-", stdin=node_requests.rules(injection)).returncode == 0
         assert not of_packets(dropped()).shown   # type: ignore[arg-type]
         assert not connect("127.0.0.2")
         assert connect("127.0.0.3")
@@ -126,8 +126,8 @@ def test_the_rules_drop_the_named_peers_and_are_removed_together(direction: Dire
 def test_a_blackholed_port_drops_its_packets() -> None:
     """Established connections too. Other ports and addresses are unaffected."""
     name = f"fn-swallow-{os.getpid()}"
-    deed = Intervention(Act.SWALLOW, "ctl1", setting="tcp dport 5000", addresses=("127.0.0.2",))
-    assert str(deed) == "blackhole tcp dport 5000"
+    injection = Intervention(Act.SWALLOW, "ctl1", setting="tcp dport 5000", addresses=("127.0.0.2",))
+    assert str(injection) == "blackhole tcp dport 5000"
 
     def inside(*argv: str, stdin: str = "") -> str:
         return subprocess.run(["ip", "netns", "exec", name, *argv], input=stdin, capture_output=True,
@@ -149,7 +149,7 @@ print([bool(connect(*each)) for each in (("127.0.0.2", 5000), ("127.0.0.2", 5001
     try:
         inside("ip", "link", "set", "lo", "up")
         assert inside("python3", "-c", tries).strip() == "[True, True, True]"
-        inside("nft", "-f", "-", stdin=node_requests.rules(deed))
+        inside("nft", "-f", "-", stdin=node_requests.rules(injection))
         assert inside("python3", "-c", tries).strip() == "[False, True, True]"
         inside(*node_requests.by_itself(Intervention(Act.ACCEPT, "ctl1")))
         assert inside("python3", "-c", tries).strip() == "[True, True, True]"
@@ -195,10 +195,10 @@ def in_a_mount_namespace(script: str) -> str:
     ("/var/lib/mysql", "/var/lib/mysql"), ("/var/lib/rabbitmq/mnesia", "/var/lib/rabbitmq/mnesia"),
     ("/var/lib/rabbitmq/mnesia", "/var/lib/rabbitmq"), ("/var/images/brick", "/var/images/brick")])
 def test_a_disk_is_filled_and_emptied(directory: str, mounted: str) -> None:
-    deed = Intervention(Act.FILL, "ctl1", setting=directory)
-    fill = run(node_requests.requests(deed)[0]).argv
-    empty = node_requests.by_itself(replace(deed, act=Act.EMPTY))
-    look = run(node_requests.look(Effect.IS_FULL, deed)[0]).argv
+    injection = Intervention(Act.FILL, "ctl1", setting=directory)
+    fill = run(node_requests.requests(injection)[0]).argv
+    empty = node_requests.by_itself(replace(injection, act=Act.EMPTY))
+    look = run(node_requests.look(Effect.IS_FULL, injection)[0]).argv
     said = in_a_mount_namespace(
         f"mount -t tmpfs none /var; mkdir -p {mounted}; mount -t tmpfs -o size=1m none {mounted}; "
         f"mkdir -p {directory}; {shlex.join(fill)}; {shlex.join(look)}; "
@@ -211,8 +211,8 @@ def test_a_disk_is_filled_and_emptied(directory: str, mounted: str) -> None:
 @pytest.mark.parametrize("beside", ["true", "mkdir /var/data; mount --bind /var/data /var/lib/mysql"])
 def test_a_disk_that_has_the_logs_too_is_not_filled(beside: str) -> None:
     """/var is a partition of its own; what is bound to the data's directory lies on it all the same."""
-    deed = Intervention(Act.FILL, "ctl1", setting="/var/lib/mysql")
-    fill = shlex.join(run(node_requests.requests(deed)[0]).argv)
+    injection = Intervention(Act.FILL, "ctl1", setting="/var/lib/mysql")
+    fill = shlex.join(run(node_requests.requests(injection)[0]).argv)
     said = in_a_mount_namespace(
         f"mount -t tmpfs -o size=1m none /var; mkdir -p /var/lib/mysql; {beside}; "
         f"{fill} 2>&1 || df --output=pcent /var")
@@ -224,10 +224,10 @@ def test_a_disk_that_has_the_logs_too_is_not_filled(beside: str) -> None:
 def test_a_volume_takes_no_writes_until_it_is_resumed(tmp_path: Path) -> None:
     volume, image = tmp_path / "volume", tmp_path / "image"
     volume.mkdir()
-    deed = Intervention(Act.SUSPEND, "ctl1", setting=str(volume))
-    suspend = run(node_requests.requests(deed)[0]).argv
-    resume = node_requests.by_itself(replace(deed, act=Act.RESUME))
-    look = shlex.join(run(node_requests.look(Effect.IS_SUSPENDED, deed)[0]).argv)
+    injection = Intervention(Act.SUSPEND, "ctl1", setting=str(volume))
+    suspend = run(node_requests.requests(injection)[0]).argv
+    resume = node_requests.by_itself(replace(injection, act=Act.RESUME))
+    look = shlex.join(run(node_requests.look(Effect.IS_SUSPENDED, injection)[0]).argv)
     said = in_a_mount_namespace(
         f"truncate -s 8M {image}; mkfs.ext4 -q {image}; mount -o loop {image} {volume}; "
         f"trap 'fsfreeze --unfreeze {volume} 2> /dev/null || true' EXIT; "
@@ -261,14 +261,14 @@ def test_a_limit_is_removed_with_its_drop_in(setting: str, released: str) -> Non
 
 
 def test_the_drop_in_is_volatile_and_removed_before_the_restart() -> None:
-    deed = Intervention(Act.MISCONFIGURE, "ctl1", "x.service", setting="ReadOnlyPaths=/var/lib/x")
-    write, _, restart = node_requests.requests(deed)
+    injection = Intervention(Act.MISCONFIGURE, "ctl1", "x.service", setting="ReadOnlyPaths=/var/lib/x")
+    write, _, restart = node_requests.requests(injection)
     assert isinstance(write, WriteFile)
     assert (write.path, write.content) == (node_requests.drop_in("x.service"),
                                            b"[Service]\nReadOnlyPaths=/var/lib/x\n")
     assert write.path.startswith("/run/")
     assert "--no-block" in run(restart).argv
-    undo = node_requests.by_itself(replace(deed, act=Act.RESTORE))
+    undo = node_requests.by_itself(replace(injection, act=Act.RESTORE))
     assert undo[2].index("rm -rf") < undo[2].index("restart")
     assert undo[-2:] == (node_requests.drop_in("x.service"), "x.service")
 
@@ -291,20 +291,20 @@ def test_the_timer_command_is_escaped_for_systemd() -> None:
     assert not re.search(r"(?<!\$)\$(\$\$)*(?!\$)", " ".join(armed))
 
 
-@pytest.mark.parametrize(("deed", "systemds", "pacemakers"), [
+@pytest.mark.parametrize(("injection", "systemds", "pacemakers"), [
     (Intervention(Act.RESTORE, "ctl1", "x.service"), "restart --no-block -- x.service",
      "try-restart --no-block -- x.service"),
     (Intervention(Act.RELEASE, "ctl1", "x.service", setting="MemoryMax=1"), "start --no-block -- x.service",
      "is-enabled --quiet -- x.service")])
 def test_an_undo_starts_nothing_that_pacemaker_may_have_elsewhere(
-        deed: Intervention, systemds: str, pacemakers: str, tmp_path: Path) -> None:
+        injection: Intervention, systemds: str, pacemakers: str, tmp_path: Path) -> None:
     for boots, last in ((True, systemds), (False, pacemakers)):
         said = tmp_path / f"said-{boots}"
         (tmp_path / "systemctl").write_text(
             f'#!/bin/sh\necho "$*" >> {said}\ncase $1 in is-enabled) exit {0 if boots else 1};; esac\n')
         (tmp_path / "systemctl").chmod(0o755)
-        script = [word.replace("/run/systemd", f"{tmp_path}") for word in node_requests.by_itself(deed)]
-        if deed.act is Act.RESTORE:
+        script = [word.replace("/run/systemd", f"{tmp_path}") for word in node_requests.by_itself(injection)]
+        if injection.act is Act.RESTORE:
             Path(script[-2]).parent.mkdir(parents=True, exist_ok=True)
             Path(script[-2]).touch()
         subprocess.run(script, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"}, check=True)

@@ -103,12 +103,12 @@ async def test_a_failed_cleanup_is_reported_and_keeps_the_result(place: Place) -
 @pytest.mark.root
 async def test_a_drop_in_counts_only_after_a_restart(place: Place, pid: str, shown: bool) -> None:
     """systemd has read the drop-in; what counts is whether the process that runs has been started with it."""
-    deed = Intervention(Act.MISCONFIGURE, "ctl1", "x.service", setting="ReadOnlyPaths=/var/lib/x")
+    injection = Intervention(Act.MISCONFIGURE, "ctl1", "x.service", setting="ReadOnlyPaths=/var/lib/x")
     node = place.nodes["ctl1"]
     assert isinstance(node, FakeNode)
-    node.script(node_requests.look(Effect.IS_MISCONFIGURED, deed)[0],
+    node.script(node_requests.look(Effect.IS_MISCONFIGURED, injection)[0],
                 {"rc": 0, "stdout": node_requests.drop_in("x.service"), "stderr": ""})
     node.script(UnitFacts, {"x.service": {"active": "active"}})
     node.script(UnitProcesses, {pid: {"state": "S", "started": 100}})
     before = Running("x.service", "active", {("10", 100): "S"})
-    assert (await actions.look(place, Effect.IS_MISCONFIGURED, deed, before)).shown is shown
+    assert (await actions.look(place, Effect.IS_MISCONFIGURED, injection, before)).shown is shown

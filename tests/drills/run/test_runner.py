@@ -76,9 +76,9 @@ def reads_back_as(result: Result) -> None:
     recorded = read_run(result.folder)
     assert (recorded.result, recorded.notes) == (result, ())
     assert recorded.spec.machines == {"ctl1": "nspawn"}
-    (deed,) = recorded.deeds
-    assert (deed.what, deed.undo, deed.target) == ("power off", "power on", "ctl1")
-    assert recorded.timeline.injected_s <= deed.injected_s < deed.undone_s == recorded.timeline.healed_s
+    (injection,) = recorded.injections
+    assert (injection.what, injection.undo, injection.target) == ("power off", "power on", "ctl1")
+    assert recorded.timeline.injected_s <= injection.injected_s < injection.undone_s == recorded.timeline.healed_s
     (row,) = result.rows
     measured = measure(recorded.history.of(TCP), recorded.timeline, DRILL.slow_s)
     assert measured.gap is not None

@@ -16,7 +16,7 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.drills.analysis.result import Result
 from fournines.drills.faults.kinds import detach, fill
 from fournines.drills.model.drill import Capability, Target
-from fournines.drills.model.schedule import Deed
+from fournines.drills.model.schedule import Injection
 from fournines.drills.observe.environment import Health, Place
 from fournines.drills.observe.roles import draw
 from fournines.drills.run.runner import run
@@ -42,15 +42,15 @@ async def test_a_second_fault_comes_during_the_recovery(place: Place, unit: Unit
     assert hit.truth is True
     assert "its link to management is down; then 2 of 2 processes" in hit.because
     assert armed(tmp_path) == {}
-    first, later = deeds(result)
+    first, later = injections(result)
     assert (first.what, first.undo, later.what, later.undo) == (
         "cut management", "plug in management", f"hang {UNIT}", f"continue {UNIT}")
     assert first.injected_s < first.undone_s < later.injected_s < later.undone_s
 
 
-def deeds(result: Result) -> tuple[Deed, ...]:
+def injections(result: Result) -> tuple[Injection, ...]:
     """As they are read back from the run's folder."""
-    return read_run(result.folder).deeds
+    return read_run(result.folder).injections
 
 
 @pytest.fixture
@@ -67,7 +67,8 @@ async def test_every_controller_has_its_turn(place: Place, unit: Unit, other_uni
     assert told.index(f"hang {UNIT}: ctl2, in its turn") > told.index(f"continue {UNIT}: ctl1")
     assert result.verdicts[0].truth is True
     assert result.verdicts[0].because.count("2 of 2 processes") == 2
-    assert [(deed.what, deed.target) for deed in deeds(result)] == [(f"hang {UNIT}", "ctl1"),
+    assert [(injection.what, injection.target)
+            for injection in injections(result)] == [(f"hang {UNIT}", "ctl1"),
                                                                    (f"hang {UNIT}", "ctl2")]
 
 
@@ -158,8 +159,8 @@ async def test_a_simultaneous_fault_comes_first_and_is_undone_with_it(place: Pla
     assert hit.truth is True
     assert "1 of its 1 volumes have no disk" in hit.because
     assert (result.folder / "during.json").exists()
-    beside, first = deeds(result)
-    assert [(deed.what, deed.target) for deed in (beside, first)] == [("detach", "ctl2"),
+    beside, first = injections(result)
+    assert [(injection.what, injection.target) for injection in (beside, first)] == [("detach", "ctl2"),
                                                                      ("cut management", "ctl1")]
     assert beside.injected_s < first.injected_s < first.undone_s == beside.undone_s
     truths = {each.question: each.truth for each in result.verdicts}

@@ -54,7 +54,7 @@ async def test_every_node_gets_the_fault_and_its_undo(place: Place, unit: Unit, 
     assert truths["TCP connect is served again by itself"] is True
     assert not any("recovers within" in question for question in truths)
     assert f"hang {UNIT}: ctl2, which runs {UNIT}" in told
-    assert {deed.target for deed in read_run(result.folder).deeds} == {"ctl1", "ctl2"}
+    assert {injection.target for injection in read_run(result.folder).injections} == {"ctl1", "ctl2"}
     assert armed(tmp_path) == {}
     assert judged(result.folder) == result
 

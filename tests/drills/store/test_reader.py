@@ -31,9 +31,9 @@ def test_a_recorded_run() -> None:
     assert len(run.result.verdicts) == 12
     assert run.notes == (OLD_RUN,)
     assert run.spec.machines is None
-    (deed,) = run.deeds
-    assert (deed.what, deed.undo, deed.target) == ("power off", "power on", "ctl1")
-    assert (deed.injected_s, deed.undone_s) == (run.timeline.injected_s, run.timeline.healed_s)
+    (injection,) = run.injections
+    assert (injection.what, injection.undo, injection.target) == ("power off", "power on", "ctl1")
+    assert (injection.injected_s, injection.undone_s) == (run.timeline.injected_s, run.timeline.healed_s)
     assert read_run(BROKEN).result.verdict.truth is False
 
 
@@ -160,7 +160,7 @@ def test_an_old_run_of_several_faults_is_noted(folder: Path) -> None:
     (folder / "spec.json").write_text(json.dumps(spec))
     run = read_run(folder)
     assert ONLY_FIRST in run.notes
-    assert len(run.deeds) == 1
+    assert len(run.injections) == 1
 
 
 def test_old_remarks_become_findings(folder: Path) -> None:

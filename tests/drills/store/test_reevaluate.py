@@ -15,7 +15,7 @@ from fournines.drills.analysis.observed import Observed
 from fournines.drills.analysis.result import Result
 from fournines.drills.checkers.fencing import QUESTION as FENCED_FIRST
 from fournines.drills.faults.effects import Sight
-from fournines.drills.model.schedule import Deed
+from fournines.drills.model.schedule import Injection
 from fournines.drills.model.settings import AMQP, SQL_NEW, SQL_STANDING
 from fournines.drills.model.verdict import Verdict
 from fournines.drills.observe.leftovers import Traces
@@ -173,17 +173,19 @@ def test_a_machine_that_was_hit_beside_the_first_may_be_silent_too(tmp_path: Pat
     falls_silent(folder, "ctl3", times.injected_s)
     question = "never two owners of 192.168.42.101"
     assert truths(judged(folder))[question] is None
-    off = [Deed("power off", "power on", node, times.injected_s, times.healed_s) for node in ("ctl3", "ctl1")]
-    put_into(folder, TIMELINE, lambda data: data.update(deeds=[asdict(deed) for deed in off]))
+    off = [Injection("power off", "power on", node, times.injected_s, times.healed_s)
+           for node in ("ctl3", "ctl1")]
+    put_into(folder, TIMELINE, lambda data: data.update(injections=[asdict(injection) for injection in off]))
     assert truths(judged(folder))[question] is True
 
 
 def hit_at_once(folder: Path, observed: Observed, *nodes: str) -> None:
     """As if the same fault had been made on all of them."""
     times = read_run(folder).timeline
-    off = [Deed("power off", "power on", node, times.injected_s, times.healed_s) for node in nodes]
-    put_into(folder, TIMELINE, lambda data: data.update(deeds=[asdict(deed) for deed in off]))
-    put_into(folder, SPEC, lambda spec: spec["drill"]["fault"].update(target="majority"))   # type: ignore[index]
+    off = [Injection("power off", "power on", node, times.injected_s, times.healed_s) for node in nodes]
+    put_into(folder, TIMELINE, lambda data: data.update(injections=[asdict(injection) for injection in off]))
+    put_into(folder, SPEC,
+             lambda spec: spec["drill"]["fault"].update(target="majority"))   # type: ignore[index]
     RunFolder(folder).write(OBSERVED, replace(observed, targets=nodes).as_data())
 
 
@@ -224,7 +226,8 @@ def test_a_fenced_machine_may_be_back_before_the_undo(tmp_path: Path) -> None:
     with (folder / "samples.jsonl").open("a") as samples:
         samples.write(json.dumps({"node": "ctl1", "t": back_s, "held": []}) + "\n")
     assert judged(folder).verdicts[0].truth is None
-    put_into(folder, SPEC, lambda spec: spec["cluster"]["layers"].update(membership={}))   # type: ignore[index]
+    put_into(folder, SPEC,
+             lambda spec: spec["cluster"]["layers"].update(membership={}))   # type: ignore[index]
     assert judged(folder).verdicts[0].truth is True
 
 
@@ -308,7 +311,8 @@ def test_an_unusable_folder_says_why(name: str, tmp_path: Path) -> None:
 
 def test_an_unknown_fault_cannot_be_evaluated(tmp_path: Path) -> None:
     folder, _ = recorded_today(tmp_path)
-    put_into(folder, SPEC, lambda spec: spec["drill"]["fault"].update(inject="unplug"))   # type: ignore[index]
+    put_into(folder, SPEC,
+             lambda spec: spec["drill"]["fault"].update(inject="unplug"))   # type: ignore[index]
     with pytest.raises(DrillError, match="'unplug' is not a valid Act"):
         judged(folder)
 

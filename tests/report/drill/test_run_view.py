@@ -86,9 +86,9 @@ def test_untested_failures_are_listed(view: RunView) -> None:
 
 def test_every_fault_is_listed_as_tested() -> None:
     view = run_view(run_of_all())
-    assert [(deed.what, deed.target) for deed in view.deeds] == [
+    assert [(injection.what, injection.target) for injection in view.injections] == [
         ("power off", "ctl2"), ("power off", "ctl3"), ("power off", "ctl1"), ("kill haproxy.service", "ctl2")]
-    assert [round(deed.undone_s) for deed in view.deeds] == [20, 20, 20, 35]
+    assert [round(injection.undone_s) for injection in view.injections] == [20, 20, 20, 35]
     assert view.hit == ("ctl2", "ctl3", "ctl1")
     assert view.untested.elsewhere == (Elsewhere("power off", ()),
                                        Elsewhere("kill haproxy.service", ("ctl1", "ctl3")))

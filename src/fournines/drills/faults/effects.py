@@ -104,34 +104,36 @@ def of_packets(reply: Reply) -> Sight:
     return Sight(packets > 0, f"the drill's rule has dropped {packets} packets")
 
 
-def of_text(effect: Effect, reply: Reply, deed: Intervention, now_s: float) -> Sight:
+def of_text(effect: Effect, reply: Reply, injection: Intervention, now_s: float) -> Sight:
     """Parse the output of the command from ``node_requests.look``. ``now_s`` is the local time of day."""
     if isinstance(reply, Failed) or not isinstance(reply, dict):
         why = reply.reason if isinstance(reply, Failed) else "no answer"
-        return Sight(False, f"cannot tell whether {deed.target} {effect.value}: {why}")
+        return Sight(False, f"cannot tell whether {injection.target} {effect.value}: {why}")
     text = str(reply["stdout"])
     match effect:
         case Effect.IS_MISCONFIGURED:
-            there = drop_in(deed.unit) in text.split()
+            there = drop_in(injection.unit) in text.split()
             return Sight(there, f"systemd {'has' if there else 'does not have'} the drill's drop-in for "
-                                f"{deed.unit}")
+                                f"{injection.unit}")
         case Effect.HAS_EXPIRED:
             has_expired = EXPIRED in text
-            return Sight(has_expired, f"the certificate of {deed.unit} has {'' if has_expired else 'not '}"
+            return Sight(has_expired,
+                         f"the certificate of {injection.unit} has {'' if has_expired else 'not '}"
                                       f"expired; the peer has disconnected {text.count(CUT_OFF)} times")
         case Effect.IS_THROTTLED:
             times = max(map(int, re.findall(r"nr_throttled (\d+)", text)), default=0)
-            return Sight(times > 0, f"{deed.unit} was throttled {times} times")
+            return Sight(times > 0, f"{injection.unit} was throttled {times} times")
         case Effect.PACKETS_DELAYED:
             sent = re.findall(r"netem .*?Sent \d+ bytes (\d+) pkt", text, re.DOTALL)
             count = sum(map(int, sent))
             return Sight(count > 0, f"{count} packets were delayed")
         case Effect.IS_FULL:
             percent = int((re.findall(r"(\d+)%", text) or ["0"])[-1])
-            return Sight(percent >= FULL_PERCENT, f"the file system of {deed.setting} is {percent} % full")
+            return Sight(percent >= FULL_PERCENT,
+                         f"the file system of {injection.setting} is {percent} % full")
         case Effect.CLOCK_IS_WRONG:
             off_s = float(text or 0) - now_s
-            return Sight(abs(off_s) > deed.amount / 2, f"its clock is {off_s:.0f} s away from ours")
+            return Sight(abs(off_s) > injection.amount / 2, f"its clock is {off_s:.0f} s away from ours")
         case Effect.IS_STANDBY:
             return Sight(text.strip() == "on", f"its standby attribute is {text.strip() or 'unset'}")
         case Effect.IS_UNMANAGED:
@@ -143,11 +145,11 @@ def of_text(effect: Effect, reply: Reply, deed: Intervention, now_s: float) -> S
                          f"{gone} of its {len(sides)} volumes have no disk")
         case Effect.IS_SUSPENDED:
             hangs = text.strip() == "suspended"
-            return Sight(hangs, f"a write to {deed.setting} {'blocks' if hangs else 'completed'}")
+            return Sight(hangs, f"a write to {injection.setting} {'blocks' if hangs else 'completed'}")
         case Effect.NO_ROUTE:
-            left = [address for address in deed.addresses if address not in text.split()]
+            left = [address for address in injection.addresses if address not in text.split()]
             return Sight(not left, f"it still has a route to {' and '.join(left)}" if left
-                         else f"it has no route to {' and '.join(deed.addresses)}")
+                         else f"it has no route to {' and '.join(injection.addresses)}")
         case Effect.WRONG_PASSWORDS:
             files = text.split()
             return Sight(set(files) == {"wrong"},

@@ -89,36 +89,37 @@ FORGIVE = Run(("crm_resource", "--cleanup"), timeout_s=CLUSTER_TIMEOUT_S)
 _EMPTY_TABLE = f"add table inet {TABLE}; delete table inet {TABLE}"   # works even if there is no such table
 
 
-def requests(deed: Intervention) -> tuple[Request, ...]:
+def requests(injection: Intervention) -> tuple[Request, ...]:
     """The requests that perform an injection or an undo. An undo is harmless if there is no fault."""
-    match deed.act:
+    match injection.act:
         case Act.KILL | Act.HANG:
-            return (_signal("KILL" if deed.act is Act.KILL else "STOP", deed.unit, deed.program),)
+            return (_signal("KILL" if injection.act is Act.KILL else "STOP", injection.unit,
+                            injection.program),)
         case Act.STOP | Act.RESTART:
-            return (Unit(deed.act.value, deed.unit),)
+            return (Unit(injection.act.value, injection.unit),)
         case Act.START:
-            return (Run(by_itself(deed), timeout_s=START_TIMEOUT_S),)
+            return (Run(by_itself(injection), timeout_s=START_TIMEOUT_S),)
         case Act.CONTINUE | Act.CLEAR_ALARM:
-            return (Run(by_itself(deed), check=False),)   # fails if the process has ended
+            return (Run(by_itself(injection), check=False),)   # fails if the process has ended
         case Act.RAISE_ALARM:
-            return (Run(memory_limit.asked(deed.addresses[0], memory_limit.RAISE)),)
+            return (Run(memory_limit.asked(injection.addresses[0], memory_limit.RAISE)),)
         case Act.DROP | Act.LOSE | Act.SWALLOW:
-            return (Run(("nft", "-f", "-"), stdin=rules(deed)),)
+            return (Run(("nft", "-f", "-"), stdin=rules(injection)),)
         case Act.LIMIT:
-            return (Run(("systemctl", "set-property", "--runtime", "--", deed.unit, deed.setting)),)
+            return (Run(("systemctl", "set-property", "--runtime", "--", injection.unit, injection.setting)),)
         case Act.MISCONFIGURE:
-            return _restarted_with(deed.unit, deed.setting)
+            return _restarted_with(injection.unit, injection.setting)
         case Act.EXPIRE_CERTIFICATE:
-            copy = drop_in(deed.unit).removesuffix(".conf")
-            return (Run(("sh", "-c", EXPIRE, "sh", copy, deed.setting), timeout_s=CLUSTER_TIMEOUT_S),
-                    *_restarted_with(deed.unit, f"BindPaths={copy}:{deed.setting}"))
+            copy = drop_in(injection.unit).removesuffix(".conf")
+            return (Run(("sh", "-c", EXPIRE, "sh", copy, injection.setting), timeout_s=CLUSTER_TIMEOUT_S),
+                    *_restarted_with(injection.unit, f"BindPaths={copy}:{injection.setting}"))
         case Act.DELAY:
-            return tuple(Run(("sh", "-c", _DELAY, "sh", address, f"{deed.amount}ms"))
-                         for address in deed.addresses)
+            return tuple(Run(("sh", "-c", _DELAY, "sh", address, f"{injection.amount}ms"))
+                         for address in injection.addresses)
         case Act.FILL:
-            return (Run(("sh", "-c", _FILL, "sh", deed.setting), timeout_s=FILL_TIMEOUT_S),)
+            return (Run(("sh", "-c", _FILL, "sh", injection.setting), timeout_s=FILL_TIMEOUT_S),)
         case Act.SET_CLOCK:
-            return (Unit("stop", TIME_UNIT), Run(("date", f"--set=now + {deed.amount} seconds")))
+            return (Unit("stop", TIME_UNIT), Run(("date", f"--set=now + {injection.amount} seconds")))
         case Act.STANDBY:
             return (Run(("crm_standby", "--update", "on"), timeout_s=CLUSTER_TIMEOUT_S),)
         case Act.UNMANAGE:
@@ -126,18 +127,18 @@ def requests(deed: Intervention) -> tuple[Request, ...]:
         case Act.DETACH:
             return (Run(_DETACH, timeout_s=CLUSTER_TIMEOUT_S),)
         case Act.SUSPEND:   # it flushes dirty pages first
-            return (Run(("sh", "-c", _SUSPEND, "sh", deed.setting), timeout_s=FILL_TIMEOUT_S),)
+            return (Run(("sh", "-c", _SUSPEND, "sh", injection.setting), timeout_s=FILL_TIMEOUT_S),)
         case Act.RESUME:
-            return (Run(by_itself(deed), check=False),)   # fails if nothing is frozen
+            return (Run(by_itself(injection), check=False),)   # fails if nothing is frozen
         case Act.UNREACH:
-            return (Run(("sh", "-c", _UNREACH, "sh", *deed.addresses)),)
+            return (Run(("sh", "-c", _UNREACH, "sh", *injection.addresses)),)
         case Act.FALSIFY:
-            return (Run(("sh", "-c", _FALSIFY, "sh", deed.setting)),)
+            return (Run(("sh", "-c", _FALSIFY, "sh", injection.setting)),)
         case Act.ONLINE | Act.MANAGE | Act.ATTACH | Act.RECTIFY:
-            return (Run(by_itself(deed), timeout_s=CLUSTER_TIMEOUT_S),)
+            return (Run(by_itself(injection), timeout_s=CLUSTER_TIMEOUT_S),)
         case Act.REACH | Act.ACCEPT | Act.RELEASE | Act.RESTORE | Act.HURRY | Act.EMPTY | Act.CORRECT_CLOCK:
-            return (Run(by_itself(deed)),)
-    raise ValueError(f"{deed.act} is not done on a node")
+            return (Run(by_itself(injection)),)
+    raise ValueError(f"{injection.act} is not done on a node")
 
 
 def by_itself(undo: Intervention) -> tuple[str, ...]:
@@ -188,9 +189,9 @@ def drop_in(unit: str) -> str:
     return f"/run/systemd/system/{unit}.d/90-fournines-drill.conf"
 
 
-def making_s(deed: Intervention) -> float:
+def making_s(injection: Intervention) -> float:
     """How long the injection may take. A graceful stop can be slow."""
-    return sum(request.timeout_s for request in requests(deed) if isinstance(request, Unit))
+    return sum(request.timeout_s for request in requests(injection) if isinstance(request, Unit))
 
 
 def arm(undo: Intervention, after_s: float) -> Request:
@@ -210,19 +211,19 @@ def disarm(undo: Intervention) -> tuple[Request, ...]:
     return (Run(("systemctl", "stop", timer), check=False), UnitFacts((timer,)))
 
 
-def look(effect: Effect, deed: Intervention) -> tuple[Request, ...]:
+def look(effect: Effect, injection: Intervention) -> tuple[Request, ...]:
     """The requests whose replies ``effects.py`` evaluates."""
     match effect:
         case Effect.IS_MISCONFIGURED:
-            return (Run(("systemctl", "show", "--property=DropInPaths", "--value", "--", deed.unit)),)
+            return (Run(("systemctl", "show", "--property=DropInPaths", "--value", "--", injection.unit)),)
         case Effect.HAS_EXPIRED:
-            return (Run(("sh", "-c", LOOK, "sh", deed.unit, deed.setting)),)
+            return (Run(("sh", "-c", LOOK, "sh", injection.unit, injection.setting)),)
         case Effect.IS_THROTTLED:
-            return (Run(("sh", "-c", _THROTTLED, "sh", deed.unit)),)
+            return (Run(("sh", "-c", _THROTTLED, "sh", injection.unit)),)
         case Effect.PACKETS_DELAYED:
             return (Run(("tc", "-s", "qdisc", "show")),)
         case Effect.IS_FULL:
-            return (Run(("df", "--output=pcent", "--", deed.setting)),)
+            return (Run(("df", "--output=pcent", "--", injection.setting)),)
         case Effect.CLOCK_IS_WRONG:
             return (Run(("date", "+%s")),)
         case Effect.IS_STANDBY:
@@ -232,27 +233,27 @@ def look(effect: Effect, deed: Intervention) -> tuple[Request, ...]:
         case Effect.IS_DISKLESS:
             return (Run(("cat", "/proc/drbd")),)
         case Effect.IS_SUSPENDED:
-            return (Run(("sh", "-c", _IS_SUSPENDED, "sh", deed.setting)),)
+            return (Run(("sh", "-c", _IS_SUSPENDED, "sh", injection.setting)),)
         case Effect.NO_ROUTE:
             return (Run(("ip", "-4", "route", "show", "type", "unreachable")),)
         case Effect.WRONG_PASSWORDS:
-            return (Run(("sh", "-c", _FALSIFIED, "sh", deed.setting)),)
+            return (Run(("sh", "-c", _FALSIFIED, "sh", injection.setting)),)
         case Effect.HAS_ALARM:
-            return (Run(memory_limit.asked(deed.addresses[0], memory_limit.LOOK)),)
+            return (Run(memory_limit.asked(injection.addresses[0], memory_limit.LOOK)),)
     if effect is Effect.PACKETS_DROPPED:
         return (Run(("nft", "--json", "list", "counter", "inet", TABLE, COUNTER)),)
-    return (UnitFacts((deed.unit,)), UnitProcesses(deed.unit))
+    return (UnitFacts((injection.unit,)), UnitProcesses(injection.unit))
 
 
-def rules(deed: Intervention) -> str:
+def rules(injection: Intervention) -> str:
     """The drill's own nftables table, replacing an earlier one. The rest of the ruleset is never flushed."""
-    if deed.act is Act.SWALLOW:
-        chains = [_chain("input", "daddr", deed.addresses, f"{deed.setting} ")]
+    if injection.act is Act.SWALLOW:
+        chains = [_chain("input", "daddr", injection.addresses, f"{injection.setting} ")]
     else:
-        chance = f"numgen random mod 100 < {deed.amount} " if deed.act is Act.LOSE else ""
-        chains = [_chain("input", "saddr", deed.peers, chance)]
-        if deed.direction is Direction.BOTH:
-            chains.append(_chain("output", "daddr", deed.peers, chance))
+        chance = f"numgen random mod 100 < {injection.amount} " if injection.act is Act.LOSE else ""
+        chains = [_chain("input", "saddr", injection.peers, chance)]
+        if injection.direction is Direction.BOTH:
+            chains.append(_chain("output", "daddr", injection.peers, chance))
     return (f"{_EMPTY_TABLE}\ntable inet {TABLE} {{\n counter {COUNTER} {{ }}\n" + "".join(chains) + "}\n")
 
 

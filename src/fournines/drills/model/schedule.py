@@ -57,7 +57,7 @@ class Timeline:
 
 
 @dataclass(frozen=True, slots=True)
-class Deed:
+class Injection:
     """The record of one injection, on the clock of the timeline."""
 
     what: str

@@ -42,12 +42,12 @@ async def at_once(works: Iterable[Awaitable[Done]]) -> list[Done]:
     return done
 
 
-async def inject(place: Place, deed: Intervention) -> None:
+async def inject(place: Place, injection: Intervention) -> None:
     """Raises ``DrillError`` if a request fails on the node."""
-    if is_outside(deed.act):
-        await asyncio.to_thread(_to_machine, place.machines[deed.target], deed)
+    if is_outside(injection.act):
+        await asyncio.to_thread(_to_machine, place.machines[injection.target], injection)
     else:
-        await _request(place, deed.target, node_requests.requests(deed), str(deed))
+        await _request(place, injection.target, node_requests.requests(injection), str(injection))
 
 
 async def arm(place: Place, undo: Intervention, after_s: float) -> None:
@@ -126,60 +126,62 @@ async def resolve_unit(place: Place, node: str, pattern: str) -> str:
 
 async def unit_now(place: Place, node: str, unit: str, program: str) -> Running | str:
     """The state of the unit or of that program in it, or the reason why it is unknown."""
-    deed = Intervention(Act.HANG, node, unit)
+    injection = Intervention(Act.HANG, node, unit)
     try:
-        replies = await place.nodes[node].ask(node_requests.look(Effect.PROCESSES_STOPPED, deed))
+        replies = await place.nodes[node].ask(node_requests.look(Effect.PROCESSES_STOPPED, injection))
     except Unreachable as problem:
         return problem.message
     return effects.running(unit, replies, program)
 
 
-async def look(place: Place, effect: Effect, deed: Intervention, before: Running | None) -> Sight:
+async def look(place: Place, effect: Effect, injection: Intervention, before: Running | None) -> Sight:
     """Whether the fault is present now. ``before`` is the earlier state of its unit, if it has one."""
-    if deed.act in MACHINE_ACTS:
-        machine = place.machines[deed.target]
+    if injection.act in MACHINE_ACTS:
+        machine = place.machines[injection.target]
         if effect is Effect.IS_SLOW:
             return effects.of_share(await asyncio.to_thread(lambda: machine.throttled))
         return effects.of_machine(effect, await asyncio.to_thread(lambda: machine.power))
-    if deed.act in CABLE_ACTS:
-        machine = place.machines[deed.target]
+    if injection.act in CABLE_ACTS:
+        machine = place.machines[injection.target]
         return effects.of_cables({network: await asyncio.to_thread(machine.has_link, network)
-                                  for network in deed.networks})
+                                  for network in injection.networks})
     if effect in effects.TOLD_BY_A_TEXT:
         try:
-            reply = (await place.nodes[deed.target].ask(node_requests.look(effect, deed)))[0]
+            reply = (await place.nodes[injection.target].ask(node_requests.look(effect, injection)))[0]
         except Unreachable as problem:
             return Sight(False, problem.message)
-        told = effects.of_text(effect, reply, deed, time.time())
+        told = effects.of_text(effect, reply, injection, time.time())
         if effect not in _AFTER_A_RESTART or before is None or not told.shown:
             return told
         # The drop-in counts only for a process that was started with it.
-        return told.then(await _of_unit(place, Effect.PROCESSES_GONE, deed, before))
+        return told.then(await _of_unit(place, Effect.PROCESSES_GONE, injection, before))
     if before is not None:
-        return await _of_unit(place, effect, deed, before)
+        return await _of_unit(place, effect, injection, before)
     try:
-        return effects.of_packets((await place.nodes[deed.target].ask(node_requests.look(effect, deed)))[0])
+        return effects.of_packets((await place.nodes[injection.target].ask(node_requests.look(effect,
+                                                                                              injection)))[0])
     except Unreachable as problem:
         return Sight(False, problem.message)
 
 
-async def _of_unit(place: Place, effect: Effect, deed: Intervention, before: Running) -> Sight:
-    now = await unit_now(place, deed.target, deed.unit, deed.program)
+async def _of_unit(place: Place, effect: Effect, injection: Intervention, before: Running) -> Sight:
+    now = await unit_now(place, injection.target, injection.unit, injection.program)
     return Sight(False, now) if isinstance(now, str) else effects.of_unit(effect, before, now)
 
 
-async def await_effect(place: Place, effect: Effect, deed: Intervention, before: Running | None) -> Sight:
+async def await_effect(place: Place, effect: Effect, injection: Intervention,
+                       before: Running | None) -> Sight:
     """Poll until the fault is present. After the timeout, return the last observation."""
     within_s = STOP_TIMEOUT_S if effect in _AFTER_A_RESTART else EFFECT_TIMEOUT_S
-    last = Sight(False, f"nothing was seen of {deed} within {within_s:g} s")
+    last = Sight(False, f"nothing was seen of {injection} within {within_s:g} s")
 
     async def once() -> Judgement:
         nonlocal last
-        last = await look(place, effect, deed, before)
+        last = await look(place, effect, injection, before)
         return Judgement(last.shown, last.because)
 
     with contextlib.suppress(GateTimeout):
-        await wait_until(once, f"{deed} takes effect", within_s)
+        await wait_until(once, f"{injection} takes effect", within_s)
     return last
 
 
@@ -201,17 +203,17 @@ async def forgive(place: Place) -> str:
     return "cannot clear Pacemaker's fail counts: no controller responds"
 
 
-def _to_machine(machine: Machine, deed: Intervention) -> None:
+def _to_machine(machine: Machine, injection: Intervention) -> None:
     """Blocks."""
     verbs: dict[Act, Callable[[], None]] = {Act.POWER_OFF: machine.power_off, Act.POWER_ON: machine.power_on,
                                             Act.FREEZE: machine.freeze, Act.THAW: machine.thaw,
-                                            Act.THROTTLE: partial(machine.throttle, deed.amount),
+                                            Act.THROTTLE: partial(machine.throttle, injection.amount),
                                             Act.UNTHROTTLE: partial(machine.throttle, 0)}
-    if deed.act in verbs:
-        verbs[deed.act]()
+    if injection.act in verbs:
+        verbs[injection.act]()
         return
-    for network in deed.networks:
-        if deed.act is Act.CUT:
+    for network in injection.networks:
+        if injection.act is Act.CUT:
             machine.cut(network)
         else:
             machine.heal(network)

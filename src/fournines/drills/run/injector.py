@@ -14,7 +14,7 @@ from fournines.drills.faults.effects import Running, Sight
 from fournines.drills.faults.injection import Intervention, undoing
 from fournines.drills.faults.node_requests import LATE_S, TIMER_PREFIX, making_s
 from fournines.drills.model.drill import MENDED_BY_PACEMAKER, Act, Drill, Effect, Fault
-from fournines.drills.model.schedule import Deed
+from fournines.drills.model.schedule import Injection
 from fournines.drills.observe.environment import Place
 from fournines.drills.run import actions, command
 from fournines.drills.store.writer import DURING, RunFolder
@@ -47,7 +47,7 @@ class Blow:
     """A fault on one node."""
 
     fault: Fault
-    deed: Intervention
+    injection: Intervention
     before: Running | None = None
     """The earlier state of its unit, if it has one."""
     which: str = ""
@@ -65,7 +65,7 @@ class Striker:
     """Gets progress messages."""
     stamp: str
     """Part of the names of the undo timers."""
-    deeds: list[Deed] = field(default_factory=list)
+    injections: list[Injection] = field(default_factory=list)
     """All injections so far, in order."""
     during_status: int | None = None
     """The exit status of the drill's command, once it has run."""
@@ -77,7 +77,7 @@ class Striker:
         fault comes last, and all are undone together. With ``blocks``, the cluster's health is recorded
         during the fault.
         """
-        undos = tuple(undoing(blow.fault, blow.deed, self._timer(blow.deed)) for blow in blows)
+        undos = tuple(undoing(blow.fault, blow.injection, self._timer(blow.injection)) for blow in blows)
         undos += self._wherever_it_went(undos)
         fault = blows[-1].fault
         try:
@@ -96,8 +96,8 @@ class Striker:
                 effect = await self._sight(actions.look, blows)
         finally:
             healed_s = time.monotonic()
-            self.deeds = [each if math.isfinite(each.undone_s) else replace(each, undone_s=healed_s)
-                          for each in self.deeds]
+            self.injections = [each if math.isfinite(each.undone_s) else replace(each, undone_s=healed_s)
+                               for each in self.injections]
             await to_its_end(self._heal(undos))
         return effect, healed_s
 
@@ -109,8 +109,9 @@ class Striker:
             self.during_status = await command.run_command(during)
         await asyncio.sleep(began_s + self.drill.observe_s - time.monotonic())
         ended_s = time.monotonic()
-        self.deeds.append(Deed(f"run {during}" if during else "watch", "end", self.place.cluster.name,
-                               began_s, ended_s))
+        self.injections.append(Injection(f"run {during}" if during else "watch", "end",
+                                         self.place.cluster.name,
+                                         began_s, ended_s))
         return ended_s
 
     def _wherever_it_went(self, undos: Sequence[Intervention]) -> tuple[Intervention, ...]:
@@ -122,34 +123,35 @@ class Striker:
                                    if undo.act is Act.EMPTY and self.place.has_pacemaker
                                    for node in self.place.cluster.controllers if node.name not in hit))
 
-    def _timer(self, deed: Intervention) -> str:
-        return "" if actions.is_outside(deed.act) else f"{TIMER_PREFIX}{self.stamp}"
+    def _timer(self, injection: Intervention) -> str:
+        return "" if actions.is_outside(injection.act) else f"{TIMER_PREFIX}{self.stamp}"
 
     async def _inject(self, blows: Sequence[Blow], undos: Sequence[Intervention]) -> Sight:
         self.folder.arm(undos)
         lasts_s = max(self.drill.observe_s, command.LIMIT_S if self.drill.during else 0.0) + LATE_S + max(
-            0.0 if actions.is_outside(blow.deed.act) else making_s(blow.deed) for blow in blows)
+            0.0 if actions.is_outside(blow.injection.act) else making_s(blow.injection) for blow in blows)
         await to_its_end(actions.at_once(actions.arm(self.place, undo, lasts_s) for undo in undos))
         for _, alike in groupby(blows, lambda blow: blow.fault):
-            deeds = []
+            injections = []
             for blow in alike:
-                self.tell(f"{blow.deed}: {', '.join(filter(None, (blow.deed.target, blow.which)))}")
-                self._note(blow.deed, undos)
-                deeds.append(blow.deed)
+                self.tell(f"{blow.injection}: {', '.join(filter(None, (blow.injection.target, blow.which)))}")
+                self._note(blow.injection, undos)
+                injections.append(blow.injection)
             # Finish even if cancelled: the undo must not overtake the injection.
-            await to_its_end(actions.at_once(actions.inject(self.place, deed) for deed in deeds))
+            await to_its_end(actions.at_once(actions.inject(self.place, injection)
+                                             for injection in injections))
         return await self._sight(actions.await_effect, blows)
 
-    def _note(self, deed: Intervention, undos: Sequence[Intervention]) -> None:
+    def _note(self, injection: Intervention, undos: Sequence[Intervention]) -> None:
         """Record the injection with the current time."""
-        undo = next(str(each) for each in undos if each.target == deed.target)
-        self.deeds.append(Deed(str(deed), undo, deed.target, time.monotonic(), math.inf))
+        undo = next(str(each) for each in undos if each.target == injection.target)
+        self.injections.append(Injection(str(injection), undo, injection.target, time.monotonic(), math.inf))
 
     async def _sight(self, look: Look, blows: Sequence[Blow]) -> Sight:
         """Confirmed only if every fault shows its effect."""
-        sights = await actions.at_once(look(self.place, blow.fault.effect, blow.deed, blow.before)
+        sights = await actions.at_once(look(self.place, blow.fault.effect, blow.injection, blow.before)
                                       for blow in blows)
-        told = [f"{blow.deed.target}: {sight.because}" if len(blows) > 1 else sight.because
+        told = [f"{blow.injection.target}: {sight.because}" if len(blows) > 1 else sight.because
                 for blow, sight in zip(blows, sights, strict=True)]
         return Sight(all(sight.shown for sight in sights), "; ".join(told))
 

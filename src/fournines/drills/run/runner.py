@@ -136,7 +136,7 @@ class _Run:
         try:
             yield
         except (DrillError, Refused) as problem:
-            if (self._striker.deeds or self._violated
+            if (self._striker.injections or self._violated
                     or not is_saturated(processors, Window(began_s, time.monotonic()))):
                 raise
             raise HostSaturated(f"the drill could not start while {OVERLOADED}: {problem.message}",
@@ -274,7 +274,7 @@ class _Run:
         for name in targets:
             await keep_console(self._place.machines.get(name), self._folder, name)
         self._folder.write(TIMELINE, {**asdict(timeline), "clocks": samples.clocks(),
-                                      "deeds": self._striker.deeds})
+                                      "deeds": self._striker.injections})
         self._folder.write(OBSERVED, Observed(
             targets, effect, converged.truth, converged.because, finished, converged.redundancy(timeline),
             rows, bank, before.traces, traces_after, told.steps, tuple(processors),

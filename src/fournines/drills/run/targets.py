@@ -103,8 +103,8 @@ class Targets:
     async def blow(self, node: str, fault: Fault, which: str = "") -> Blow:
         """The fault on that node. Raises ``DrillError`` if its unit is not running there."""
         resolved = replace(fault, unit=await actions.resolve_unit(self._place, node, fault.unit))
-        deed = injection(resolved, self._place.cluster, node)
-        return Blow(fault, deed, await self._serving_unit(resolved, node), which)
+        injection = injection(resolved, self._place.cluster, node)
+        return Blow(fault, injection, await self._serving_unit(resolved, node), which)
 
     async def _serving_unit(self, fault: Fault, target: str) -> Running | None:
         """The current state of the fault's unit. It must be running, or the effect could not be confirmed."""

@@ -19,7 +19,7 @@ from fournines.drills.checkers.owners import SILENCE_S, Sample
 from fournines.drills.clients import history
 from fournines.drills.model.json_fields import number, object_, objects
 from fournines.drills.model.operation import History
-from fournines.drills.model.schedule import Deed, Timeline
+from fournines.drills.model.schedule import Injection, Timeline
 from fournines.drills.observe.sampling import Offset, Sampling, Session
 from fournines.drills.store.writer import SPEC, TIMELINE, UNDO, VERDICT, RunFolder
 from fournines.errors import DrillError
@@ -47,7 +47,7 @@ class Record:
 
     spec: Spec
     timeline: Timeline
-    deeds: tuple[Deed, ...]
+    injections: tuple[Injection, ...]
     """The injections, in order."""
     history: History
     sampling: Sampling
@@ -69,7 +69,7 @@ class Recorded:
     spec: Spec
     result: Result
     timeline: Timeline
-    deeds: tuple[Deed, ...]
+    injections: tuple[Injection, ...]
     history: History
     samples: Mapping[str, tuple[Sample, ...]]
     """Each node's samples of the service VIP."""
@@ -86,7 +86,7 @@ def read_run(path: Path) -> Recorded:
     """The run in a folder. Raises ``DrillError``."""
     result = read_result(path)
     record = read_record(path, result.target)
-    return Recorded(path, record.spec, result, record.timeline, record.deeds, record.history,
+    return Recorded(path, record.spec, result, record.timeline, record.injections, record.history,
                     record.sampling.samples(record.spec.address), record.elsewhere, record.notes)
 
 
@@ -104,7 +104,7 @@ def read_record(path: Path, target: str) -> Record:
     spec = read_values(path / SPEC, spec_from_data)
     asked = _history(folder.history)
     recorded = (path / TIMELINE).exists()
-    timeline, clocks, deeds = read_values(path / TIMELINE, _times) if recorded else (None, None, ())
+    timeline, clocks, injections = read_values(path / TIMELINE, _times) if recorded else (None, None, ())
     sampling = _sampling(folder.samples, clocks)
     notes = [TORN.format(item.name) for item in (folder.history, folder.samples) if _is_torn(item)]
     if (path / UNDO).exists():
@@ -112,10 +112,10 @@ def read_record(path: Path, target: str) -> Record:
     if timeline is None:
         timeline = _inferred(asked, sampling.samples(spec.address).get(target, ()), spec, folder.samples)
         notes.append(OLD_RUN)
-    if not deeds:
-        deeds = (_the_first(spec, target, timeline),)
+    if not injections:
+        injections = (_the_first(spec, target, timeline),)
         notes += [ONLY_FIRST] if spec.several else []
-    return Record(spec, timeline, deeds, asked, sampling, tuple(notes))
+    return Record(spec, timeline, injections, asked, sampling, tuple(notes))
 
 
 def read_values(path: Path, parse: Callable[[Mapping[str, object]], Value], missing: str = "") -> Value:
@@ -177,21 +177,23 @@ def _sampling(path: Path, clocks: Clocks | None) -> Sampling:
     return found
 
 
-def _times(data: Mapping[str, object]) -> tuple[Timeline, Clocks, tuple[Deed, ...]]:
+def _times(data: Mapping[str, object]) -> tuple[Timeline, Clocks, tuple[Injection, ...]]:
     """Old runs have no list of injections."""
     timeline = Timeline(*(number(data, key) for key in ("began_s", "injected_s", "healed_s", "ended_s")))
     clocks = {(node, index): _offset(item) for node in object_(data, "clocks")
               for index, item in enumerate(objects(object_(data, "clocks"), node))}
-    deeds = [Deed(str(item["what"]), str(item["undo"]), str(item["target"]), number(item, "injected_s"),
-                  number(item, "undone_s"))
-             for item in (objects(data, "deeds") if "deeds" in data else ())]
-    return timeline, clocks, tuple(deeds)
+    injections = [Injection(str(item["what"]), str(item["undo"]), str(item["target"]),
+                            number(item, "injected_s"),
+                            number(item, "undone_s"))
+                  for item in (objects(data, "deeds") if "deeds" in data else ())]
+    return timeline, clocks, tuple(injections)
 
 
-def _the_first(spec: Spec, target: str, timeline: Timeline) -> Deed:
+def _the_first(spec: Spec, target: str, timeline: Timeline) -> Injection:
     """The first injection, reconstructed from the drill's description."""
-    return Deed(_words(spec.act, spec.broken), _words(spec.undo, spec.broken), target, timeline.injected_s,
-                timeline.healed_s)
+    return Injection(_words(spec.act, spec.broken), _words(spec.undo, spec.broken), target,
+                     timeline.injected_s,
+                     timeline.healed_s)
 
 
 def _words(act: str, broken: str) -> str:

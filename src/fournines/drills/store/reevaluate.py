@@ -113,8 +113,8 @@ def _expected(sentences: Sequence[str], effect: Verdict, seen: Seen) -> list[Ver
 def _evidence(record: Record, drill: Drill, observed: Observed, said_meanwhile: Sequence[str], *,
               complete: bool) -> Evidence:
     spec, targets = record.spec, observed.targets
-    first = next(deed for deed in record.deeds if deed.target in targets)
-    beside = takewhile(lambda deed: deed is not first, record.deeds)
+    first = next(injection for injection in record.injections if injection.target in targets)
+    beside = takewhile(lambda injection: injection is not first, record.injections)
     extent = Extent(drill, len(targets), len(spec.cluster.controllers))
     hit = extent.controllers if drill.rolling else extent.targets
     views, views_apart_s = _views(record, complete=complete)
@@ -132,7 +132,7 @@ def _evidence(record: Record, drill: Drill, observed: Observed, said_meanwhile: 
         Sight(True, f"{who} {was}, {drill.baseline_s:g} s before and just before"),
         effect=observed.effect, silences=drill.fault.effect in SILENCING, whole_again=observed.whole_again,
         convergence=observed.convergence, finished=observed.finished,
-        others=frozenset(deed.target for deed in beside),
+        others=frozenset(injection.target for injection in beside),
         silent_until_s=_silent_until_s(record, first.undone_s, blocks=extent.blocks), blocks=extent.blocks,
         beyond=extent.is_beyond, said_meanwhile=said_meanwhile,
         off_s={step.node: record.timeline.injected_s + step.ended_s for step in observed.steps

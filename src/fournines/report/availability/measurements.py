@@ -70,7 +70,7 @@ def roles_of(node: Node) -> frozenset[str]:
 
 def measurements_of(run: Recorded, drill: Drill) -> tuple[list[Measurement], list[LeftOut]]:
     """One measurement for each service that the run's clients used conclusively."""
-    if len(drill.faults) > 1 or drill.rolling or len({deed.target for deed in run.deeds}) > 1:
+    if len(drill.faults) > 1 or drill.rolling or len({injection.target for injection in run.injections}) > 1:
         return [], [LeftOut(run.name, "it has more than one fault")]
     if (classified := _classified(drill)) is None:
         return [], [LeftOut(run.name, f"the estimate has no failure rate for the fault of {drill.name}")]

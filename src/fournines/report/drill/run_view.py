@@ -16,7 +16,7 @@ from fournines.drills.analysis.result import Row, results_as_data, results_of
 from fournines.drills.checkers.gaps import Gap, gaps, of_fault, of_return
 from fournines.drills.model.operation import Outcome
 from fournines.drills.model.redundancy import Redundancy
-from fournines.drills.model.schedule import Deed
+from fournines.drills.model.schedule import Injection
 from fournines.drills.model.settings import in_time_s
 from fournines.drills.model.verdict import Verdict
 from fournines.drills.observe.host_cpu import OVERLOADED
@@ -95,7 +95,7 @@ class RunView:
     name: str
     drill: str
     summary: str
-    deeds: tuple[Deed, ...]
+    injections: tuple[Injection, ...]
     """The injections, in seconds from the first."""
     target: str
     address: str
@@ -132,7 +132,7 @@ class RunView:
     @property
     def hit(self) -> tuple[str, ...]:
         """The nodes that got a fault."""
-        return tuple(dict.fromkeys(deed.target for deed in self.deeds))
+        return tuple(dict.fromkeys(injection.target for injection in self.injections))
 
     @property
     def overloaded(self) -> bool:
@@ -164,8 +164,9 @@ def run_view(run: Recorded) -> RunView:
     whole_s = run.result.redundancy.upper_s if run.result.redundancy else ended_s   # clients run longer
     return RunView(
         name=run.name, drill=run.result.drill, summary=run.spec.summary,
-        deeds=tuple(replace(deed, injected_s=deed.injected_s - zero_s, undone_s=deed.undone_s - zero_s)
-                    for deed in run.deeds),
+        injections=tuple(replace(injection, injected_s=injection.injected_s - zero_s,
+                                 undone_s=injection.undone_s - zero_s)
+                         for injection in run.injections),
         target=run.result.target, address=run.spec.address, cluster=run.spec.cluster.name,
         nodes=tuple(node.name for node in run.spec.cluster.nodes), slow_s=run.spec.slow_s,
         recover_within_s=run.result.recover_within_s, verdict=run.result.verdict,

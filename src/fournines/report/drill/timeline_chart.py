@@ -109,8 +109,10 @@ def _events(axis: Axis, view: RunView) -> tuple[Mark, ...]:
     end = ((moments.whole_s, "the cluster is healthy again") if moments.whole_s is not None
            else (moments.ended_s, "the drill stops waiting; the cluster did not become healthy"))
     found: list[Mark] = []
-    happened = [*((deed.injected_s, f"{deed.what}, {deed.target}") for deed in view.deeds),
-                *((deed.undone_s, f"{deed.undo}, {deed.target}") for deed in view.deeds)]
+    happened = [*((injection.injected_s, f"{injection.what}, {injection.target}")
+                  for injection in view.injections),
+                *((injection.undone_s, f"{injection.undo}, {injection.target}")
+                  for injection in view.injections)]
     for moment_s, what in (*sorted(happened), end):
         at, text = axis.percent(moment_s), f"{moment_s:.1f} s: {what}"
         if found and at - found[-1].at < NEAR_PERCENT:
@@ -123,12 +125,12 @@ def _events(axis: Axis, view: RunView) -> tuple[Mark, ...]:
 def _windows(axis: Axis, view: RunView) -> str:
     """Shades the periods of each fault and of the recovery."""
     shapes, healed_s = "", 0.0
-    for deed in sorted(view.deeds, key=lambda deed: deed.injected_s):
-        if shapes and deed.injected_s > healed_s:
-            shapes += _rect(axis, "healing", healed_s, deed.injected_s)
-        if deed.undone_s > healed_s:
-            shapes += _rect(axis, "fault", max(deed.injected_s, healed_s), deed.undone_s)
-            healed_s = deed.undone_s
+    for injection in sorted(view.injections, key=lambda injection: injection.injected_s):
+        if shapes and injection.injected_s > healed_s:
+            shapes += _rect(axis, "healing", healed_s, injection.injected_s)
+        if injection.undone_s > healed_s:
+            shapes += _rect(axis, "fault", max(injection.injected_s, healed_s), injection.undone_s)
+            healed_s = injection.undone_s
     return shapes + _rect(axis, "healing", healed_s, view.moments.whole_s or view.moments.ended_s)
 
 
@@ -237,5 +239,6 @@ def _rect(axis: Axis, kind: str, start_s: float, end_s: float) -> str:
 
 def _svg(height: int, shapes: str) -> Markup:
     """It contains only numbers and class names, so it needs no escaping."""
-    return Markup(f'<svg viewBox="0 0 {WIDTH} {height}" preserveAspectRatio="none" aria-hidden="true" '  # noqa: S704
+    return Markup(
+        f'<svg viewBox="0 0 {WIDTH} {height}" preserveAspectRatio="none" aria-hidden="true" '  # noqa: S704
                   f'focusable="false">{shapes}</svg>')

@@ -91,7 +91,7 @@ def untested(run: Recorded, chains: Sequence[Chain]) -> Untested:
         limits(run.spec.machines),
         tuple(NotInjected(fault, tuple(chain.path for chain in chains if chain.fault == fault))
               for fault in faults),
-        tuple(_elsewhere(what, run) for what in dict.fromkeys(deed.what for deed in run.deeds)
+        tuple(_elsewhere(what, run) for what in dict.fromkeys(injection.what for injection in run.injections)
               if run.spec.act != Act.NOTHING),
         tuple(chain.path for chain in chains if chain.fault == injected and chain.path not in watched))
 
@@ -112,5 +112,5 @@ def limits(machines: Mapping[str, str] | None) -> tuple[Limit, ...]:
 
 
 def _elsewhere(what: str, run: Recorded) -> Elsewhere:
-    hit = {deed.target for deed in run.deeds if deed.what == what}
+    hit = {injection.target for injection in run.injections if injection.what == what}
     return Elsewhere(what, tuple(node.name for node in run.spec.cluster.nodes if node.name not in hit))
