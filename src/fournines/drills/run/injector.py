@@ -43,7 +43,7 @@ async def to_its_end(work: Awaitable[Done]) -> Done:
 
 
 @dataclass(frozen=True, slots=True)
-class Blow:
+class NodeFault:
     """A fault on one node."""
 
     fault: Fault
@@ -55,7 +55,7 @@ class Blow:
 
 
 @dataclass(slots=True)
-class Striker:
+class Injector:
     """Injects the faults of one run."""
 
     place: Place
@@ -70,18 +70,19 @@ class Striker:
     during_status: int | None = None
     """The exit status of the drill's command, once it has run."""
 
-    async def strike(self, blows: Sequence[Blow], *, blocks: bool = False) -> tuple[Sight, float]:
+    async def inject(self, node_faults: Sequence[NodeFault], *, blocks: bool = False) -> tuple[Sight, float]:
         """Inject, wait, and always undo. Returns the observed effect and the time of the undo.
 
-        Each of ``blows`` is on a different node. Equal faults are injected concurrently. The drill's main
+        Each of ``node_faults`` is on a different node. Equal faults are injected concurrently. The drill's main
         fault comes last, and all are undone together. With ``blocks``, the cluster's health is recorded
         during the fault.
         """
-        undos = tuple(undoing(blow.fault, blow.injection, self._timer(blow.injection)) for blow in blows)
+        undos = tuple(undoing(node_fault.fault, node_fault.injection, self._timer(node_fault.injection))
+                      for node_fault in node_faults)
         undos += self._wherever_it_went(undos)
-        fault = blows[-1].fault
+        fault = node_faults[-1].fault
         try:
-            effect = await self._inject(blows, undos)
+            effect = await self._inject(node_faults, undos)
             self.tell(f"watching the clients for {self.drill.observe_s:g} s")
             end_s = time.monotonic() + self.drill.observe_s
             if self.drill.during and self.during_status is None:
@@ -93,7 +94,7 @@ class Striker:
             self_healed = self.drill.mended or (self.place.has_pacemaker
                                                 and fault.effect in MENDED_BY_PACEMAKER)
             if effect.shown and not self_healed:
-                effect = await self._sight(actions.look, blows)
+                effect = await self._sight(actions.look, node_faults)
         finally:
             healed_s = time.monotonic()
             self.injections = [each if math.isfinite(each.undone_s) else replace(each, undone_s=healed_s)
@@ -126,33 +127,35 @@ class Striker:
     def _timer(self, injection: Intervention) -> str:
         return "" if actions.is_outside(injection.act) else f"{TIMER_PREFIX}{self.stamp}"
 
-    async def _inject(self, blows: Sequence[Blow], undos: Sequence[Intervention]) -> Sight:
+    async def _inject(self, node_faults: Sequence[NodeFault], undos: Sequence[Intervention]) -> Sight:
         self.folder.arm(undos)
         lasts_s = max(self.drill.observe_s, command.LIMIT_S if self.drill.during else 0.0) + LATE_S + max(
-            0.0 if actions.is_outside(blow.injection.act) else making_s(blow.injection) for blow in blows)
+            0.0 if actions.is_outside(node_fault.injection.act) else making_s(node_fault.injection)
+            for node_fault in node_faults)
         await to_its_end(actions.at_once(actions.arm(self.place, undo, lasts_s) for undo in undos))
-        for _, alike in groupby(blows, lambda blow: blow.fault):
+        for _, alike in groupby(node_faults, lambda node_fault: node_fault.fault):
             injections = []
-            for blow in alike:
-                self.tell(f"{blow.injection}: {', '.join(filter(None, (blow.injection.target, blow.which)))}")
-                self._note(blow.injection, undos)
-                injections.append(blow.injection)
+            for node_fault in alike:
+                self.tell(f"{node_fault.injection}: {', '.join(filter(None, (node_fault.injection.target, node_fault.which)))}")
+                self._note(node_fault.injection, undos)
+                injections.append(node_fault.injection)
             # Finish even if cancelled: the undo must not overtake the injection.
             await to_its_end(actions.at_once(actions.inject(self.place, injection)
                                              for injection in injections))
-        return await self._sight(actions.await_effect, blows)
+        return await self._sight(actions.await_effect, node_faults)
 
     def _note(self, injection: Intervention, undos: Sequence[Intervention]) -> None:
         """Record the injection with the current time."""
         undo = next(str(each) for each in undos if each.target == injection.target)
         self.injections.append(Injection(str(injection), undo, injection.target, time.monotonic(), math.inf))
 
-    async def _sight(self, look: Look, blows: Sequence[Blow]) -> Sight:
+    async def _sight(self, look: Look, node_faults: Sequence[NodeFault]) -> Sight:
         """Confirmed only if every fault shows its effect."""
-        sights = await actions.at_once(look(self.place, blow.fault.effect, blow.injection, blow.before)
-                                      for blow in blows)
-        told = [f"{blow.injection.target}: {sight.because}" if len(blows) > 1 else sight.because
-                for blow, sight in zip(blows, sights, strict=True)]
+        sights = await actions.at_once(look(self.place, node_fault.fault.effect, node_fault.injection,
+                                            node_fault.before)
+                                      for node_fault in node_faults)
+        told = [f"{node_fault.injection.target}: {sight.because}" if len(node_faults) > 1 else sight.because
+                for node_fault, sight in zip(node_faults, sights, strict=True)]
         return Sight(all(sight.shown for sight in sights), "; ".join(told))
 
     async def _heal(self, undos: Sequence[Intervention]) -> None:

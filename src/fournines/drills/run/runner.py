@@ -41,7 +41,7 @@ from fournines.drills.observe.readback import books_everywhere, drop, rows_every
 from fournines.drills.observe.sampling import START_TIMEOUT_S, Sampling, sampling
 from fournines.drills.run import actions
 from fournines.drills.run.convergence import confirm, converge
-from fournines.drills.run.injector import Striker
+from fournines.drills.run.injector import Injector
 from fournines.drills.run.postmortem import keep_console, keep_journals
 from fournines.drills.run.preflight import Progress, refuse_what_cannot_be, silently, wait_whole
 from fournines.drills.run.retarget import redirected, target_of
@@ -104,7 +104,7 @@ class _Run:
         self._fault, self._named, self._seed = drill.fault, named, seed
         self._addresses = [str(vip.address) for vip in place.cluster.vips.values()]
         self._stamp = folder.name.split("-")[0].lower()
-        self._striker = Striker(place, drill, folder, progress, self._stamp)
+        self._injector = Injector(place, drill, folder, progress, self._stamp)
         self._settings = place.clients(f"run_{self._stamp}_{time.monotonic_ns():x}")
         self._violated = False
         self._sightings: list[Sighting] = []
@@ -136,7 +136,7 @@ class _Run:
         try:
             yield
         except (DrillError, Refused) as problem:
-            if (self._striker.injections or self._violated
+            if (self._injector.injections or self._violated
                     or not is_saturated(processors, Window(began_s, time.monotonic()))):
                 raise
             raise HostSaturated(f"the drill could not start while {OVERLOADED}: {problem.message}",
@@ -199,8 +199,8 @@ class _Run:
         await clients.ready()
         before = await self._baseline(clients)
         injected_s = time.monotonic()
-        healed_s = await self._striker.watch()
-        if self._striker.during_status:   # the verdict is settled, and a half-done operation does not heal
+        healed_s = await self._injector.watch()
+        if self._injector.during_status:   # the verdict is settled, and a half-done operation does not heal
             self._drill = replace(self._drill, converge_s=FAILED_COMMAND_S)
         async with AsyncExitStack() as stack:
             nodes = set(self._place.nodes)
@@ -228,21 +228,21 @@ class _Run:
         at_first = await finder.find()
         before = await self._baseline(clients)
         targets = finder.checked(await finder.find(), at_first, self._fault)
-        blows = [await finder.blow(name, self._fault, finder.role.which) for name in targets]
+        node_faults = [await finder.node_fault(name, self._fault, finder.role.which) for name in targets]
         beside = await finder.beside(targets[0])
         extent = Extent(self._drill, len(targets), len(self._place.cluster.controllers))
         injected_s = time.monotonic()
         with self._creating_a_server(clients, extent):
-            effect, healed_s = await self._striker.strike([*beside, *blows], blocks=extent.blocks)
+            effect, healed_s = await self._injector.inject([*beside, *node_faults], blocks=extent.blocks)
         if self._fault.target is Target.INSTANCE_HOST:
             await self._resume(targets[0])
         if self._drill.then is not None:
-            second, healed_s = await self._strike_again(self._drill.then, finder)
+            second, healed_s = await self._inject_again(self._drill.then, finder)
             effect = effect.then(second)
         turns = [node.name for node in self._place.cluster.controllers
                  if self._drill.rolling and node.name not in targets]
         for name in turns:
-            second, healed_s = await self._strike_in_turn(name, finder, before.work, healed_s)
+            second, healed_s = await self._inject_in_turn(name, finder, before.work, healed_s)
             effect = effect.then(second)
         return await self._recover(samples, clients, processors, before, targets, effect, injected_s,
                                    healed_s)
@@ -274,11 +274,11 @@ class _Run:
         for name in targets:
             await keep_console(self._place.machines.get(name), self._folder, name)
         self._folder.write(TIMELINE, {**asdict(timeline), "clocks": samples.clocks(),
-                                      "deeds": self._striker.injections})
+                                      "deeds": self._injector.injections})
         self._folder.write(OBSERVED, Observed(
             targets, effect, converged.truth, converged.because, finished, converged.redundancy(timeline),
             rows, bank, before.traces, traces_after, told.steps, tuple(processors),
-            told.actions, self._striker.during_status, tuple(self._sightings)).as_data(), indent=None)
+            told.actions, self._injector.during_status, tuple(self._sightings)).as_data(), indent=None)
         return began_s
 
     def _start_task(self, clients: Crowd, path: str) -> None:
@@ -306,13 +306,14 @@ class _Run:
     async def _traces(self, since_s: float) -> dict[str, Traces | None]:
         return await traces(self._place.nodes, self._place.configuration, since_s)
 
-    async def _strike_again(self, fault: Fault, finder: Targets) -> tuple[Sight, float]:
+    async def _inject_again(self, fault: Fault, finder: Targets) -> tuple[Sight, float]:
         """The second fault of a cascade. Its target is resolved only now."""
         found = await finder.find(fault)
         (target,) = finder.checked(found, found, fault)
-        return await self._striker.strike([await finder.blow(target, fault, "during the first recovery")])
+        return await self._injector.inject([await finder.node_fault(target, fault,
+                                                                    "during the first recovery")])
 
-    async def _strike_in_turn(self, name: str, finder: Targets, work: Work,
+    async def _inject_in_turn(self, name: str, finder: Targets, work: Work,
                               healed_s: float) -> tuple[Sight, float]:
         """The same fault on the next controller, once the cluster has recovered from the previous one."""
         self._tell("waiting until the cluster is healthy before the next node")
@@ -320,7 +321,7 @@ class _Run:
                                    TURN_TIMEOUT_S * self._patience)
         if not converged.truth:
             return Sight(False, f"{name} was skipped: {converged.because}"), healed_s
-        return await self._striker.strike([await finder.blow(name, self._fault, "in its turn")])
+        return await self._injector.inject([await finder.node_fault(name, self._fault, "in its turn")])
 
     async def _database_nodes(self) -> tuple[str, ...]:
         """All database members, or the active one of an active-passive database."""

@@ -17,7 +17,7 @@ from fournines.drills.observe.environment import Place
 from fournines.drills.observe.roles import draw, role
 from fournines.drills.observe.sampling import Sampling
 from fournines.drills.run import actions
-from fournines.drills.run.injector import Blow
+from fournines.drills.run.injector import NodeFault
 from fournines.errors import DrillError, Refused
 from fournines.nodes.node import Node
 
@@ -89,7 +89,7 @@ class Targets:
             raise Refused(f"{missing[0]}, {self.role.which}: its power and links cannot be controlled")
         return found
 
-    async def beside(self, target: str) -> tuple[Blow, ...]:
+    async def beside(self, target: str) -> tuple[NodeFault, ...]:
         """The simultaneous second fault, on another node than ``target``."""
         fault = self._drill.beside
         if fault is None:
@@ -98,13 +98,13 @@ class Targets:
         if len(found) != 1:
             raise DrillError(f"the second fault has no target ({fault.target.value})",
                              hint="see 'fournines status'")
-        return (await self.blow(found[0], fault),)
+        return (await self.node_fault(found[0], fault),)
 
-    async def blow(self, node: str, fault: Fault, which: str = "") -> Blow:
+    async def node_fault(self, node: str, fault: Fault, which: str = "") -> NodeFault:
         """The fault on that node. Raises ``DrillError`` if its unit is not running there."""
         resolved = replace(fault, unit=await actions.resolve_unit(self._place, node, fault.unit))
         injection = injection(resolved, self._place.cluster, node)
-        return Blow(fault, injection, await self._serving_unit(resolved, node), which)
+        return NodeFault(fault, injection, await self._serving_unit(resolved, node), which)
 
     async def _serving_unit(self, fault: Fault, target: str) -> Running | None:
         """The current state of the fault's unit. It must be running, or the effect could not be confirmed."""
