@@ -9,7 +9,7 @@ from pathlib import Path
 
 from fournines.cluster.timers import derive
 from fournines.drills.analysis.observed import Observed
-from fournines.drills.faults.effects import Sight
+from fournines.drills.faults.effects import Observation
 from fournines.drills.model.operation import Outcome
 from fournines.drills.model.redundancy import Redundancy
 from fournines.drills.model.schedule import Injection, Window
@@ -84,7 +84,8 @@ def recorded_today(folder: Path) -> tuple[Path, Observed]:
     rows = [item.value for path in (SQL_STANDING, SQL_NEW) for item in run.history.of(path)
             if item.outcome is Outcome.OK]
     there = dict.fromkeys(NODES, Traces({"/etc/hosts": "a" * 64, "/etc/gone": None}))
-    observed = Observed(("ctl1",), Sight(True, "the lab reports that it is off"), True, "whole again", True,
+    observed = Observed(("ctl1",), Observation(True, "the lab reports that it is off"), True, "whole again",
+                        True,
                         Redundancy(20.0, 23.0, 3.0, "a member"), dict.fromkeys(NODES, rows), {}, there, there)
     RunFolder(copy).write(OBSERVED, observed.as_data(), indent=None)
     return copy, observed

@@ -15,7 +15,7 @@ from fournines.drills.catalog import DRILLS
 from fournines.drills.checkers.actions import IN_ORDER, UNTOUCHED, Action
 from fournines.drills.checkers.majorities import QUESTIONS, View
 from fournines.drills.checkers.owners import Sample
-from fournines.drills.faults.effects import Sight
+from fournines.drills.faults.effects import Observation
 from fournines.drills.model.operation import History, Operation
 from fournines.drills.model.settings import SQL_NEW, SQL_REGISTER
 from fournines.drills.observe.node_sampler import BROKERS, COROSYNC
@@ -46,7 +46,7 @@ EVIDENCE = Evidence(
     targets=("ctl1",), address="192.0.2.100", samples={"ctl1": held(10.0), "ctl2": []},
     views={name: said(30.0) for name in NODES}, views_apart_s=3.0, rows={}, bank={}, traces_before={},
     traces_after={}, faults=(DRILLS["power-off-vip-holder"].fault,), role="held 192.0.2.100", served=None,
-    effect=Sight(True, "the lab reports that it is off"), silences=True, whole_again=True,
+    effect=Observation(True, "the lab reports that it is off"), silences=True, whole_again=True,
     convergence="whole", finished=True)
 
 
@@ -109,7 +109,7 @@ def test_a_blocked_path_must_stay_up_after_the_undo(again: range, truth: bool) -
 
 
 def test_an_unconfirmed_fault_is_not_compared_with_predictions() -> None:
-    unseen = replace(EVIDENCE, effect=Sight(False, "nobody looked"))
+    unseen = replace(EVIDENCE, effect=Observation(False, "nobody looked"))
     found, _, findings = judge(unseen, recover_within_s=5.0, slow_s=1.0,
                                foreseen={SQL_NEW: Foreseen(4.0, 5.0, "x", "w", "y")})
     assert findings == []

@@ -12,12 +12,12 @@ from fournines.drills.analysis.evidence import Evidence
 from fournines.drills.analysis.result import Row
 from fournines.drills.catalog import DRILLS
 from fournines.drills.checkers.gaps import LEAST_BASELINE
-from fournines.drills.faults.effects import Sight
+from fournines.drills.faults.effects import Observation
 from fournines.drills.model.operation import History
 from fournines.drills.model.settings import IMAGES, PERIOD_S, in_time_s
 
 PROMISE_S, PERIOD = 5.0, PERIOD_S[IMAGES]
-SHOWN = Sight(True, "it was off")
+SHOWN = Observation(True, "it was off")
 
 
 def row_of_uploads(bad: Collection[int], latency_s: float = 0.3) -> Row:

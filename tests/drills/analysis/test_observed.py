@@ -10,7 +10,7 @@ import pytest
 
 from fournines.drills.analysis.observed import Observed, observed_from_data
 from fournines.drills.checkers.bank import Books
-from fournines.drills.faults.effects import Sight
+from fournines.drills.faults.effects import Observation
 from fournines.drills.model.redundancy import Redundancy
 from fournines.drills.observe.host_cpu import Reading
 from fournines.drills.observe.leftovers import Traces, left_as_found
@@ -19,7 +19,7 @@ from fournines.drills.observe.pacemaker_log import TakeoverStep
 NODES = ("ctl1", "ctl2", "ctl3")
 CLEAN = Traces({"/etc/hosts": "0", "/etc/gone": None}, trouble=("x dumped core",))
 OBSERVED = Observed(
-    ("ctl1", "ctl2"), Sight(True, "it is off"), None, "not within 9 s", False,
+    ("ctl1", "ctl2"), Observation(True, "it is off"), None, "not within 9 s", False,
     Redundancy(1.0, math.inf, math.inf, "x"),
     rows={"ctl1": ["0-1", "0-2"], "ctl2": ["0-1", "0-2"], "ctl3": None},
     bank={"ctl1": Books([100, 90], ["3-1"]), "ctl2": Books([100, 91], ["3-1"]), "ctl3": None},
@@ -52,7 +52,7 @@ def test_file_digests_are_not_stored() -> None:
 
     before, changed = seen("1234"), seen("12345")
     everywhere = dict.fromkeys(NODES, before)
-    observed = Observed(("ctl1",), Sight(True, ""), True, "", True, Redundancy(0.0, 1.0, 1.0),
+    observed = Observed(("ctl1",), Observation(True, ""), True, "", True, Redundancy(0.0, 1.0, 1.0),
                         before=everywhere, after={**everywhere, "ctl2": changed})
     written = json.dumps(observed.as_data())
     assert not [digest for traces in (before, changed) for digest in traces.digests.values()
@@ -63,7 +63,7 @@ def test_file_digests_are_not_stored() -> None:
 
 
 def test_an_unreachable_node_is_not_recorded_as_unchanged() -> None:
-    silent = Observed(("ctl1",), Sight(True, ""), True, "", True, Redundancy(0.0, 1.0, 1.0),
+    silent = Observed(("ctl1",), Observation(True, ""), True, "", True, Redundancy(0.0, 1.0, 1.0),
                       before=dict.fromkeys(NODES, CLEAN), after={**dict.fromkeys(NODES, CLEAN), "ctl2": None})
     assert observed_from_data(json.loads(json.dumps(silent.as_data()))).after["ctl2"] is None
 

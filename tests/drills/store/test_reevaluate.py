@@ -14,7 +14,7 @@ from fournines.drills.analysis.evaluate import NOT_KEPT, WHOLE_AGAIN
 from fournines.drills.analysis.observed import Observed
 from fournines.drills.analysis.result import Result
 from fournines.drills.checkers.fencing import QUESTION as FENCED_FIRST
-from fournines.drills.faults.effects import Sight
+from fournines.drills.faults.effects import Observation
 from fournines.drills.model.schedule import Injection
 from fournines.drills.model.settings import AMQP, SQL_NEW, SQL_STANDING
 from fournines.drills.model.verdict import Verdict
@@ -68,7 +68,7 @@ def afterwards(observed: Observed, traces: Traces | None) -> Observed:
     (lambda seen: afterwards(seen, None), BROKE, None),
     (lambda seen: replace(seen, finished=False), "AMQP publish keeps what it acknowledged", None),
     (lambda seen: replace(seen, whole_again=False), WHOLE_AGAIN, False),
-    (lambda seen: replace(seen, effect=Sight(False, "it is on")), RECOVERS, None),
+    (lambda seen: replace(seen, effect=Observation(False, "it is on")), RECOVERS, None),
 ])
 def test_each_observation_affects_the_verdict(change: Callable[[Observed], Observed], question: str,
                                               truth: bool | None, tmp_path: Path) -> None:
@@ -111,7 +111,7 @@ def test_recorded_expectations_are_checked(tmp_path: Path) -> None:
     put_into(folder, SPEC, lambda spec: spec.update(expect=[soon, late]))
     found = truths(judged(folder))
     assert (found[soon], found[late]) == (False, True)
-    unseen = replace(observed, effect=Sight(False, "it is on"))
+    unseen = replace(observed, effect=Observation(False, "it is on"))
     RunFolder(folder).write(OBSERVED, unseen.as_data())
     found = truths(judged(folder))
     assert (found[soon], found[late]) == (None, None)   # of a fault that was not there nothing follows

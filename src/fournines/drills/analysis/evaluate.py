@@ -28,7 +28,7 @@ from fournines.drills.checkers.stalled import no_deaf_connection
 from fournines.drills.checkers.tenant import completed, stayed_open
 from fournines.drills.checkers.writers import MOST_CHANGES, one_writer
 from fournines.drills.checkers.writes import Writes, compare, kept
-from fournines.drills.faults.effects import Sight
+from fournines.drills.faults.effects import Observation
 from fournines.drills.model.drill import Act
 from fournines.drills.model.groups import DATABASE
 from fournines.drills.model.operation import OTHER_BYTES, Operation, Outcome
@@ -72,9 +72,9 @@ def took_effect(evidence: Evidence) -> Verdict:
     question = f"{evidence.target} were hit, each of which {evidence.role}" if len(evidence.targets) > 1 \
         else f"{evidence.target} {evidence.role} and was hit"
     served = evidence.served or _held_it(evidence)
-    for sight in (served, evidence.effect):
-        if not sight.shown:
-            return Verdict(question, None, sight.because)
+    for observation in (served, evidence.effect):
+        if not observation.shown:
+            return Verdict(question, None, observation.because)
     until_s = evidence.timeline.healed_s if evidence.silent_until_s is None else evidence.silent_until_s
     silent = Window(evidence.timeline.injected_s + SILENT_AFTER_S, until_s)
     if not evidence.silences or silent.end_s <= silent.start_s:   # it may be back before that could show
@@ -85,15 +85,15 @@ def took_effect(evidence: Evidence) -> Verdict:
     return Verdict(question, True, f"{served.because}, fell silent, and {evidence.effect.because}")
 
 
-def _held_it(evidence: Evidence) -> Sight:
+def _held_it(evidence: Evidence) -> Observation:
     """Whether the target's own samples show the VIP just before the fault."""
     (target,) = evidence.targets   # an address has one holder
     before = [sample for sample in evidence.samples.get(target, ())
               if sample.hi_s < evidence.timeline.injected_s]
     last = max(before, key=lambda sample: sample.lo_s, default=None)
     if last is None or not last.holds or last.lo_s < evidence.timeline.injected_s - SILENCE_S:
-        return Sight(False, "it was not seen to hold the address just before the fault")
-    return Sight(True, "it held the address")
+        return Observation(False, "it was not seen to hold the address just before the fault")
+    return Observation(True, "it held the address")
 
 
 def judge(evidence: Evidence, *, recover_within_s: float, slow_s: float,

@@ -12,7 +12,7 @@ from fournines.drills.checkers.bank import Books
 from fournines.drills.checkers.instances import Sighting
 from fournines.drills.checkers.majorities import View
 from fournines.drills.checkers.owners import Sample
-from fournines.drills.faults.effects import Sight
+from fournines.drills.faults.effects import Observation
 from fournines.drills.model.drill import Fault
 from fournines.drills.model.operation import History
 from fournines.drills.model.schedule import Timeline
@@ -48,9 +48,9 @@ class Evidence:
     """All faults, one entry for each affected node."""
     role: str
     """What made the nodes targets, such as ``held 192.0.2.1``."""
-    served: Sight | None
+    served: Observation | None
     """How that was confirmed before the fault. None if the VIP's samples must show it."""
-    effect: Sight
+    effect: Observation
     """The observed effect of the fault."""
     silences: bool
     """Whether the fault stops the targets' samples."""

@@ -14,7 +14,7 @@ from typing import TypeVar
 from fournines.drills.checkers.actions import Action, Actions
 from fournines.drills.checkers.bank import Books
 from fournines.drills.checkers.instances import Sighting
-from fournines.drills.faults.effects import Sight
+from fournines.drills.faults.effects import Observation
 from fournines.drills.model.json_fields import Data, items, number, object_, objects
 from fournines.drills.model.redundancy import Redundancy, redundancy_from_data
 from fournines.drills.model.verdict import truth_of, word
@@ -30,7 +30,7 @@ class Observed:
     """The content of ``observed.json``. Fields without a description are those of ``Evidence``."""
 
     targets: tuple[str, ...]
-    effect: Sight
+    effect: Observation
     whole_again: bool | None
     convergence: str
     finished: bool
@@ -73,7 +73,7 @@ def observed_from_data(data: Data) -> Observed:
     before, changed = (_ungrouped(data, key, lambda item: _traces(object_(item, "has")))
                        for key in ("before", "after"))
     return Observed(
-        _targets(data), _sight(object_(data, "effect")), truth_of(data["whole_again"]),
+        _targets(data), _observation(object_(data, "effect")), truth_of(data["whole_again"]),
         str(data["convergence"]), data["finished"] is True, redundancy_from_data(object_(data, "redundancy")),
         rows=_ungrouped(data, "rows", lambda item: _texts(item, "has")),
         bank=_ungrouped(data, "bank", lambda item: _books(object_(item, "has"))),
@@ -116,8 +116,8 @@ def _targets(data: Data) -> tuple[str, ...]:
     return tuple(_texts(data, "targets")) if "targets" in data else (str(data["target"]),)
 
 
-def _sight(data: Data) -> Sight:
-    return Sight(data["shown"] is True, str(data["because"]))
+def _observation(data: Data) -> Observation:
+    return Observation(data["shown"] is True, str(data["because"]))
 
 
 def _sighting(data: Data) -> Sighting:

@@ -24,7 +24,7 @@ TOLD_BY_A_TEXT = frozenset({Effect.IS_MISCONFIGURED, Effect.HAS_EXPIRED, Effect.
 
 
 @dataclass(frozen=True, slots=True)
-class Sight:
+class Observation:
     """An observation of a fault's effect."""
 
     shown: bool
@@ -32,9 +32,9 @@ class Sight:
     because: str
     """What was observed, as a clause."""
 
-    def then(self, later: Sight) -> Sight:
+    def then(self, later: Observation) -> Observation:
         """This observation followed by another."""
-        return Sight(self.shown and later.shown, f"{self.because}; then {later.because}")
+        return Observation(self.shown and later.shown, f"{self.because}; then {later.because}")
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,87 +76,92 @@ def running(unit: str, replies: Sequence[Reply], program: str = "") -> Running |
     return Running(f"{program} in {unit}" if program else unit, active, processes)
 
 
-def of_unit(effect: Effect, before: Running, now: Running) -> Sight:
+def of_unit(effect: Effect, before: Running, now: Running) -> Observation:
     """Whether the processes that ran ``before`` show the effect."""
     same = before.processes.keys() & now.processes.keys()
     if effect is Effect.PROCESSES_GONE:
-        return Sight(not same, f"{len(same)} of the {len(before.processes)} processes of {now.unit} that ran "
-                               "before are still there" if same else
-                     f"all {len(before.processes)} processes of {now.unit} that ran before are gone")
+        return Observation(not same,
+                           f"{len(same)} of the {len(before.processes)} processes of {now.unit} that ran "
+                                     "before are still there" if same else
+                           f"all {len(before.processes)} processes of {now.unit} that ran before are gone")
     if effect is Effect.IS_INACTIVE:
         if now.processes and not same:   # socket activation, or Pacemaker
-            return Sight(True, f"{now.unit} was stopped, and has been started again")
-        return Sight(now.active in ("inactive", "failed") and not now.processes,
-                     f"{now.unit} is {now.active}, with {len(now.processes)} processes")
+            return Observation(True, f"{now.unit} was stopped, and has been started again")
+        return Observation(now.active in ("inactive", "failed") and not now.processes,
+                           f"{now.unit} is {now.active}, with {len(now.processes)} processes")
     standing, count = len(now.stopped), len(now.processes)
     if not same:
-        return Sight(False, f"none of the earlier processes of {now.unit} is left")
-    return Sight(standing == count, f"{standing} of {count} processes of {now.unit} are stopped (state T)")
+        return Observation(False, f"none of the earlier processes of {now.unit} is left")
+    return Observation(standing == count,
+                       f"{standing} of {count} processes of {now.unit} are stopped (state T)")
 
 
-def of_packets(reply: Reply) -> Sight:
+def of_packets(reply: Reply) -> Observation:
     """Whether the drill's rule has dropped anything."""
     if isinstance(reply, Failed):
-        return Sight(False, f"the drill's rule is not there: {reply.reason}")
+        return Observation(False, f"the drill's rule is not there: {reply.reason}")
     packets = _packets(reply)
     if packets is None:
-        return Sight(False, "the node did not report the counter of the drill's rule")
-    return Sight(packets > 0, f"the drill's rule has dropped {packets} packets")
+        return Observation(False, "the node did not report the counter of the drill's rule")
+    return Observation(packets > 0, f"the drill's rule has dropped {packets} packets")
 
 
-def of_text(effect: Effect, reply: Reply, injection: Intervention, now_s: float) -> Sight:
+def of_text(effect: Effect, reply: Reply, injection: Intervention, now_s: float) -> Observation:
     """Parse the output of the command from ``node_requests.look``. ``now_s`` is the local time of day."""
     if isinstance(reply, Failed) or not isinstance(reply, dict):
         why = reply.reason if isinstance(reply, Failed) else "no answer"
-        return Sight(False, f"cannot tell whether {injection.target} {effect.value}: {why}")
+        return Observation(False, f"cannot tell whether {injection.target} {effect.value}: {why}")
     text = str(reply["stdout"])
     match effect:
         case Effect.IS_MISCONFIGURED:
             there = drop_in(injection.unit) in text.split()
-            return Sight(there, f"systemd {'has' if there else 'does not have'} the drill's drop-in for "
-                                f"{injection.unit}")
+            return Observation(there,
+                               f"systemd {'has' if there else 'does not have'} the drill's drop-in for "
+                                      f"{injection.unit}")
         case Effect.HAS_EXPIRED:
             has_expired = EXPIRED in text
-            return Sight(has_expired,
-                         f"the certificate of {injection.unit} has {'' if has_expired else 'not '}"
-                                      f"expired; the peer has disconnected {text.count(CUT_OFF)} times")
+            return Observation(has_expired,
+                               f"the certificate of {injection.unit} has {'' if has_expired else 'not '}"
+                                            f"expired; the peer has disconnected {text.count(CUT_OFF)} times")
         case Effect.IS_THROTTLED:
             times = max(map(int, re.findall(r"nr_throttled (\d+)", text)), default=0)
-            return Sight(times > 0, f"{injection.unit} was throttled {times} times")
+            return Observation(times > 0, f"{injection.unit} was throttled {times} times")
         case Effect.PACKETS_DELAYED:
             sent = re.findall(r"netem .*?Sent \d+ bytes (\d+) pkt", text, re.DOTALL)
             count = sum(map(int, sent))
-            return Sight(count > 0, f"{count} packets were delayed")
+            return Observation(count > 0, f"{count} packets were delayed")
         case Effect.IS_FULL:
             percent = int((re.findall(r"(\d+)%", text) or ["0"])[-1])
-            return Sight(percent >= FULL_PERCENT,
-                         f"the file system of {injection.setting} is {percent} % full")
+            return Observation(percent >= FULL_PERCENT,
+                               f"the file system of {injection.setting} is {percent} % full")
         case Effect.CLOCK_IS_WRONG:
             off_s = float(text or 0) - now_s
-            return Sight(abs(off_s) > injection.amount / 2, f"its clock is {off_s:.0f} s away from ours")
+            return Observation(abs(off_s) > injection.amount / 2,
+                               f"its clock is {off_s:.0f} s away from ours")
         case Effect.IS_STANDBY:
-            return Sight(text.strip() == "on", f"its standby attribute is {text.strip() or 'unset'}")
+            return Observation(text.strip() == "on", f"its standby attribute is {text.strip() or 'unset'}")
         case Effect.IS_UNMANAGED:
-            return Sight(text.strip() == "true", f"Pacemaker has maintenance-mode {text.strip() or 'unset'}")
+            return Observation(text.strip() == "true",
+                               f"Pacemaker has maintenance-mode {text.strip() or 'unset'}")
         case Effect.IS_DISKLESS:
             sides = re.findall(r" ds:(\w+)/", text)
             gone = sides.count("Diskless")
-            return Sight(bool(sides) and gone == len(sides),
-                         f"{gone} of its {len(sides)} volumes have no disk")
+            return Observation(bool(sides) and gone == len(sides),
+                               f"{gone} of its {len(sides)} volumes have no disk")
         case Effect.IS_SUSPENDED:
             hangs = text.strip() == "suspended"
-            return Sight(hangs, f"a write to {injection.setting} {'blocks' if hangs else 'completed'}")
+            return Observation(hangs, f"a write to {injection.setting} {'blocks' if hangs else 'completed'}")
         case Effect.NO_ROUTE:
             left = [address for address in injection.addresses if address not in text.split()]
-            return Sight(not left, f"it still has a route to {' and '.join(left)}" if left
-                         else f"it has no route to {' and '.join(injection.addresses)}")
+            return Observation(not left, f"it still has a route to {' and '.join(left)}" if left
+                               else f"it has no route to {' and '.join(injection.addresses)}")
         case Effect.WRONG_PASSWORDS:
             files = text.split()
-            return Sight(set(files) == {"wrong"},
-                         f"{files.count('wrong')} of its {len(files)} passwords for fencing are wrong")
+            return Observation(set(files) == {"wrong"},
+                               f"{files.count('wrong')} of its {len(files)} passwords for fencing are wrong")
         case Effect.HAS_ALARM:
             raised = text.strip() == "true"
-            return Sight(raised, f"its broker reports {'a' if raised else 'no'} memory alarm")
+            return Observation(raised, f"its broker reports {'a' if raised else 'no'} memory alarm")
     raise ValueError(f"{effect} is not read from a command's output")
 
 
@@ -169,21 +174,21 @@ def _packets(reply: JsonValue) -> int | None:
         return None
 
 
-def of_machine(effect: Effect, power: str) -> Sight:
+def of_machine(effect: Effect, power: str) -> Observation:
     """From the power state that the driver reports."""
     # A machine that was fenced meanwhile is "starting". Its earlier processes are gone all the same.
     wanted = {Effect.IS_OFF: ("off", "starting"), Effect.IS_FROZEN: ("frozen",)}[effect]
-    return Sight(power in wanted, f"the lab reports that it is {power}")
+    return Observation(power in wanted, f"the lab reports that it is {power}")
 
 
-def of_share(times: int) -> Sight:
+def of_share(times: int) -> Observation:
     """``times`` is how often the machine was throttled, by the driver's count."""
-    return Sight(times > 0, f"the lab reports that it was throttled {times} times")
+    return Observation(times > 0, f"the lab reports that it was throttled {times} times")
 
 
-def of_cables(links: Mapping[str, bool]) -> Sight:
+def of_cables(links: Mapping[str, bool]) -> Observation:
     """``links`` tells for each network that was cut whether its link is still up."""
     left = [network for network, link in links.items() if link]
     if left or not links:
-        return Sight(False, f"its link to {' and '.join(left) or 'any network'} is still up")
-    return Sight(True, f"its link to {' and '.join(links)} is down")
+        return Observation(False, f"its link to {' and '.join(left) or 'any network'} is still up")
+    return Observation(True, f"its link to {' and '.join(links)} is down")

@@ -12,7 +12,7 @@ from typing import TypeVar
 from fournines.blueprint.predicate import Judgement
 from fournines.blueprint.requests import Failed, Reply, Request, Run, UnitFacts
 from fournines.drills.faults import effects, node_requests
-from fournines.drills.faults.effects import Running, Sight
+from fournines.drills.faults.effects import Running, Observation
 from fournines.drills.faults.injection import Intervention
 from fournines.drills.model.drill import CABLE_ACTS, MACHINE_ACTS, Act, Effect
 from fournines.drills.observe.environment import Machine, Place
@@ -134,7 +134,7 @@ async def unit_now(place: Place, node: str, unit: str, program: str) -> Running 
     return effects.running(unit, replies, program)
 
 
-async def look(place: Place, effect: Effect, injection: Intervention, before: Running | None) -> Sight:
+async def look(place: Place, effect: Effect, injection: Intervention, before: Running | None) -> Observation:
     """Whether the fault is present now. ``before`` is the earlier state of its unit, if it has one."""
     if injection.act in MACHINE_ACTS:
         machine = place.machines[injection.target]
@@ -149,7 +149,7 @@ async def look(place: Place, effect: Effect, injection: Intervention, before: Ru
         try:
             reply = (await place.nodes[injection.target].ask(node_requests.look(effect, injection)))[0]
         except Unreachable as problem:
-            return Sight(False, problem.message)
+            return Observation(False, problem.message)
         told = effects.of_text(effect, reply, injection, time.time())
         if effect not in _AFTER_A_RESTART or before is None or not told.shown:
             return told
@@ -161,19 +161,19 @@ async def look(place: Place, effect: Effect, injection: Intervention, before: Ru
         return effects.of_packets((await place.nodes[injection.target].ask(node_requests.look(effect,
                                                                                               injection)))[0])
     except Unreachable as problem:
-        return Sight(False, problem.message)
+        return Observation(False, problem.message)
 
 
-async def _of_unit(place: Place, effect: Effect, injection: Intervention, before: Running) -> Sight:
+async def _of_unit(place: Place, effect: Effect, injection: Intervention, before: Running) -> Observation:
     now = await unit_now(place, injection.target, injection.unit, injection.program)
-    return Sight(False, now) if isinstance(now, str) else effects.of_unit(effect, before, now)
+    return Observation(False, now) if isinstance(now, str) else effects.of_unit(effect, before, now)
 
 
 async def await_effect(place: Place, effect: Effect, injection: Intervention,
-                       before: Running | None) -> Sight:
+                       before: Running | None) -> Observation:
     """Poll until the fault is present. After the timeout, return the last observation."""
     within_s = STOP_TIMEOUT_S if effect in _AFTER_A_RESTART else EFFECT_TIMEOUT_S
-    last = Sight(False, f"nothing was seen of {injection} within {within_s:g} s")
+    last = Observation(False, f"nothing was seen of {injection} within {within_s:g} s")
 
     async def once() -> Judgement:
         nonlocal last

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from itertools import groupby
 from typing import TypeAlias, TypeVar
 
-from fournines.drills.faults.effects import Running, Sight
+from fournines.drills.faults.effects import Running, Observation
 from fournines.drills.faults.injection import Intervention, undoing
 from fournines.drills.faults.node_requests import LATE_S, TIMER_PREFIX, making_s
 from fournines.drills.model.drill import MENDED_BY_PACEMAKER, Act, Drill, Effect, Fault
@@ -21,7 +21,7 @@ from fournines.drills.store.writer import DURING, RunFolder
 from fournines.errors import Unreachable
 
 Done = TypeVar("Done")
-Look: TypeAlias = Callable[[Place, Effect, Intervention, Running | None], Awaitable[Sight]]
+Look: TypeAlias = Callable[[Place, Effect, Intervention, Running | None], Awaitable[Observation]]
 
 
 async def to_its_end(work: Awaitable[Done]) -> Done:
@@ -70,7 +70,8 @@ class Injector:
     during_status: int | None = None
     """The exit status of the drill's command, once it has run."""
 
-    async def inject(self, node_faults: Sequence[NodeFault], *, blocks: bool = False) -> tuple[Sight, float]:
+    async def inject(self, node_faults: Sequence[NodeFault], *, blocks: bool = False) -> tuple[Observation,
+                                                                                               float]:
         """Inject, wait, and always undo. Returns the observed effect and the time of the undo.
 
         Each of ``node_faults`` is on a different node. Equal faults are injected concurrently. The drill's main
@@ -94,7 +95,7 @@ class Injector:
             self_healed = self.drill.mended or (self.place.has_pacemaker
                                                 and fault.effect in MENDED_BY_PACEMAKER)
             if effect.shown and not self_healed:
-                effect = await self._sight(actions.look, node_faults)
+                effect = await self._observation(actions.look, node_faults)
         finally:
             healed_s = time.monotonic()
             self.injections = [each if math.isfinite(each.undone_s) else replace(each, undone_s=healed_s)
@@ -127,7 +128,7 @@ class Injector:
     def _timer(self, injection: Intervention) -> str:
         return "" if actions.is_outside(injection.act) else f"{TIMER_PREFIX}{self.stamp}"
 
-    async def _inject(self, node_faults: Sequence[NodeFault], undos: Sequence[Intervention]) -> Sight:
+    async def _inject(self, node_faults: Sequence[NodeFault], undos: Sequence[Intervention]) -> Observation:
         self.folder.arm(undos)
         lasts_s = max(self.drill.observe_s, command.LIMIT_S if self.drill.during else 0.0) + LATE_S + max(
             0.0 if actions.is_outside(node_fault.injection.act) else making_s(node_fault.injection)
@@ -142,21 +143,22 @@ class Injector:
             # Finish even if cancelled: the undo must not overtake the injection.
             await to_its_end(actions.at_once(actions.inject(self.place, injection)
                                              for injection in injections))
-        return await self._sight(actions.await_effect, node_faults)
+        return await self._observation(actions.await_effect, node_faults)
 
     def _note(self, injection: Intervention, undos: Sequence[Intervention]) -> None:
         """Record the injection with the current time."""
         undo = next(str(each) for each in undos if each.target == injection.target)
         self.injections.append(Injection(str(injection), undo, injection.target, time.monotonic(), math.inf))
 
-    async def _sight(self, look: Look, node_faults: Sequence[NodeFault]) -> Sight:
+    async def _observation(self, look: Look, node_faults: Sequence[NodeFault]) -> Observation:
         """Confirmed only if every fault shows its effect."""
-        sights = await actions.at_once(look(self.place, node_fault.fault.effect, node_fault.injection,
-                                            node_fault.before)
+        observations = await actions.at_once(look(self.place, node_fault.fault.effect, node_fault.injection,
+                                                  node_fault.before)
                                       for node_fault in node_faults)
-        told = [f"{node_fault.injection.target}: {sight.because}" if len(node_faults) > 1 else sight.because
-                for node_fault, sight in zip(node_faults, sights, strict=True)]
-        return Sight(all(sight.shown for sight in sights), "; ".join(told))
+        told = [f"{node_fault.injection.target}: {observation.because}" if len(node_faults) > 1
+                else observation.because
+                for node_fault, observation in zip(node_faults, observations, strict=True)]
+        return Observation(all(observation.shown for observation in observations), "; ".join(told))
 
     async def _heal(self, undos: Sequence[Intervention]) -> None:
         """Undo all at once, because machines may need each other to start."""

@@ -18,7 +18,7 @@ from fournines.drills.checkers.instances import Sighting
 from fournines.drills.clients.endpoints import is_cloud, is_one
 from fournines.drills.clients.history import HistoryWriter
 from fournines.drills.clients.process import Crowd, crowd
-from fournines.drills.faults.effects import Sight
+from fournines.drills.faults.effects import Observation
 from fournines.drills.model.drill import Drill, Fault, Target
 from fournines.drills.model.extent import Extent
 from fournines.drills.model.groups import DATABASE
@@ -209,7 +209,7 @@ class _Run:
             if not nodes <= set(self._place.nodes):   # their consumers and agents are gone too
                 before = replace(before, work=await no_work())
             return await self._recover(samples, clients, processors, before, (self._place.cluster.name,),
-                                       Sight(True, "no fault was injected"), injected_s, healed_s)
+                                       Observation(True, "no fault was injected"), injected_s, healed_s)
 
     async def _baseline(self, clients: Crowd) -> _Baseline:
         before = _Baseline(await self._place.work(), await self._traces(0.0), time.monotonic())
@@ -248,7 +248,7 @@ class _Run:
                                    healed_s)
 
     async def _recover(self, samples: Sampling, clients: Crowd, processors: Sequence[Reading],
-                       before: _Baseline, targets: tuple[str, ...], effect: Sight, injected_s: float,
+                       before: _Baseline, targets: tuple[str, ...], effect: Observation, injected_s: float,
                        healed_s: float) -> float:
         began_s = before.began_s
         self._tell(f"waiting up to {self._drill.converge_s:g} s until the cluster is healthy again")
@@ -306,7 +306,7 @@ class _Run:
     async def _traces(self, since_s: float) -> dict[str, Traces | None]:
         return await traces(self._place.nodes, self._place.configuration, since_s)
 
-    async def _inject_again(self, fault: Fault, finder: Targets) -> tuple[Sight, float]:
+    async def _inject_again(self, fault: Fault, finder: Targets) -> tuple[Observation, float]:
         """The second fault of a cascade. Its target is resolved only now."""
         found = await finder.find(fault)
         (target,) = finder.checked(found, found, fault)
@@ -314,13 +314,13 @@ class _Run:
                                                                     "during the first recovery")])
 
     async def _inject_in_turn(self, name: str, finder: Targets, work: Work,
-                              healed_s: float) -> tuple[Sight, float]:
+                              healed_s: float) -> tuple[Observation, float]:
         """The same fault on the next controller, once the cluster has recovered from the previous one."""
         self._tell("waiting until the cluster is healthy before the next node")
         converged = await converge(self._place, self._settings, work, healed_s,
                                    TURN_TIMEOUT_S * self._patience)
         if not converged.truth:
-            return Sight(False, f"{name} was skipped: {converged.because}"), healed_s
+            return Observation(False, f"{name} was skipped: {converged.because}"), healed_s
         return await self._injector.inject([await finder.node_fault(name, self._fault, "in its turn")])
 
     async def _database_nodes(self) -> tuple[str, ...]:

@@ -23,7 +23,7 @@ from fournines.drills.analysis.result import Result, Row
 from fournines.drills.analysis.spec import drill_from_data
 from fournines.drills.checkers.gaps import measure
 from fournines.drills.checkers.majorities import View
-from fournines.drills.faults.effects import Sight
+from fournines.drills.faults.effects import Observation
 from fournines.drills.model.drill import SILENCING, Drill, Target
 from fournines.drills.model.extent import Extent
 from fournines.drills.model.groups import DATABASE
@@ -129,7 +129,7 @@ def _evidence(record: Record, drill: Drill, observed: Observed, said_meanwhile: 
         rows=observed.rows, bank=observed.bank, traces_before=observed.before, traces_after=observed.after,
         faults=(*drill.faults, *repeat(drill.fault, hit - 1)), role=was,
         served=None if is_holder else
-        Sight(True, f"{who} {was}, {drill.baseline_s:g} s before and just before"),
+        Observation(True, f"{who} {was}, {drill.baseline_s:g} s before and just before"),
         effect=observed.effect, silences=drill.fault.effect in SILENCING, whole_again=observed.whole_again,
         convergence=observed.convergence, finished=observed.finished,
         others=frozenset(injection.target for injection in beside),
@@ -171,7 +171,87 @@ def _as_written(result: Result) -> Observed:
     whole = next((item for item in result.verdicts if item.question == WHOLE_AGAIN),
                  Verdict(WHOLE_AGAIN, None, NOT_KEPT))
     return Observed(
-        (result.target,), Sight(hit, "its stored verdict confirms the fault" if hit else effect.because),
+        (result.target,), Observation(hit, "its stored verdict confirms the fault" if hit else effect.because),
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
         whole.truth, whole.because, finished=True, redundancy=result.redundancy, steps=result.steps)
 
 
