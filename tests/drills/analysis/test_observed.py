@@ -9,7 +9,7 @@ import math
 import pytest
 
 from fournines.drills.analysis.observed import Observed, observed_from_data
-from fournines.drills.checkers.bank import Books
+from fournines.drills.checkers.bank import BankState
 from fournines.drills.faults.effects import Observation
 from fournines.drills.model.redundancy import Redundancy
 from fournines.drills.observe.host_cpu import Reading
@@ -22,7 +22,7 @@ OBSERVED = Observed(
     ("ctl1", "ctl2"), Observation(True, "it is off"), None, "not within 9 s", False,
     Redundancy(1.0, math.inf, math.inf, "x"),
     rows={"ctl1": ["0-1", "0-2"], "ctl2": ["0-1", "0-2"], "ctl3": None},
-    bank={"ctl1": Books([100, 90], ["3-1"]), "ctl2": Books([100, 91], ["3-1"]), "ctl3": None},
+    bank={"ctl1": BankState([100, 90], ["3-1"]), "ctl2": BankState([100, 91], ["3-1"]), "ctl3": None},
     before={"ctl1": CLEAN, "ctl2": None, "ctl3": CLEAN},
     after={"ctl1": Traces({}, ("a rule",), ("x.service",), (), ("/var is 99%",)), "ctl2": CLEAN,
            "ctl3": CLEAN},

@@ -23,7 +23,7 @@ import pymysql
 import pytest
 
 from drills.servers import PASSWORD, Relay, Server, free_port, stop_listening
-from fournines.drills.checkers.bank import Books, balanced
+from fournines.drills.checkers.bank import BankState, balanced
 from fournines.drills.checkers.register import register
 from fournines.drills.checkers.writes import compare, kept
 from fournines.drills.clients import history
@@ -175,9 +175,9 @@ async def test_a_killed_database_loses_nothing_that_was_acknowledged(sql_server:
     assert kept("SQL", compare(inserts_of(found), {"here": rows(sql_server, "killed")})).truth is True
     assert register(SQL_REGISTER, found.of(SQL_REGISTER)).truth is True
     balances = [int(value) for value in rows(sql_server, "killed_accounts")]
-    books = Books(balances, rows(sql_server, "killed_ledger"))
-    assert balanced({"here": books}).truth is True
-    assert kept(SQL_BANK, compare(found.of(SQL_BANK), {"here": books.ledger})).truth is True
+    bank_state = BankState(balances, rows(sql_server, "killed_ledger"))
+    assert balanced({"here": bank_state}).truth is True
+    assert kept(SQL_BANK, compare(found.of(SQL_BANK), {"here": bank_state.ledger})).truth is True
     assert {item.error for item in found.operations if item.outcome is Outcome.FAIL} >= {"connect: 2003"}
 
 

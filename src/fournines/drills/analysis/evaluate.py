@@ -266,8 +266,8 @@ def _stores(evidence: Evidence) -> dict[str, Writes]:
                     for node, values in evidence.rows.items()}
             found[path] = compare(operations, mine)
     if operations := history.of(SQL_BANK):
-        found[SQL_BANK] = compare(operations, {node: None if books is None else books.ledger
-                                               for node, books in evidence.bank.items()})
+        found[SQL_BANK] = compare(operations, {node: None if bank_state is None else bank_state.ledger
+                                               for node, bank_state in evidence.bank.items()})
     if operations := history.of(AMQP):
         found[AMQP] = compare(operations, {"the consumer": history.received.get(AMQP, ())})
     if operations := history.of(VOLUME):

@@ -8,7 +8,7 @@ from typing import TypeVar
 
 from fournines.blueprint.constraints import Precedence
 from fournines.drills.checkers.actions import Actions
-from fournines.drills.checkers.bank import Books
+from fournines.drills.checkers.bank import BankState
 from fournines.drills.checkers.instances import Sighting
 from fournines.drills.checkers.majorities import View
 from fournines.drills.checkers.owners import Sample
@@ -40,7 +40,7 @@ class Evidence:
     """How long two Galera views may differ."""
     rows: Mapping[str, Sequence[str] | None]
     """The run's table on each node, or None if it could not be read."""
-    bank: Mapping[str, Books | None]
+    bank: Mapping[str, BankState | None]
     """The bank's tables, likewise."""
     traces_before: Everywhere
     traces_after: Everywhere

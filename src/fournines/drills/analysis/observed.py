@@ -12,7 +12,7 @@ from dataclasses import asdict, dataclass, field, replace
 from typing import TypeVar
 
 from fournines.drills.checkers.actions import Action, Actions
-from fournines.drills.checkers.bank import Books
+from fournines.drills.checkers.bank import BankState
 from fournines.drills.checkers.instances import Sighting
 from fournines.drills.faults.effects import Observation
 from fournines.drills.model.json_fields import Data, items, number, object_, objects
@@ -37,7 +37,7 @@ class Observed:
     redundancy: Redundancy | None
     """When the cluster was healthy again."""
     rows: Mapping[str, Sequence[str] | None] = field(default_factory=dict)
-    bank: Mapping[str, Books | None] = field(default_factory=dict)
+    bank: Mapping[str, BankState | None] = field(default_factory=dict)
     before: Everywhere = field(default_factory=dict)
     """Each node's state before the fault."""
     after: Everywhere = field(default_factory=dict)
@@ -76,7 +76,7 @@ def observed_from_data(data: Data) -> Observed:
         _targets(data), _observation(object_(data, "effect")), truth_of(data["whole_again"]),
         str(data["convergence"]), data["finished"] is True, redundancy_from_data(object_(data, "redundancy")),
         rows=_ungrouped(data, "rows", lambda item: _texts(item, "has")),
-        bank=_ungrouped(data, "bank", lambda item: _books(object_(item, "has"))),
+        bank=_ungrouped(data, "bank", lambda item: _bank_state(object_(item, "has"))),
         before=before, after={**before, **changed},
         steps=tuple(map(step_from_data, objects(data, "steps"))),
         processors=tuple(map(_reading, objects(data, "processors"))) if "processors" in data else (),
@@ -134,8 +134,8 @@ def _actions(data: Data) -> Actions:
                                item["done"] is True) for item in objects(data, node)) for node in data}
 
 
-def _books(data: Data) -> Books:
-    return Books([_balance(each) for each in items(data, "balances")], _texts(data, "ledger"))
+def _bank_state(data: Data) -> BankState:
+    return BankState([_balance(each) for each in items(data, "balances")], _texts(data, "ledger"))
 
 
 def _balance(value: object) -> int:

@@ -14,7 +14,7 @@ from fournines.drills.model.verdict import Verdict
 
 
 @dataclass(frozen=True, slots=True)
-class Books:
+class BankState:
     """The bank's tables on one node."""
 
     balances: Sequence[int]
@@ -23,16 +23,16 @@ class Books:
     """The values of the transfers."""
 
 
-def balanced(books: Mapping[str, Books | None]) -> Verdict:
-    """``books`` has None for a node that could not be read."""
+def balanced(bank_state: Mapping[str, BankState | None]) -> Verdict:
+    """``bank_state`` has None for a node that could not be read."""
     question = "account balances match the ledger"
-    read = {node: each for node, each in books.items() if each is not None}
+    read = {node: each for node, each in bank_state.items() if each is not None}
     wrong = [text for node, each in read.items() if (text := _wrong(node, each))]
     if wrong:
         return Verdict(question, False, "; ".join(wrong))
     if not read:
         return Verdict(question, None, "no node could be read")
-    if unread := [node for node in books if node not in read]:
+    if unread := [node for node in bank_state if node not in read]:
         return Verdict(question, None, f"could not be read back: {', '.join(unread)}")
     count = max(len(each.ledger) for each in read.values())
     if not count:
@@ -40,18 +40,18 @@ def balanced(books: Mapping[str, Books | None]) -> Verdict:
     return Verdict(question, True, f"after {count} transfers the accounts of {len(read)} nodes add up")
 
 
-def _wrong(node: str, books: Books) -> str:
-    if len(books.balances) != ACCOUNTS:
-        return f"{node} has {len(books.balances)} of {ACCOUNTS} accounts"
+def _wrong(node: str, bank_state: BankState) -> str:
+    if len(bank_state.balances) != ACCOUNTS:
+        return f"{node} has {len(bank_state.balances)} of {ACCOUNTS} accounts"
     total = ACCOUNTS * OPENING
-    if sum(books.balances) != total:
-        return f"the accounts of {node} hold {sum(books.balances)}, not {total}"
+    if sum(bank_state.balances) != total:
+        return f"the accounts of {node} hold {sum(bank_state.balances)}, not {total}"
     expected = [OPENING] * ACCOUNTS
-    for value in books.ledger:
+    for value in bank_state.ledger:
         giver, taker, amount = transfer_of(value)
         expected[giver - 1] -= amount
         expected[taker - 1] += amount
-    other = [number for number, (is_, should) in enumerate(zip(books.balances, expected, strict=True), 1)
+    other = [number for number, (is_, should) in enumerate(zip(bank_state.balances, expected, strict=True), 1)
              if is_ != should]
     if other:
         return f"account {other[0]} of {node} does not match its ledger"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from fournines.blueprint.requests import Failed, Run
-from fournines.drills.checkers.bank import Books
+from fournines.drills.checkers.bank import BankState
 from fournines.drills.clients.workloads.transactions import Exchange, Insert, Transfer
 from fournines.drills.model.settings import SqlSettings
 from fournines.errors import Unreachable
@@ -43,17 +43,17 @@ async def rows_everywhere(nodes: Mapping[str, Node], sql: SqlSettings) -> dict[s
     return {name: await rows(node, sql) for name, node in nodes.items()}
 
 
-async def books(node: Node, sql: SqlSettings) -> Books | None:
+async def bank_state(node: Node, sql: SqlSettings) -> BankState | None:
     """The bank's tables on this node. None if they cannot be read."""
     ledger, balances = await rows(node, sql, LEDGER), await rows(node, sql, BALANCES)
     if ledger is None or balances is None:
         return None
-    return Books([int(balance) for balance in balances], ledger)
+    return BankState([int(balance) for balance in balances], ledger)
 
 
-async def books_everywhere(nodes: Mapping[str, Node], sql: SqlSettings) -> dict[str, Books | None]:
+async def bank_state_everywhere(nodes: Mapping[str, Node], sql: SqlSettings) -> dict[str, BankState | None]:
     """The bank's tables on each node."""
-    return {name: await books(node, sql) for name, node in nodes.items()}
+    return {name: await bank_state(node, sql) for name, node in nodes.items()}
 
 
 async def drop(node: Node, sql: SqlSettings) -> None:

@@ -13,7 +13,7 @@ from fournines.drills.analysis.expectation import Expectation
 from fournines.drills.analysis.observed import Observed
 from fournines.drills.analysis.prediction import predicted
 from fournines.drills.analysis.result import Result
-from fournines.drills.checkers.bank import Books
+from fournines.drills.checkers.bank import BankState
 from fournines.drills.checkers.instances import Sighting
 from fournines.drills.clients.endpoints import is_cloud, is_one
 from fournines.drills.clients.history import HistoryWriter
@@ -37,7 +37,7 @@ from fournines.drills.observe.host_cpu import (
 from fournines.drills.observe.journals import Told, told_by_pacemaker
 from fournines.drills.observe.leftovers import Everywhere, Traces, traces
 from fournines.drills.observe.liveness import Work, no_work
-from fournines.drills.observe.readback import books_everywhere, drop, rows_everywhere
+from fournines.drills.observe.readback import bank_state_everywhere, drop, rows_everywhere
 from fournines.drills.observe.sampling import START_TIMEOUT_S, Sampling, sampling
 from fournines.drills.run import actions
 from fournines.drills.run.convergence import confirm, converge
@@ -329,13 +329,13 @@ class _Run:
             return await self._place.find(Target.DATABASE_WRITER, self._settings)
         return tuple(node.name for node in self._place.cluster.controllers)
 
-    async def _read_back(self) -> tuple[dict[str, list[str] | None], dict[str, Books | None]]:
+    async def _read_back(self) -> tuple[dict[str, list[str] | None], dict[str, BankState | None]]:
         if self._settings.sql is None:
             return {}, {}
         members = {name: self._place.nodes[name] for name in await self._database_nodes()}
         if not members:
             return {"": None}, {"": None}   # no node to read from, so the result is unknown
         rows = await rows_everywhere(members, self._settings.sql)
-        bank = await books_everywhere(members, self._settings.sql)
+        bank = await bank_state_everywhere(members, self._settings.sql)
         await drop(next(iter(members.values())), self._settings.sql)
         return rows, bank
