@@ -20,7 +20,7 @@ from fournines.drills.checkers.writes import compare
 from fournines.drills.clients import history
 from fournines.drills.clients.endpoints import clients_of
 from fournines.drills.clients.history import HistoryWriter
-from fournines.drills.clients.process import crowd
+from fournines.drills.clients.process import client_process
 from fournines.drills.model.settings import AMQP, SQL_STANDING
 from fournines.drills.observe.environment import health_of
 from fournines.drills.observe.readback import drop, rows_everywhere
@@ -66,7 +66,7 @@ async def _blackout(opened: Opened, scratch: Path, run_name: str) -> tuple[float
     async with connected(opened, Via.LAB) as nodes:
         health = health_of(opened.blueprint(store), nodes)
         with HistoryWriter(scratch / "history.jsonl") as record:
-            async with crowd(lab.inside(), settings, record, scratch / "clients.log") as clients:
+            async with client_process(lab.inside(), settings, record, scratch / "clients.log") as clients:
                 await clients.ready()
                 await asyncio.sleep(WRITING_S)
                 await asyncio.gather(*(asyncio.to_thread(machine.power_off) for machine in lab.machines))

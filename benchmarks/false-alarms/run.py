@@ -32,7 +32,7 @@ from fournines.api.context import Opened, open_cluster
 from fournines.api.drill_environment import place_of
 from fournines.blueprint.requests import Failed, JsonValue, Request, Run, UnixAsk
 from fournines.drills.clients.history import HistoryWriter, read
-from fournines.drills.clients.process import crowd
+from fournines.drills.clients.process import client_process
 from fournines.drills.model.settings import PERIOD_S
 from fournines.lab.lab import Lab
 from fournines.layers.api.agent_check import UNIT as AGENT_CHECK
@@ -162,7 +162,7 @@ async def _saturate(opened: Opened, nodes: Mapping[str, Node], busy_s: float, bu
                                ahead=False)
             with HistoryWriter(record) as written:
                 log = Path(folder, "clients.log")
-                async with crowd(place.client_prefix, settings, written, log) as clients:
+                async with client_process(place.client_prefix, settings, written, log) as clients:
                     await clients.ready()
                     await asyncio.gather(asyncio.sleep(busy_s), *(
                         node.ask(requests, together=True, timeout_s=busy_s + 60) for node in nodes.values()))

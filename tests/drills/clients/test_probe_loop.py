@@ -28,7 +28,7 @@ from fournines.drills.checkers.register import register
 from fournines.drills.checkers.writes import compare, kept
 from fournines.drills.clients import history
 from fournines.drills.clients.history import HistoryWriter
-from fournines.drills.clients.process import Crowd, crowd
+from fournines.drills.clients.process import ClientProcess, client_process
 from fournines.drills.clients.workloads.amqp import QUIET_S
 from fournines.drills.clients.workloads.sql import Pool, connect
 from fournines.drills.model.operation import History, Operation, Outcome
@@ -73,9 +73,9 @@ asyncio.run(and_leave(main()))
 
 
 @asynccontextmanager
-async def clients(settings: ClientSettings, file: Path) -> AsyncIterator[Crowd]:
+async def clients(settings: ClientSettings, file: Path) -> AsyncIterator[ClientProcess]:
     with HistoryWriter(file) as record:
-        async with crowd((), settings, record, file.with_suffix(".log")) as found:
+        async with client_process((), settings, record, file.with_suffix(".log")) as found:
             yield found
 
 
@@ -115,11 +115,11 @@ def rows(server: Server, table: str) -> list[str]:
 
 
 async def test_sql_is_written_and_recorded(sql_server: Server, history_file: Path) -> None:
-    async with clients(sql(sql_server, "good"), history_file) as crowd_:
-        await crowd_.ready()
+    async with clients(sql(sql_server, "good"), history_file) as client_process_:
+        await client_process_.ready()
         await recorded(history_file, answered(SQL_STANDING, Outcome.OK, 20))
         await recorded(history_file, answered(SQL_NEW, Outcome.OK, 5))
-        assert await crowd_.stop()
+        assert await client_process_.stop()
     found = history.read(history_file)
     assert set(found.paths) == {SQL_STANDING, SQL_NEW, SQL_REGISTER, SQL_BANK}
     assert {item.result for item in found.of(SQL_NEW)} == {socket.gethostname()}
@@ -162,15 +162,15 @@ def test_a_connection_loads_no_ca_certificates(sql_server: Server, monkeypatch: 
 
 async def test_a_killed_database_loses_nothing_that_was_acknowledged(sql_server: Server,
                                                                     history_file: Path) -> None:
-    async with clients(sql(sql_server, "killed"), history_file) as crowd_:
-        await crowd_.ready()
+    async with clients(sql(sql_server, "killed"), history_file) as client_process_:
+        await client_process_.ready()
         await recorded(history_file, answered(SQL_STANDING, Outcome.OK, 5))
         await asyncio.to_thread(sql_server.kill)
         await recorded(history_file, answered(SQL_STANDING, Outcome.FAIL, 5))
         await asyncio.to_thread(sql_server.start)
         await recorded(history_file, answered(SQL_STANDING, Outcome.OK, 5))
         await recorded(history_file, answered(SQL_NEW, Outcome.OK, 5))
-        assert await crowd_.stop()
+        assert await client_process_.stop()
     found = history.read(history_file)
     assert kept("SQL", compare(inserts_of(found), {"here": rows(sql_server, "killed")})).truth is True
     assert register(SQL_REGISTER, found.of(SQL_REGISTER)).truth is True
@@ -183,8 +183,8 @@ async def test_a_killed_database_loses_nothing_that_was_acknowledged(sql_server:
 
 async def test_a_database_that_hangs_does_not_hide_the_gap(sql_server: Server, history_file: Path) -> None:
     """Probes go out at their times while earlier ones wait, each on a connection of its own."""
-    async with clients(sql(sql_server, "hung"), history_file) as crowd_:
-        await crowd_.ready()
+    async with clients(sql(sql_server, "hung"), history_file) as client_process_:
+        await client_process_.ready()
         await recorded(history_file, answered(SQL_STANDING, Outcome.OK, 3))
         sql_server.kill(signal.SIGSTOP)
         try:
@@ -195,15 +195,15 @@ async def test_a_database_that_hangs_does_not_hide_the_gap(sql_server: Server, h
         finally:
             sql_server.kill(signal.SIGCONT)
         await recorded(history_file, answered(SQL_STANDING, Outcome.OK, 3))
-        assert await crowd_.stop()
+        assert await client_process_.stop()
 
 
 async def test_clients_that_are_killed_leave_a_history(sql_server: Server, history_file: Path) -> None:
-    async with clients(sql(sql_server, "gone"), history_file) as crowd_:
-        await crowd_.ready()
+    async with clients(sql(sql_server, "gone"), history_file) as client_process_:
+        await client_process_.ready()
         await recorded(history_file, answered(SQL_NEW, Outcome.OK, 3))
-        crowd_._process.kill()
-        assert not await crowd_.stop()
+        client_process_._process.kill()
+        assert not await client_process_.stop()
     assert kept("SQL", compare(inserts_of(history.read(history_file)),
                                {"here": rows(sql_server, "gone")})).truth is True
 
@@ -213,14 +213,14 @@ async def test_messages_are_confirmed_consumed_and_drained(broker: Server, histo
     await way.mend()
     settings = ClientSettings(HOST, amqp=AmqpSettings(HOST, way.port, "drills", PASSWORD, "drills", "run"),
                               periods_s=FAST)
-    async with clients(settings, history_file) as crowd_:
-        await crowd_.ready()
+    async with clients(settings, history_file) as client_process_:
+        await client_process_.ready()
         await recorded(history_file, answered(AMQP, Outcome.OK, 10))
         await way.cut()
         await recorded(history_file, answered(AMQP, Outcome.FAIL, 3))
         await way.mend()
         await recorded(history_file, answered(AMQP, Outcome.OK, 10))
-        assert await crowd_.stop()
+        assert await client_process_.stop()
     await way.cut()
     found = history.read(history_file)
     assert found.drained == {AMQP: True}
@@ -235,15 +235,15 @@ async def test_messages_held_by_a_dead_consumer_are_awaited(broker: Server, hist
         HOST, amqp=AmqpSettings(HOST, broker.port, "drills", PASSWORD, "drills", "held"), periods_s=FAST)
     dead = await aio_pika.connect(host=HOST, port=broker.port, login="drills", password=PASSWORD,
                                   virtualhost="drills")
-    async with clients(settings, history_file) as crowd_:
-        await crowd_.ready()
+    async with clients(settings, history_file) as client_process_:
+        await client_process_.ready()
         channel = await dead.channel()
         await channel.set_qos(prefetch_count=100)
         held = asyncio.Queue[aio_pika.abc.AbstractIncomingMessage]()
         await (await channel.get_queue("held")).consume(held.put)
         async with asyncio.timeout(30):
             await held.get()
-        stopping = asyncio.create_task(crowd_.stop())
+        stopping = asyncio.create_task(client_process_.stop())
         await asyncio.sleep(3 * QUIET_S)
         assert not stopping.done()
         await dead.close()
@@ -284,8 +284,8 @@ async def test_a_broker_that_hangs_confirms_nothing_and_loses_nothing(broker: Se
                                                                       history_file: Path) -> None:
     amqp = AmqpSettings(HOST, broker.port, "drills", PASSWORD, "drills", "hung")
     settings = ClientSettings(HOST, amqp=amqp, periods_s=FAST)
-    async with clients(settings, history_file) as crowd_:
-        await crowd_.ready()
+    async with clients(settings, history_file) as client_process_:
+        await client_process_.ready()
         await recorded(history_file, answered(AMQP, Outcome.OK, 5))
         broker.kill(signal.SIGSTOP)
         try:
@@ -293,7 +293,7 @@ async def test_a_broker_that_hangs_confirms_nothing_and_loses_nothing(broker: Se
         finally:
             broker.kill(signal.SIGCONT)
         await recorded(history_file, answered(AMQP, Outcome.OK, 5))
-        assert await crowd_.stop()
+        assert await client_process_.stop()
     found = history.read(history_file)
     compared = compare(found.operations, {"the consumer": found.received[AMQP]})
     assert kept(AMQP, compared, repeats_allowed=True, complete=found.drained[AMQP]).truth is True
@@ -334,13 +334,13 @@ async def test_keystone_and_glance_and_tcp(history_file: Path) -> None:
         keystone = KeystoneSettings(url, "drills", PASSWORD, "drills")
         settings = ClientSettings(HOST, tcp_port=port, keystone=keystone,
                                   glance_url=url, periods_s=FAST)
-        async with clients(settings, history_file) as crowd_:
-            await crowd_.ready()
+        async with clients(settings, history_file) as client_process_:
+            await client_process_.ready()
             for path in (KEYSTONE, GLANCE, TCP):
                 await recorded(history_file, answered(path, Outcome.OK, 5))
             broken = True
             await recorded(history_file, answered(KEYSTONE, Outcome.FAIL, 3))
-            assert await crowd_.stop()
+            assert await client_process_.stop()
     found = history.read(history_file)
     assert methods == {"password", "token"}
     assert {item.error for item in found.of(KEYSTONE)} == {"", "status 503"}
@@ -350,9 +350,9 @@ async def test_keystone_and_glance_and_tcp(history_file: Path) -> None:
 async def test_a_path_that_is_not_served_is_named(history_file: Path) -> None:
     port = free_port()
     settings = ClientSettings(HOST, keystone=KeystoneSettings(f"http://{HOST}:{port}", "drills", PASSWORD))
-    async with clients(settings, history_file) as crowd_:
+    async with clients(settings, history_file) as client_process_:
         with pytest.raises(DrillError, match="Keystone token: ConnectError"):
-            await crowd_.ready(timeout_s=3.0)
+            await client_process_.ready(timeout_s=3.0)
 
 
 def test_the_process_exits_despite_library_tasks() -> None:

@@ -24,7 +24,7 @@ POLL_S, TELL_EVERY_S = 0.5, 30.0
 RECENT_S = 20.0   # a path that is still starting reports an error more often than this
 
 
-class Crowd:
+class ClientProcess:
     """The running client process. Its events are appended to ``record`` as they arrive."""
 
     def __init__(self, process: Process, record: HistoryWriter, log: Path) -> None:
@@ -141,8 +141,8 @@ class Crowd:
 
 
 @asynccontextmanager
-async def crowd(prefix: Sequence[str], settings: ClientSettings, record: HistoryWriter,
-                log: Path) -> AsyncIterator[Crowd]:
+async def client_process(prefix: Sequence[str], settings: ClientSettings, record: HistoryWriter,
+                         log: Path) -> AsyncIterator[ClientProcess]:
     """Run the client process in this context. It has its own session, so that only the runner gets Ctrl-C."""
     command = [*prefix, sys.executable, "-m", "fournines.drills.clients"]
     with log.open("wb") as errors:
@@ -151,7 +151,7 @@ async def crowd(prefix: Sequence[str], settings: ClientSettings, record: History
                 *command, stdin=PIPE, stdout=PIPE, stderr=errors, start_new_session=True)
         except OSError as problem:
             raise DrillError(f"the clients cannot be started: {command[0]}: {problem.strerror}") from None
-    clients = Crowd(process, record, log)
+    clients = ClientProcess(process, record, log)
     try:
         if process.stdin is not None:
             process.stdin.write(settings.to_line())

@@ -17,7 +17,7 @@ from fournines.drills.checkers.bank import BankState
 from fournines.drills.checkers.instances import Sighting
 from fournines.drills.clients.endpoints import is_cloud, is_one
 from fournines.drills.clients.history import HistoryWriter
-from fournines.drills.clients.process import Crowd, crowd
+from fournines.drills.clients.process import ClientProcess, client_process
 from fournines.drills.faults.effects import Observation
 from fournines.drills.model.drill import Drill, Fault, Target
 from fournines.drills.model.extent import Extent
@@ -185,14 +185,14 @@ class _Run:
                 if silent:
                     raise DrillError(f"no samples from {', '.join(silent)}",
                                      hint="a drill must be able to sample every controller")
-                async with (crowd(self._place.client_prefix, self._settings, asked,
-                                  self._folder.clients_log) as clients,
+                async with (client_process(self._place.client_prefix, self._settings, asked,
+                                           self._folder.clients_log) as clients,
                             rpc_calls(self._place, clients)):
                     if self._drill.injects:
                         return await self._inject_and_recover(samples, clients, processors)
                     return await self._watch_and_recover(samples, clients, processors)
 
-    async def _watch_and_recover(self, samples: Sampling, clients: Crowd,
+    async def _watch_and_recover(self, samples: Sampling, clients: ClientProcess,
                                  processors: Sequence[Reading]) -> float:
         """Without a fault. The checks at the end are of the cluster that the file describes then."""
         self._tell("waiting until every client path is served")
@@ -211,7 +211,7 @@ class _Run:
             return await self._recover(samples, clients, processors, before, (self._place.cluster.name,),
                                        Observation(True, "no fault was injected"), injected_s, healed_s)
 
-    async def _baseline(self, clients: Crowd) -> _Baseline:
+    async def _baseline(self, clients: ClientProcess) -> _Baseline:
         before = _Baseline(await self._place.work(), await self._traces(0.0), time.monotonic())
         self._tell(f"measuring a baseline for {self._drill.baseline_s:g} s")
         lead_s = min(TRANSFER_LEAD_S, self._drill.baseline_s)
@@ -220,7 +220,7 @@ class _Run:
         await asyncio.sleep(lead_s)
         return before
 
-    async def _inject_and_recover(self, samples: Sampling, clients: Crowd,
+    async def _inject_and_recover(self, samples: Sampling, clients: ClientProcess,
                                   processors: Sequence[Reading]) -> float:
         self._tell("waiting until every client path is served")
         await clients.ready()
@@ -247,7 +247,7 @@ class _Run:
         return await self._recover(samples, clients, processors, before, targets, effect, injected_s,
                                    healed_s)
 
-    async def _recover(self, samples: Sampling, clients: Crowd, processors: Sequence[Reading],
+    async def _recover(self, samples: Sampling, clients: ClientProcess, processors: Sequence[Reading],
                        before: _Baseline, targets: tuple[str, ...], effect: Observation, injected_s: float,
                        healed_s: float) -> float:
         began_s = before.began_s
@@ -281,13 +281,13 @@ class _Run:
             told.actions, self._injector.during_status, tuple(self._sightings)).as_data(), indent=None)
         return began_s
 
-    def _start_task(self, clients: Crowd, path: str) -> None:
+    def _start_task(self, clients: ClientProcess, path: str) -> None:
         tenant = self._settings.tenant
         if tenant is not None and (tenant.transfer if path == TRANSFER else tenant.create_server):
             clients.start_task(path)
 
     @contextmanager
-    def _creating_a_server(self, clients: Crowd, extent: Extent) -> Iterator[None]:
+    def _creating_a_server(self, clients: ClientProcess, extent: Extent) -> Iterator[None]:
         """Start that task once the recovery target has passed, if a single fault is still present then.
 
         Nova does not resume a build whose controller fails, so a build during a failover proves nothing.

@@ -12,7 +12,7 @@ from fournines.cluster.topology import COMPUTE, Cluster
 from fournines.drills.clients.endpoints import is_cloud
 from fournines.drills.clients.fixture_process import run_fixture
 from fournines.drills.clients.probe_loop import keep_asking, start
-from fournines.drills.clients.process import Crowd
+from fournines.drills.clients.process import ClientProcess
 from fournines.drills.model.drill import Drill, Target
 from fournines.drills.model.schedule import Grid
 from fournines.drills.model.settings import PERIOD_S, RPC, KeystoneSettings
@@ -137,7 +137,7 @@ def rpc_settings(secrets: Mapping[str, str]) -> RpcSettings:
 
 
 @asynccontextmanager
-async def rpc_calls(place: Place, clients: Crowd) -> AsyncIterator[None]:
+async def rpc_calls(place: Place, clients: ClientProcess) -> AsyncIterator[None]:
     """Send RPC calls from the last compute node, and record them with the other clients' requests."""
     if place.rpc is None:
         yield
