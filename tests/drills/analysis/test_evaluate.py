@@ -10,7 +10,7 @@ from drills.histories import TIMELINE, probes
 from fournines.blueprint.constraints import Precedence
 from fournines.drills.analysis.evaluate import WHOLE_AGAIN, judge, took_effect
 from fournines.drills.analysis.evidence import Evidence
-from fournines.drills.analysis.predicted_gap import Foreseen
+from fournines.drills.analysis.predicted_gap import PredictedGap
 from fournines.drills.catalog import DRILLS
 from fournines.drills.checkers.actions import IN_ORDER, UNTOUCHED, Action
 from fournines.drills.checkers.majorities import QUESTIONS, View
@@ -51,7 +51,7 @@ EVIDENCE = Evidence(
 
 
 def verdicts(evidence: Evidence) -> dict[str, bool | None]:
-    found, _, _ = judge(evidence, recover_within_s=5.0, slow_s=1.0, foreseen={})
+    found, _, _ = judge(evidence, recover_within_s=5.0, slow_s=1.0, predicted={})
     return {item.question: item.truth for item in found}
 
 
@@ -83,20 +83,20 @@ def test_evidence_from_before_the_fault_is_not_enough() -> None:
     assert [before[question] for question in questions] == [None, None, None]
 
 
-@pytest.mark.parametrize(("foreseen", "truth", "noticed"), [
-    (Foreseen(0.0, 5.0, "x", "", "y"), True, []), (Foreseen(0.0, 1.0, "x", "", "y"), True, [SQL_NEW]),
-    (Foreseen(4.0, 5.0, "x", "w", "y"), None, [])])
-def test_a_gap_below_the_prediction_is_unknown_and_one_above_it_a_warning(foreseen: Foreseen,
+@pytest.mark.parametrize(("predicted", "truth", "noticed"), [
+    (PredictedGap(0.0, 5.0, "x", "", "y"), True, []), (PredictedGap(0.0, 1.0, "x", "", "y"), True, [SQL_NEW]),
+    (PredictedGap(4.0, 5.0, "x", "w", "y"), None, [])])
+def test_a_gap_below_the_prediction_is_unknown_and_one_above_it_a_warning(predicted: PredictedGap,
                                                                           truth: bool | None,
                                                                           noticed: list[str]) -> None:
     """The gap is 2 s, and the target 5 s."""
     away = History(tuple(probes(range(100, 121), path=SQL_NEW)))
     found, (row,), findings = judge(replace(EVIDENCE, history=away), recover_within_s=5.0, slow_s=1.0,
-                                    foreseen={SQL_NEW: foreseen})
+                                    predicted={SQL_NEW: predicted})
     recovery = next(item for item in found if item.question == "SQL, new connection recovers within 5 s")
     assert (recovery.truth, row.truth) == (truth, truth)
     assert [finding.where for finding in findings] == noticed
-    assert (row.predicted_lower_s, row.predicted_upper_s) == (foreseen.lower_s, foreseen.upper_s)
+    assert (row.predicted_lower_s, row.predicted_upper_s) == (predicted.lower_s, predicted.upper_s)
 
 
 @pytest.mark.parametrize(("again", "truth"), [(range(0), True), (range(240, 295), False)])
@@ -111,7 +111,7 @@ def test_a_blocked_path_must_stay_up_after_the_undo(again: range, truth: bool) -
 def test_an_unconfirmed_fault_is_not_compared_with_predictions() -> None:
     unseen = replace(EVIDENCE, effect=Observation(False, "nobody looked"))
     found, _, findings = judge(unseen, recover_within_s=5.0, slow_s=1.0,
-                               foreseen={SQL_NEW: Foreseen(4.0, 5.0, "x", "w", "y")})
+                               predicted={SQL_NEW: PredictedGap(4.0, 5.0, "x", "w", "y")})
     assert findings == []
     assert "the fault is not confirmed: nobody looked" in {item.because for item in found}
 

@@ -27,7 +27,7 @@ def row_of_uploads(bad: Collection[int], latency_s: float = 0.3) -> Row:
         samples={}, views={}, views_apart_s=3.0, rows={}, bank={}, traces_before={}, traces_after={},
         faults=(), role="was hit", served=SHOWN, effect=SHOWN, silences=False, whole_again=True,
         convergence="", finished=True)
-    _, (found,), _ = judge(evidence, recover_within_s=PROMISE_S, slow_s=1.0, foreseen={})
+    _, (found,), _ = judge(evidence, recover_within_s=PROMISE_S, slow_s=1.0, predicted={})
     return found
 
 

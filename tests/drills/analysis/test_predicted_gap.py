@@ -11,10 +11,10 @@ from fournines.cluster.timers.chain import Branch, Chain, Term
 from fournines.drills.analysis.predicted_gap import (
     SLOWER,
     Agreement,
-    Foreseen,
+    PredictedGap,
     agreement,
-    foreseen_by,
-    foreseen_from_data,
+    gap_of_chain,
+    predicted_from_data,
     if_possible,
     too_slow,
 )
@@ -23,7 +23,7 @@ from fournines.drills.model.settings import SQL_NEW
 from fournines.drills.model.verdict import Verdict
 from fournines.findings import Severity
 
-CRASH = Foreseen(2.0, 4.0, "database crash: SQL new connection", "suspected (2 s)", "suspected (4 s)")
+CRASH = PredictedGap(2.0, 4.0, "database crash: SQL new connection", "suspected (2 s)", "suspected (4 s)")
 KEPT = Verdict("SQL, new connection recovers within 5 s", True, "the longest gap was short")
 RESOLUTION_S = 0.3
 
@@ -85,8 +85,8 @@ def test_each_bound_lists_its_terms() -> None:
     sure = Branch((Term("moves", (), 0.5, 0.6), Term("agrees", (), 0.0, 0.2)), certain=True)
     unsure = Branch((Term("asks again", (), 1.0, 4.0),))
     chain = Chain("loss", "API request", "api", (sure, unsure))
-    found = foreseen_by(chain, lower_holds=True)
-    assert found == Foreseen(0.5, 4.0, "loss: API request", "moves (500 ms)", "asks again (4 s)")
-    assert foreseen_from_data(json.loads(json.dumps(found.as_data()))) == found
-    assert foreseen_by(chain, lower_holds=False) == Foreseen(0.0, 4.0, "loss: API request", "",
-                                                             "asks again (4 s)")
+    found = gap_of_chain(chain, lower_holds=True)
+    assert found == PredictedGap(0.5, 4.0, "loss: API request", "moves (500 ms)", "asks again (4 s)")
+    assert predicted_from_data(json.loads(json.dumps(found.as_data()))) == found
+    assert gap_of_chain(chain, lower_holds=False) == PredictedGap(0.0, 4.0, "loss: API request", "",
+                                                                  "asks again (4 s)")

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from fournines.cluster.timers.chain import Branch, Chain, Term
 from fournines.cluster.timers.chains import ACTIVE_PASSIVE
-from fournines.drills.analysis.predicted_gap import Foreseen
+from fournines.drills.analysis.predicted_gap import PredictedGap
 from fournines.drills.analysis.prediction import CHAIN_PATHS, derivation_of, predicted, predicted_for
 from fournines.drills.catalog import DRILLS
 from fournines.drills.model import settings
@@ -22,9 +22,9 @@ CHAINS = (Chain("database crash", "SQL new connection", "database",
 def test_a_path_has_the_bounds_of_its_chain() -> None:
     chain = "database crash: SQL new connection"
     assert predicted(CHAINS, "database crash", lower_holds=True) == {
-        SQL_NEW: Foreseen(1.2, 1.8, chain, "suspected (1.2 s)", "suspected (1.8 s)")}
+        SQL_NEW: PredictedGap(1.2, 1.8, chain, "suspected (1.2 s)", "suspected (1.8 s)")}
     assert predicted(CHAINS, "database crash", lower_holds=False) == {
-        SQL_NEW: Foreseen(0.0, 1.8, chain, "", "suspected (1.8 s)")}
+        SQL_NEW: PredictedGap(0.0, 1.8, chain, "", "suspected (1.8 s)")}
     assert predicted(CHAINS, "", lower_holds=True) == {}
     assert SQL_STANDING not in predicted(CHAINS, "database hang", lower_holds=True)
     assert TCP not in predicted(CHAINS, "database hang", lower_holds=True)
@@ -47,7 +47,7 @@ def test_the_recorded_prediction_is_used() -> None:
     spec = kept_run().spec
     assert predicted_for(spec) == predicted(derivation_of(spec).chains, spec.chain, lower_holds=True)
     assert predicted_for(replace(spec, timers={})) == {}
-    written = {SQL_NEW: Foreseen(1.0, 2.0, "a chain", "a", "b")}
+    written = {SQL_NEW: PredictedGap(1.0, 2.0, "a chain", "a", "b")}
     assert predicted_for(replace(spec, timers={}, predicted=written)) == written
 
 
@@ -57,7 +57,7 @@ def test_differing_timers_give_no_prediction_and_are_named() -> None:
     found = derivation_of(replace(spec, timers=other))
     assert found.timers is None
     assert found.chains == ()
-    assert found.foreseen
+    assert found.predicted
     assert found.because.endswith("which differ in no_such.timer, vrrp.advert_int")
 
 

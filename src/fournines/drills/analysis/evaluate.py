@@ -13,7 +13,7 @@ from dataclasses import replace
 
 from fournines.drills.analysis import saturation
 from fournines.drills.analysis.evidence import Evidence
-from fournines.drills.analysis.predicted_gap import Foreseen, if_possible, too_slow
+from fournines.drills.analysis.predicted_gap import PredictedGap, if_possible, too_slow
 from fournines.drills.analysis.result import Row, row
 from fournines.drills.checkers.actions import in_order, untouched
 from fournines.drills.checkers.bank import balanced
@@ -97,7 +97,7 @@ def _held_it(evidence: Evidence) -> Observation:
 
 
 def judge(evidence: Evidence, *, recover_within_s: float, slow_s: float,
-          foreseen: Mapping[str, Foreseen]) -> tuple[list[Verdict], list[Row], list[Finding]]:
+          predicted: Mapping[str, PredictedGap]) -> tuple[list[Verdict], list[Row], list[Finding]]:
     """All verdicts, one row per path, and warnings for paths that were slower than predicted.
 
     If the fault's effect is not confirmed, the recovery verdicts are unknown. A lost write is still a
@@ -113,7 +113,7 @@ def judge(evidence: Evidence, *, recover_within_s: float, slow_s: float,
         measured = measure(evidence.history.of(path), evidence.timeline, in_time_s(path, slow_s))
         found = row(measured, writes.acknowledged if writes else None, _lost(evidence, path, writes), None)
         recoveries = _recoveries(evidence, measured, recover_within_s)
-        bounds = foreseen.get(path)
+        bounds = predicted.get(path)
         if bounds is not None:
             found = replace(found, predicted_lower_s=bounds.lower_s, predicted_upper_s=bounds.upper_s)
         if effect.truth is not True:

@@ -27,7 +27,7 @@ class Agreement(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Foreseen:
+class PredictedGap:
     """The predicted bounds of a gap."""
 
     lower_s: float
@@ -45,19 +45,19 @@ class Foreseen:
         return asdict(self)
 
 
-def foreseen_from_data(data: Data) -> Foreseen:
+def predicted_from_data(data: Data) -> PredictedGap:
     """The inverse of ``as_data``. Raises KeyError or TypeError for other data."""
-    return Foreseen(number(data, "lower_s"), number(data, "upper_s"), str(data["chain"]),
-                    str(data["shortest"]), str(data["longest"]))
+    return PredictedGap(number(data, "lower_s"), number(data, "upper_s"), str(data["chain"]),
+                        str(data["shortest"]), str(data["longest"]))
 
 
-def foreseen_by(chain: Chain, *, lower_holds: bool) -> Foreseen:
+def gap_of_chain(chain: Chain, *, lower_holds: bool) -> PredictedGap:
     """``lower_holds`` tells whether the target is the node that the chain assumes."""
     least = max(chain.branches, key=lambda branch: branch.lower_s)
     lower_s = least.lower_s if lower_holds else 0.0
-    return Foreseen(lower_s, chain.upper_s, chain.name,
-                    _sum((term, term.lower_s) for term in least.terms) if lower_s else "",
-                    _sum((term, term.upper_s) for term in chain.terms))
+    return PredictedGap(lower_s, chain.upper_s, chain.name,
+                        _sum((term, term.lower_s) for term in least.terms) if lower_s else "",
+                        _sum((term, term.upper_s) for term in chain.terms))
 
 
 def _sum(waits: Iterable[tuple[Term, float]]) -> str:
@@ -65,36 +65,36 @@ def _sum(waits: Iterable[tuple[Term, float]]) -> str:
     return " + ".join(f"{term.what} ({shown(round(wait_s, 3))})" for term, wait_s in waits if wait_s)
 
 
-def agreement(row: Row, foreseen: Foreseen, slow_s: float) -> Agreement:
+def agreement(row: Row, predicted: PredictedGap, slow_s: float) -> Agreement:
     """Compares the gap during the fault, and reports only a certain difference.
 
     A request in flight at the injection lengthens a gap by up to the resolution. A stall of up to ``slow_s``
     may show no gap at all.
     """
-    if row.gap_lower_s - row.resolution_s > foreseen.upper_s:
+    if row.gap_lower_s - row.resolution_s > predicted.upper_s:
         return Agreement.LONGER
-    return Agreement.SHORTER if _most_s(row, slow_s) < foreseen.lower_s else Agreement.WITHIN
+    return Agreement.SHORTER if _most_s(row, slow_s) < predicted.lower_s else Agreement.WITHIN
 
 
 def _most_s(row: Row, slow_s: float) -> float:
     return row.gap_upper_s or slow_s + row.resolution_s
 
 
-def too_slow(row: Row, foreseen: Foreseen, slow_s: float) -> Finding | None:
+def too_slow(row: Row, predicted: PredictedGap, slow_s: float) -> Finding | None:
     """A warning if the gap was longer than predicted. It does not affect the verdict."""
-    if agreement(row, foreseen, slow_s) is not Agreement.LONGER:
+    if agreement(row, predicted, slow_s) is not Agreement.LONGER:
         return None
     return Finding(
         Severity.WARNING, SLOWER, SLOWER_REMEDY, where=row.path,
-        detail=f"a gap of at least {row.gap_lower_s:.2f} s where {shown(foreseen.upper_s)} or less was "
-               f"predicted; {foreseen.chain} = {foreseen.longest} at most")
+        detail=f"a gap of at least {row.gap_lower_s:.2f} s where {shown(predicted.upper_s)} or less was "
+               f"predicted; {predicted.chain} = {predicted.longest} at most")
 
 
-def if_possible(recovery: Verdict, row: Row, foreseen: Foreseen, slow_s: float) -> Verdict:
+def if_possible(recovery: Verdict, row: Row, predicted: PredictedGap, slow_s: float) -> Verdict:
     """The recovery verdict, but unknown instead of true if the gap was shorter than is possible."""
-    if recovery.truth is not True or agreement(row, foreseen, slow_s) is not Agreement.SHORTER:
+    if recovery.truth is not True or agreement(row, predicted, slow_s) is not Agreement.SHORTER:
         return recovery
     return replace(
-        recovery, truth=None, evidence=(f"{foreseen.chain} = {foreseen.shortest} at least",),
+        recovery, truth=None, evidence=(f"{predicted.chain} = {predicted.shortest} at least",),
         because=f"measured faster than possible: a gap of at most {_most_s(row, slow_s):.2f} s where "
-                f"{shown(foreseen.lower_s)} or more was predicted; check the measurement")
+                f"{shown(predicted.lower_s)} or more was predicted; check the measurement")

@@ -14,7 +14,7 @@ from fournines.cluster.timers.chains import AMQP as PUBLISHER
 from fournines.cluster.timers.chains import API, ONE_KEYSTONE, VIP
 from fournines.cluster.timers.chains import SQL_NEW as NEW
 from fournines.cluster.timers.chains import SQL_STANDING as STANDING
-from fournines.drills.analysis.predicted_gap import Foreseen, foreseen_by
+from fournines.drills.analysis.predicted_gap import PredictedGap, gap_of_chain
 from fournines.drills.analysis.spec import Spec
 from fournines.drills.model.settings import (
     AMQP,
@@ -42,7 +42,7 @@ class Derivation:
     """None if they differ from the recorded ones."""
     because: str = ""
     """Why ``timers`` is None."""
-    foreseen: tuple[Chain, ...] = ()
+    predicted: tuple[Chain, ...] = ()
     """This version's chains for such a cluster, whatever was recorded."""
 
     @property
@@ -73,15 +73,15 @@ def chain_of(path: str, fault: str, chains: Iterable[Chain]) -> Chain | None:
     return next((chain for chain in chains if chain.fault == fault and chain.path in paths), None)
 
 
-def predicted(chains: Iterable[Chain], fault: str, *, lower_holds: bool) -> dict[str, Foreseen]:
+def predicted(chains: Iterable[Chain], fault: str, *, lower_holds: bool) -> dict[str, PredictedGap]:
     """The prediction for each client path that has a chain for that fault."""
     known = tuple(chains)
     found = {path: chain_of(path, fault, known) for path in CHAIN_PATHS}
-    return {path: foreseen_by(chain, lower_holds=lower_holds)
+    return {path: gap_of_chain(chain, lower_holds=lower_holds)
             for path, chain in found.items() if chain is not None}
 
 
-def predicted_for(spec: Spec) -> Mapping[str, Foreseen]:
+def predicted_for(spec: Spec) -> Mapping[str, PredictedGap]:
     """The prediction of a recorded run. It is derived again if the run has none."""
     if spec.predicted is not None:
         return spec.predicted

@@ -8,7 +8,7 @@ from ipaddress import IPv4Address, IPv4Network
 
 from fournines.blueprint.constraints import Precedence
 from fournines.cluster.topology import CONTROLLER, Cluster, Network, Node, Recovery, Vip
-from fournines.drills.analysis.predicted_gap import Foreseen, foreseen_from_data
+from fournines.drills.analysis.predicted_gap import PredictedGap, predicted_from_data
 from fournines.drills.model.drill import Act, Capability, Direction, Drill, Effect, Fault, Target
 from fournines.drills.model.json_fields import Data, items, named_objects, number, object_, objects
 
@@ -45,7 +45,7 @@ class Spec:
     """Whether ``--on`` named a node."""
     expect: tuple[str, ...] = ()
     """The user's expectations."""
-    predicted: Mapping[str, Foreseen] | None = None
+    predicted: Mapping[str, PredictedGap] | None = None
     """The prediction for each client path. None if it was not recorded."""
     views_apart_s: float | None = None
     """How long two Galera views may differ. None without Galera, or if it was not recorded."""
@@ -78,7 +78,7 @@ def spec_from_data(data: Data) -> Spec:
         if "machines" in data else None,
         named=bool(data.get("named")),
         expect=tuple(map(str, items(data, "expect"))) if "expect" in data else (),
-        predicted={path: foreseen_from_data(item) for path, item in named_objects(data, "predicted").items()}
+        predicted={path: predicted_from_data(item) for path, item in named_objects(data, "predicted").items()}
         if "predicted" in data else None,
         views_apart_s=None if data.get("views_apart_s") is None else number(data, "views_apart_s"),
         majorities=tuple(map(str, items(data, "majorities"))) if "majorities" in data else (),
@@ -142,7 +142,8 @@ def _cluster(data: Data) -> Cluster:
 def _vip(name: str, data: Data) -> Vip:
     """Fields that an older run lacks keep their defaults."""
     given = {item.name: data[item.name] for item in fields(Vip) if item.name in data}
-    return Vip(**{**given, "name": name, "address": IPv4Address(str(data["address"])),  # type: ignore[arg-type]
+    return Vip(**{**given, "name": name,
+                  "address": IPv4Address(str(data["address"])),  # type: ignore[arg-type]
                   "network": str(data["network"])})
 
 

@@ -64,7 +64,7 @@ def _judged(path: Path, observed: Observed, *, complete: bool) -> Result:
     evidence = _evidence(record, drill, observed, said_meanwhile, complete=complete)
     target_s = record.spec.cluster.recovery.recover_within_s
     verdicts, rows, findings = judge(evidence, recover_within_s=target_s, slow_s=drill.slow_s,
-                                     foreseen=predicted_for(record.spec))
+                                     predicted=predicted_for(record.spec))
     if busy := overloaded(observed.processors, _too_long(record, rows, drill.slow_s), record.timeline):
         findings.append(busy)
     seen = Seen(rows, observed.redundancy or NEVER_SEEN, evidence.samples, evidence.timeline,
@@ -172,6 +172,86 @@ def _as_written(result: Result) -> Observed:
                  Verdict(WHOLE_AGAIN, None, NOT_KEPT))
     return Observed(
         (result.target,), Observation(hit, "its stored verdict confirms the fault" if hit else effect.because),
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
         
         
         

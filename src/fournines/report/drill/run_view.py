@@ -10,7 +10,7 @@ from dataclasses import asdict, dataclass, replace
 from fournines.cluster.timers import Row as TimerRow
 from fournines.cluster.timers import explain
 from fournines.drills.analysis.evaluate import WHOLE_AGAIN
-from fournines.drills.analysis.predicted_gap import Agreement, Foreseen, agreement
+from fournines.drills.analysis.predicted_gap import Agreement, PredictedGap, agreement
 from fournines.drills.analysis.prediction import Derivation, derivation_of, predicted_for
 from fournines.drills.analysis.result import Row, results_as_data, results_of
 from fournines.drills.checkers.gaps import Gap, gaps, of_fault, of_return
@@ -157,7 +157,7 @@ class RunView:
 def run_view(run: Recorded) -> RunView:
     """The view of one run."""
     derivation = derivation_of(run.spec)
-    foreseen = predicted_for(run.spec)
+    predicted = predicted_for(run.spec)
     zero_s = run.timeline.injected_s
     whole = any(item.question == WHOLE_AGAIN and item.truth is True for item in run.result.verdicts)
     ended_s = run.timeline.ended_s - zero_s
@@ -173,14 +173,14 @@ def run_view(run: Recorded) -> RunView:
         verdicts=run.result.verdicts,
         moments=Moments(run.timeline.began_s - zero_s, run.timeline.healed_s - zero_s, ended_s,
                         whole_s if whole else None),
-        paths=tuple(_path(run, row, foreseen.get(row.path)) for row in run.result.rows),
+        paths=tuple(_path(run, row, predicted.get(row.path)) for row in run.result.rows),
         seats=seats(run),
         timers=_timers(run, derivation), no_derivation=derivation.because,
-        untested=untested(run, derivation.foreseen), notes=run.notes, redundancy=run.result.redundancy,
+        untested=untested(run, derivation.predicted), notes=run.notes, redundancy=run.result.redundancy,
         steps=run.result.steps, findings=run.result.findings)
 
 
-def _path(run: Recorded, row: Row, foreseen: Foreseen | None) -> PathView:
+def _path(run: Recorded, row: Row, predicted: PredictedGap | None) -> PathView:
     operations = run.history.of(row.path)
     found = gaps(operations, in_time_s(row.path, run.spec.slow_s), run.timeline)
     broken, healing = of_fault(found, run.timeline), of_return(found, run.timeline)
@@ -189,7 +189,7 @@ def _path(run: Recorded, row: Row, foreseen: Foreseen | None) -> PathView:
     later = [item for item in operations if item.intended_s < run.timeline.ended_s
              and (item.done_s is None or item.done_s >= run.timeline.injected_s)]
     return PathView(
-        row, None if foreseen is None else _prediction(row, foreseen, run.spec.slow_s), shown_gaps,
+        row, None if predicted is None else _prediction(row, predicted, run.spec.slow_s), shown_gaps,
         Cost(sum(gap.lower_s for gap in shown_gaps), sum(gap.upper_s for gap in shown_gaps)),
         dict(Counter(item.error or item.outcome.value for item in later
                      if item.outcome is not Outcome.OK).most_common()))
@@ -199,8 +199,9 @@ def _gap(gap: Gap, run: Recorded, *, on_return: bool) -> PathGap:
     return PathGap(gap.start_s - run.timeline.injected_s, gap.lower_s, gap.upper_s, gap.probes, on_return)
 
 
-def _prediction(row: Row, foreseen: Foreseen, slow_s: float) -> Prediction:
-    return Prediction(foreseen.lower_s, foreseen.upper_s, foreseen.longest, agreement(row, foreseen, slow_s))
+def _prediction(row: Row, predicted: PredictedGap, slow_s: float) -> Prediction:
+    return Prediction(predicted.lower_s, predicted.upper_s, predicted.longest,
+                      agreement(row, predicted, slow_s))
 
 
 def _timers(run: Recorded, derivation: Derivation) -> tuple[TimerRow, ...]:
