@@ -33,7 +33,7 @@ DRILLS = (
     # sbd cannot be stopped or restarted alone. When it fails, the watchdog resets its node.
     *(Drill(f"{verb}-sbd-on-vip-holder", f"sbd on the VIP holder {happens}",
             fault(Target.VIP_HOLDER, SBD_UNIT), layer="membership", service="sbd", chain="node power loss",
-            lower_holds=False, mended=True)
+            lower_holds=False, self_heals=True)
       for verb, happens, fault in (("kill", "is killed", kill), ("hang", "hangs", hang))),
     Drill("kill-database-in-maintenance",
           "the database is killed while Pacemaker is in maintenance mode",

@@ -43,18 +43,18 @@ class Process:
 
     def drills(self) -> Iterator[Drill]:
         """Its kill, hang, stop and restart drills."""
-        yield self._drill("kill", "is killed", kill, self.crash_chain, mended=self.vital)
-        yield self._drill("hang", "hangs", hang, self.hang_chain, mended=self.watched)
+        yield self._drill("kill", "is killed", kill, self.crash_chain, self_heals=self.vital)
+        yield self._drill("hang", "hangs", hang, self.hang_chain, self_heals=self.watched)
         # A graceful stop is noticed sooner than a crash, so only the crash's upper bound applies.
         yield self._drill("stop", "is stopped gracefully", stop, self.crash_chain, lower_holds=False)
         yield self._drill("restart", "is restarted", restart)
 
     def _drill(self, verb: str, happens: str, fault: Callable[[Target, str], Fault], chain: str = "", *,
-               lower_holds: bool = True, mended: bool = False) -> Drill:
+               lower_holds: bool = True, self_heals: bool = False) -> Drill:
         return Drill(f"{verb}-{self.name}", f"{self.what} {happens}",
                      replace(fault(self.target, self.unit), role=self.role),
                      layer=self.layer, pattern=self.pattern, service=self.service, chain=chain,
-                     lower_holds=lower_holds, mended=mended)
+                     lower_holds=lower_holds, self_heals=self_heals)
 
 
 def _api(name: str, what: str, unit: str, service: str = "") -> Process:

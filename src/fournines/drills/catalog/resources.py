@@ -38,7 +38,7 @@ DRILLS = (
     Drill("memory-alarm-of-broker",
           "the broker that leads the publisher's queue raises its memory alarm and blocks publishers",
           memory_alarm(Target.QUEUE_LEADER, BROKER_UNIT), layer="messaging", pattern=ACTIVE_ACTIVE,
-          mended=True),
+          self_heals=True),
     Drill("read-only-disk-of-database-writer",
           "the database writer is restarted on a read-only file system",
           read_only(Target.DATABASE_WRITER, MARIADB_UNIT, DATADIR), layer="database"),

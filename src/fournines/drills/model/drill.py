@@ -166,7 +166,7 @@ class Effect(StrEnum):
 SILENCING = frozenset({Effect.IS_OFF, Effect.IS_FROZEN})
 """Effects after which the machine sends nothing."""
 
-MENDED_BY_PACEMAKER = SILENCING | {Effect.PROCESSES_STOPPED, Effect.IS_SUSPENDED}
+FIXED_BY_PACEMAKER = SILENCING | {Effect.PROCESSES_STOPPED, Effect.IS_SUSPENDED}
 """Effects that Pacemaker ends by itself: it fences and reboots a lost node, and stops a resource whose
 monitor times out.
 """
@@ -262,7 +262,7 @@ class Drill:
     Either serving would risk split-brain (a surviving node may still serve reads), or Pacemaker is in
     maintenance mode.
     """
-    mended: bool = False
+    self_heals: bool = False
     """The node ends the fault by itself, so its effect is confirmed only once."""
     during: str = ""
     """A shell command that runs on the operator's host. The fault lasts until it ends."""
@@ -279,7 +279,7 @@ class Drill:
                 "amount": fault.amount, "setting": fault.setting, "program": fault.program,
                 "role": fault.role,
                 "then_layer": self.then_layer, "then": _second(self.then), "beside": _second(self.beside),
-                "rolling": self.rolling, "blocks": self.blocks, "mended": self.mended}
+                "rolling": self.rolling, "blocks": self.blocks, "mended": self.self_heals}
 
 
 def _second(fault: Fault | None) -> dict[str, object] | None:

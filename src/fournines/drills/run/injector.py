@@ -13,7 +13,7 @@ from typing import TypeAlias, TypeVar
 from fournines.drills.faults.effects import Running, Observation
 from fournines.drills.faults.injection import Intervention, undoing
 from fournines.drills.faults.node_requests import LATE_S, TIMER_PREFIX, making_s
-from fournines.drills.model.drill import MENDED_BY_PACEMAKER, Act, Drill, Effect, Fault
+from fournines.drills.model.drill import FIXED_BY_PACEMAKER, Act, Drill, Effect, Fault
 from fournines.drills.model.schedule import Injection
 from fournines.drills.observe.environment import Place
 from fournines.drills.run import actions, command
@@ -92,8 +92,8 @@ class Injector:
             await asyncio.sleep(end_s - time.monotonic())
             if blocks:
                 self.folder.write_health(DURING, await self.place.health())
-            self_healed = self.drill.mended or (self.place.has_pacemaker
-                                                and fault.effect in MENDED_BY_PACEMAKER)
+            self_healed = self.drill.self_heals or (self.place.has_pacemaker
+                                                    and fault.effect in FIXED_BY_PACEMAKER)
             if effect.shown and not self_healed:
                 effect = await self._observation(actions.look, node_faults)
         finally:
