@@ -110,5 +110,5 @@ def disturbed(folder: Path, path: str, down: Window, busy: Window) -> Path:
         if event["event"] == "ok" and event["path"] == path and event["t_intended"] - zero_s in down:
             event["event"] = "fail"
     history.write_text("".join(f"{json.dumps(event)}\n" for event in events))
-    RunFolder(copy).write(OBSERVED, replace(observed, processors=host_busy_in(busy)).as_data())
+    RunFolder(copy).write(OBSERVED, replace(observed, cpu_load=host_busy_in(busy)).as_data())
     return copy

@@ -26,7 +26,7 @@ OBSERVED = Observed(
     before={"ctl1": CLEAN, "ctl2": None, "ctl3": CLEAN},
     after={"ctl1": Traces({}, ("a rule",), ("x.service",), (), ("/var is 99%",)), "ctl2": CLEAN,
            "ctl3": CLEAN},
-    steps=(TakeoverStep("fencing", "ctl1", 1.0, 2.0),), processors=(Reading(1.5, 30, 2, 200),))
+    steps=(TakeoverStep("fencing", "ctl1", 1.0, 2.0),), cpu_load=(Reading(1.5, 30, 2, 200),))
 
 
 def test_all_of_it_is_read_back() -> None:
@@ -43,7 +43,7 @@ def test_an_old_run_has_one_target() -> None:
 def test_an_old_run_has_no_cpu_readings() -> None:
     data = json.loads(json.dumps(OBSERVED.as_data()))
     del data["processors"]
-    assert observed_from_data(data).processors == ()
+    assert observed_from_data(data).cpu_load == ()
 
 
 def test_file_digests_are_not_stored() -> None:

@@ -20,7 +20,7 @@ from fournines.drills.observe.host_cpu import (
     reading_of,
     saturated_s,
     shares,
-    watching_processors,
+    watching_cpus,
 )
 from fournines.drills.store.reader import read_run
 from fournines.drills.store.reevaluate import judged
@@ -46,7 +46,7 @@ def test_shares_are_those_of_the_window() -> None:
 
 async def test_only_a_lab_host_is_sampled(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(host_cpu, "READ_EVERY_S", 0.0)
-    with watching_processors(is_lab=True) as of_lab, watching_processors(is_lab=False) as of_hosts:
+    with watching_cpus(is_lab=True) as of_lab, watching_cpus(is_lab=False) as of_hosts:
         await asyncio.sleep(0.05)
     taken = list(of_lab)
     await asyncio.sleep(0.01)
@@ -62,7 +62,7 @@ def judged_on(folder: Path, target_s: float, *, busy: Window) -> Result:
     spec = json.loads((copy / SPEC).read_text())
     spec["cluster"]["recovery"]["recover_within_s"] = target_s
     (copy / SPEC).write_text(json.dumps(spec))
-    RunFolder(copy).write(OBSERVED, replace(observed, processors=host_busy_in(busy)).as_data())
+    RunFolder(copy).write(OBSERVED, replace(observed, cpu_load=host_busy_in(busy)).as_data())
     return judged(copy)
 
 

@@ -143,7 +143,7 @@ def test_links_end_in_the_fabric_and_the_login_link_stays_private() -> None:
 
 
 def test_machines_are_spread_over_the_usable_cores() -> None:
-    assert [uml.processor_of(number, {7, 2, 4}) for number in range(4)] == [2, 4, 7, 2]
+    assert [uml.cpu_of(number, {7, 2, 4}) for number in range(4)] == [2, 4, 7, 2]
 
 
 def test_macs_are_stable_and_unique() -> None:

@@ -40,7 +40,7 @@ def test_the_fault_trees_of_scram(cuts, failed, published):
 
 @pytest.mark.parametrize(("coverage", "published"),
                          [(0.9, 0.999989071), (0.95, 0.999992232), (0.99, 0.999994762), (1.0, 0.999995394)])
-def test_the_two_processors_of_heimann_mittal_and_trivedi(coverage, published):
+def test_the_two_cpus_of_heimann_mittal_and_trivedi(coverage, published):
     """Their Markov model has one repair crew, which doubles the time with both processors down."""
     rate = hours(5000, 4)
     failovers_s = 2 * rate.failures_a_year * failover_cost_s(30, coverage, 600)

@@ -85,7 +85,7 @@ class Evidence:
     controllers: Sequence[str] = ()
     complete: bool = True
     """False for an old run without ``rows``, ``bank`` and the traces."""
-    processors: Sequence[Reading] = ()
+    cpu_load: Sequence[Reading] = ()
     """The lab host's CPU readings."""
     injected: bool = True
     """False if there was no fault, but a planned operation that may have changed or rebooted any node."""

@@ -44,7 +44,7 @@ class Observed:
     """Each node's state at the end."""
     steps: tuple[TakeoverStep, ...] = ()
     """The steps of Pacemaker's failover."""
-    processors: tuple[Reading, ...] = ()
+    cpu_load: tuple[Reading, ...] = ()
     actions: Actions = field(default_factory=dict)
     during_status: int | None = None
     """The exit status of the ``--during`` command, if there was one."""
@@ -64,7 +64,7 @@ class Observed:
             "before": _grouped(before, asdict), "after": _grouped(changed, asdict),
             "steps": [step.as_data() for step in self.steps],
             **({"sightings": list(map(asdict, self.sightings))} if self.sightings else {}),
-            "processors": [asdict(reading) for reading in self.processors],
+            "processors": [asdict(reading) for reading in self.cpu_load],
             "actions": {node: [asdict(action) for action in done] for node, done in self.actions.items()}}
 
 
@@ -79,7 +79,7 @@ def observed_from_data(data: Data) -> Observed:
         bank=_ungrouped(data, "bank", lambda item: _bank_state(object_(item, "has"))),
         before=before, after={**before, **changed},
         steps=tuple(map(step_from_data, objects(data, "steps"))),
-        processors=tuple(map(_reading, objects(data, "processors"))) if "processors" in data else (),
+        cpu_load=tuple(map(_reading, objects(data, "processors"))) if "processors" in data else (),
         actions=_actions(object_(data, "actions")) if "actions" in data else {},
         sightings=tuple(map(_sighting, objects(data, "sightings"))) if "sightings" in data else (),
         during_status=None if data.get("during_status") is None else int(number(data, "during_status")))

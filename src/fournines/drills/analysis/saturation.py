@@ -25,7 +25,7 @@ def of_recovery(verdict: Verdict, measured: PathMeasure, operations: Sequence[Op
 
     It becomes unknown if every gap is within ``limit_s`` once its saturated seconds are subtracted.
     """
-    timeline, readings = evidence.timeline, evidence.processors
+    timeline, readings = evidence.timeline, evidence.cpu_load
     if verdict.truth is None and not measured.steady_before:
         return with_reason(verdict, evidence, Window(timeline.began_s, timeline.injected_s))
     if verdict.truth is not False:
@@ -60,6 +60,6 @@ def of_timeouts(verdict: Verdict, evidence: Evidence) -> Verdict:
 
 def with_reason(verdict: Verdict, evidence: Evidence, window: Window) -> Verdict:
     """Unknown, with the reason, if the host was saturated in ``window``. Otherwise unchanged."""
-    if not is_saturated(evidence.processors, window):
+    if not is_saturated(evidence.cpu_load, window):
         return verdict
     return replace(verdict, truth=None, because=f"{verdict.because}, but {OVERLOADED}")

@@ -69,7 +69,7 @@ def _now() -> Reading:
 
 
 @contextmanager
-def watching_processors(*, is_lab: bool) -> Iterator[Sequence[Reading]]:
+def watching_cpus(*, is_lab: bool) -> Iterator[Sequence[Reading]]:
     """A list of readings that grows in the background.
 
     It stays empty without a lab, where this host's load says nothing about the cluster.

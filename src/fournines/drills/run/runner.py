@@ -32,7 +32,7 @@ from fournines.drills.observe.host_cpu import (
     HostSaturated,
     Reading,
     is_saturated,
-    watching_processors,
+    watching_cpus,
 )
 from fournines.drills.observe.journals import Told, told_by_pacemaker
 from fournines.drills.observe.leftovers import Everywhere, Traces, traces
@@ -111,17 +111,17 @@ class _Run:
         self._patience = CLOUD_PATIENCE if is_cloud(place.cluster) else 1
 
     async def run(self, whole: Health | None) -> Result:
-        with watching_processors(is_lab=bool(self._place.made_of)) as processors:
+        with watching_cpus(is_lab=bool(self._place.made_of)) as cpu_load:
             if whole is None:
-                with self._unknown_if_starved(processors):
+                with self._unknown_if_starved(cpu_load):
                     await self._await_health()
             else:
                 self._folder.write_health(BEFORE, whole)
             if self._place.tenant is not None:
                 self._settings = replace(self._settings, tenant=await self._place.tenant(self._tell))
-            with self._unknown_if_starved(processors):
+            with self._unknown_if_starved(cpu_load):
                 began_s = await (self._restart_instance if self._fault.target is Target.INSTANCE_HOST
-                                 else self._experiment)(processors)
+                                 else self._experiment)(cpu_load)
         result = judged(self._folder.path)
         self._folder.write(VERDICT, result.as_data())
         if result.verdict.truth is not True:
@@ -130,14 +130,14 @@ class _Run:
         return result
 
     @contextmanager
-    def _unknown_if_starved(self, processors: Sequence[Reading]) -> Iterator[None]:
+    def _unknown_if_starved(self, cpu_load: Sequence[Reading]) -> Iterator[None]:
         """An error before the fault is ``HostSaturated`` on a saturated host, unless an invariant failed."""
         began_s = time.monotonic()
         try:
             yield
         except (DrillError, Refused) as problem:
             if (self._injector.injections or self._violated
-                    or not is_saturated(processors, Window(began_s, time.monotonic()))):
+                    or not is_saturated(cpu_load, Window(began_s, time.monotonic()))):
                 raise
             raise HostSaturated(f"the drill could not start while {OVERLOADED}: {problem.message}",
                                 hint=REMEDY) from None
@@ -154,7 +154,7 @@ class _Run:
                 f"the cluster is not healthy: {timeout.last_seen}",
                 hint="repair it first ('fournines verify'); a drill would be a second failure") from None
 
-    async def _restart_instance(self, processors: Sequence[Reading]) -> float:
+    async def _restart_instance(self, cpu_load: Sequence[Reading]) -> float:
         """The experiment for a fault of the instance's compute. RPC calls might come from that compute, and
         listings and uploads would only compete with the evacuation for the APIs."""
         tenant = self._settings.tenant
@@ -165,7 +165,7 @@ class _Run:
                                  tenant=replace(tenant, restarts=True, transfer=False))
         self._place = replace(self._place, rpc=None)
         async with instance_hosts.watching(computes(self._place), tenant.server_id, self._sightings):
-            return await self._experiment(processors)
+            return await self._experiment(cpu_load)
 
     async def _resume(self, compute: str) -> None:
         """A fenced compute stays out of service until it is resumed."""
@@ -174,7 +174,7 @@ class _Run:
             if not await self._place.resume(compute):
                 self._tell(f"that failed; 'fournines node resume {compute}' shows why")
 
-    async def _experiment(self, processors: Sequence[Reading]) -> float:
+    async def _experiment(self, cpu_load: Sequence[Reading]) -> float:
         """Record everything in the run's folder. Returns the start of the baseline."""
         # Other nodes hold no VIP and belong to no quorum, and there may be hundreds of them.
         voters = {node.name: self._place.doors[node.name] for node in self._place.cluster.voters}
@@ -189,11 +189,11 @@ class _Run:
                                            self._folder.clients_log) as clients,
                             rpc_calls(self._place, clients)):
                     if self._drill.injects:
-                        return await self._inject_and_recover(samples, clients, processors)
-                    return await self._watch_and_recover(samples, clients, processors)
+                        return await self._inject_and_recover(samples, clients, cpu_load)
+                    return await self._watch_and_recover(samples, clients, cpu_load)
 
     async def _watch_and_recover(self, samples: Sampling, clients: ClientProcess,
-                                 processors: Sequence[Reading]) -> float:
+                                 cpu_load: Sequence[Reading]) -> float:
         """Without a fault. The checks at the end are of the cluster that the file describes then."""
         self._tell("waiting until every client path is served")
         await clients.ready()
@@ -208,7 +208,7 @@ class _Run:
                 self._place = await stack.enter_async_context(self._place.reopen())
             if not nodes <= set(self._place.nodes):   # their consumers and agents are gone too
                 before = replace(before, work=await no_work())
-            return await self._recover(samples, clients, processors, before, (self._place.cluster.name,),
+            return await self._recover(samples, clients, cpu_load, before, (self._place.cluster.name,),
                                        Observation(True, "no fault was injected"), injected_s, healed_s)
 
     async def _baseline(self, clients: ClientProcess) -> _Baseline:
@@ -221,7 +221,7 @@ class _Run:
         return before
 
     async def _inject_and_recover(self, samples: Sampling, clients: ClientProcess,
-                                  processors: Sequence[Reading]) -> float:
+                                  cpu_load: Sequence[Reading]) -> float:
         self._tell("waiting until every client path is served")
         await clients.ready()
         finder = Targets(self._drill, self._place, self._settings, samples, self._named, self._seed)
@@ -244,10 +244,10 @@ class _Run:
         for name in turns:
             second, healed_s = await self._inject_in_turn(name, finder, before.work, healed_s)
             effect = effect.then(second)
-        return await self._recover(samples, clients, processors, before, targets, effect, injected_s,
+        return await self._recover(samples, clients, cpu_load, before, targets, effect, injected_s,
                                    healed_s)
 
-    async def _recover(self, samples: Sampling, clients: ClientProcess, processors: Sequence[Reading],
+    async def _recover(self, samples: Sampling, clients: ClientProcess, cpu_load: Sequence[Reading],
                        before: _Baseline, targets: tuple[str, ...], effect: Observation, injected_s: float,
                        healed_s: float) -> float:
         began_s = before.began_s
@@ -262,7 +262,7 @@ class _Run:
         finished = await clients.stop()
         converged = await confirm(self._place, converged, self._folder, healed_s, self._drill.converge_s,
                                   self._tell)
-        if converged.timed_out and is_saturated(processors, Window(healed_s, time.monotonic())):
+        if converged.timed_out and is_saturated(cpu_load, Window(healed_s, time.monotonic())):
             converged = replace(converged, certain=False, because=f"{converged.because}, but {OVERLOADED}")
         rows, bank = await self._read_back()
         traces_after = await self._traces(time.monotonic() - began_s)
@@ -277,7 +277,7 @@ class _Run:
                                       "deeds": self._injector.injections})
         self._folder.write(OBSERVED, Observed(
             targets, effect, converged.truth, converged.because, finished, converged.redundancy(timeline),
-            rows, bank, before.traces, traces_after, told.steps, tuple(processors),
+            rows, bank, before.traces, traces_after, told.steps, tuple(cpu_load),
             told.actions, self._injector.during_status, tuple(self._sightings)).as_data(), indent=None)
         return began_s
 

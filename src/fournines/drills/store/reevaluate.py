@@ -65,7 +65,7 @@ def _judged(path: Path, observed: Observed, *, complete: bool) -> Result:
     target_s = record.spec.cluster.recovery.recover_within_s
     verdicts, rows, findings = judge(evidence, recover_within_s=target_s, slow_s=drill.slow_s,
                                      predicted=predicted_for(record.spec))
-    if busy := overloaded(observed.processors, _too_long(record, rows, drill.slow_s), record.timeline):
+    if busy := overloaded(observed.cpu_load, _too_long(record, rows, drill.slow_s), record.timeline):
         findings.append(busy)
     seen = Seen(rows, observed.redundancy or NEVER_SEEN, evidence.samples, evidence.timeline,
                 evidence.targets if evidence.silences else (),
@@ -141,7 +141,7 @@ def _evidence(record: Record, drill: Drill, observed: Observed, said_meanwhile: 
         majorities={group: record.sampling.views(group) for group in spec.majorities if group != DATABASE},
         actions=observed.actions, orders=spec.orders,
         controllers=[node.name for node in spec.cluster.controllers], complete=complete,
-        processors=observed.processors, injected=drill.injects,
+        cpu_load=observed.cpu_load, injected=drill.injects,
         instance_within_s=drill.instance_within_s, sightings=observed.sightings)
 
 
@@ -172,6 +172,86 @@ def _as_written(result: Result) -> Observed:
                  Verdict(WHOLE_AGAIN, None, NOT_KEPT))
     return Observed(
         (result.target,), Observation(hit, "its stored verdict confirms the fault" if hit else effect.because),
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
         
         
         

@@ -68,7 +68,7 @@ class Start:
     memory: str
     """The directory that backs the machine's memory."""
     memory_mib: int
-    processor: int
+    cpu: int
     """The host core that it is pinned to."""
     libraries: str
     """The directory of the kernel's shared libraries."""
@@ -110,9 +110,9 @@ class UmlMachine(ProcessMachine):
         far = {interface: self._cables.cable(self._name, network)
                for network, interface in self._interfaces.items()}
         self._places.memory.mkdir(exist_ok=True)
-        processor = processor_of(self._cables.number(self._name), os.sched_getaffinity(0))
+        cpu = cpu_of(self._cables.number(self._name), os.sched_getaffinity(0))
         start = start_of(cards, far, self._cables.namespace, self._places.memory, self._kernel,
-                         self._disks, processor)
+                         self._disks, cpu)
         write_durably(self._places.start, start.as_json())
         state = self._run(["unshare", "--net", "--pid", "--mount", "--propagation", "private", "--fork",
                            "--kill-child=KILL", "--", *script("uml_start"), str(self._places.start)],
@@ -144,7 +144,7 @@ def cards_of(lab: str, name: str, interfaces: Mapping[str, str]) -> tuple[Card, 
     return (*cards, Card(DOOR, f"{DOOR}-far", _mac(lab, name, DOOR)))
 
 
-def processor_of(number: int, usable: Iterable[int]) -> int:
+def cpu_of(number: int, usable: Iterable[int]) -> int:
     """The core, among the ``usable`` ones, that the machine with this index is pinned to.
 
     Its kernel and its processes take turns at every page fault and never run at once. Across two cores each
@@ -155,7 +155,7 @@ def processor_of(number: int, usable: Iterable[int]) -> int:
 
 
 def start_of(cards: Sequence[Card], far: Mapping[str, str], fabric: str, memory: Path, kernel: Kernel,
-             disks: Disks, processor: int) -> Start:
+             disks: Disks, cpu: int) -> Start:
     """``far`` maps the near end of each link to its end in the namespace ``fabric``.
 
     Both ends of the login link stay in the machine's namespace, and its card is on the far one. Near ends
@@ -167,7 +167,7 @@ def start_of(cards: Sequence[Card], far: Mapping[str, str], fabric: str, memory:
     links += [("link", "set", near, "addrgenmode", "none", "up") for near, _ in ends]
     links += [("link", "set", other, "netns", fabric) for _, other in ends[:-1]]
     links += [("link", "set", DOOR, "addrgenmode", "none", "up"), ("address", "add", DOOR_NEAR, "dev", DOOR)]
-    return Start(tuple(links), str(memory), MEMORY_MIB, processor, str(kernel.libraries),
+    return Start(tuple(links), str(memory), MEMORY_MIB, cpu, str(kernel.libraries),
                  kernel_argv(kernel, memory, disks, cards))
 
 
