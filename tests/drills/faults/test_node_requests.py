@@ -126,7 +126,7 @@ def test_the_rules_drop_the_named_peers_and_are_removed_together(direction: Dire
 def test_a_blackholed_port_drops_its_packets() -> None:
     """Established connections too. Other ports and addresses are unaffected."""
     name = f"fn-swallow-{os.getpid()}"
-    injection = Intervention(Act.SWALLOW, "ctl1", setting="tcp dport 5000", addresses=("127.0.0.2",))
+    injection = Intervention(Act.BLACKHOLE, "ctl1", setting="tcp dport 5000", addresses=("127.0.0.2",))
     assert str(injection) == "blackhole tcp dport 5000"
 
     def inside(*argv: str, stdin: str = "") -> str:

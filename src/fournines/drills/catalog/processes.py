@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 
 from fournines.cluster.timers.chains import ACTIVE_ACTIVE
 from fournines.cluster.topology import CONTROLLER
-from fournines.drills.faults.kinds import hang, kill, restart, stop, swallow
+from fournines.drills.faults.kinds import hang, kill, restart, stop, blackhole
 from fournines.drills.model.drill import Drill, Fault, Target
 from fournines.layers.api.services import SERVICES, VARIANTS
 from fournines.layers.api.services.service import ApiService
@@ -91,6 +91,6 @@ DRILLS = (
     # A connect times out sooner than a response, so the hang's chain is an upper bound. Under Pacemaker,
     # Keystone listens on the VIP and gets nothing at the node's own addresses.
     Drill("swallow-keystone", "packets to Keystone's port on one controller are dropped silently",
-          swallow(Target.ONE, IDENTITY_PORT), layer="api", pattern=ACTIVE_ACTIVE, chain="API hang",
+          blackhole(Target.ONE, IDENTITY_PORT), layer="api", pattern=ACTIVE_ACTIVE, chain="API hang",
           lower_holds=False),
 )

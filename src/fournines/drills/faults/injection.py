@@ -15,7 +15,7 @@ from fournines.layers.membership.fencing import SECRETS, devices, secrets
 from fournines.layers.membership.spec import MembershipSpec
 from fournines.layers.messaging.artifacts import query_address
 
-_WORDS = {Act.SWALLOW: "blackhole", Act.HURRY: "remove delay", Act.UNREACH: "block route to",
+_WORDS = {Act.BLACKHOLE: "blackhole", Act.HURRY: "remove delay", Act.UNREACH: "block route to",
           Act.REACH: "restore route to", Act.FALSIFY: "set wrong passwords in",
           Act.RECTIFY: "restore passwords in"}
 
@@ -100,7 +100,7 @@ def injection(fault: Fault, cluster: Cluster, target: str) -> Intervention:
     networks = tuple(name for name in (fault.networks or tuple(cluster.networks)) if name in addresses)
     if fault.inject is Act.CUT:
         return Intervention(fault.inject, target, networks=networks)
-    if fault.inject in (Act.DELAY, Act.SWALLOW):
+    if fault.inject in (Act.DELAY, Act.BLACKHOLE):
         return Intervention(fault.inject, target, amount=fault.amount, setting=fault.setting,
                             addresses=tuple(str(addresses[name]) for name in networks))
     if fault.inject in (Act.DROP, Act.LOSE):

@@ -71,9 +71,9 @@ def lose(target: Target, percent: int, *networks: str) -> Fault:
                  networks=networks, direction=Direction.BOTH, amount=percent)
 
 
-def swallow(target: Target, port: int) -> Fault:
+def blackhole(target: Target, port: int) -> Fault:
     """Packets to a TCP port of the target are dropped silently, also those of established connections."""
-    return Fault(Act.SWALLOW, Act.ACCEPT, target, frozenset({Capability.PACKETS}), Effect.PACKETS_DROPPED,
+    return Fault(Act.BLACKHOLE, Act.ACCEPT, target, frozenset({Capability.PACKETS}), Effect.PACKETS_DROPPED,
                  setting=f"tcp dport {port}")
 
 

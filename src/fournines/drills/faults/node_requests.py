@@ -103,7 +103,7 @@ def requests(injection: Intervention) -> tuple[Request, ...]:
             return (Run(by_itself(injection), check=False),)   # fails if the process has ended
         case Act.RAISE_ALARM:
             return (Run(memory_limit.asked(injection.addresses[0], memory_limit.RAISE)),)
-        case Act.DROP | Act.LOSE | Act.SWALLOW:
+        case Act.DROP | Act.LOSE | Act.BLACKHOLE:
             return (Run(("nft", "-f", "-"), stdin=rules(injection)),)
         case Act.LIMIT:
             return (Run(("systemctl", "set-property", "--runtime", "--", injection.unit, injection.setting)),)
@@ -247,7 +247,7 @@ def look(effect: Effect, injection: Intervention) -> tuple[Request, ...]:
 
 def rules(injection: Intervention) -> str:
     """The drill's own nftables table, replacing an earlier one. The rest of the ruleset is never flushed."""
-    if injection.act is Act.SWALLOW:
+    if injection.act is Act.BLACKHOLE:
         chains = [_chain("input", "daddr", injection.addresses, f"{injection.setting} ")]
     else:
         chance = f"numgen random mod 100 < {injection.amount} " if injection.act is Act.LOSE else ""

@@ -30,7 +30,7 @@ class Act(StrEnum):
     RESTART = "restart"
     DROP = "drop"           # packets of the other controllers, in the drill's own nftables table
     ACCEPT = "accept"
-    SWALLOW = "swallow"     # silently drop packets to one port
+    BLACKHOLE = "swallow"     # silently drop packets to one port
     LOSE = "lose"           # drop a random share of those packets
     DELAY = "delay"         # outgoing packets on some networks
     HURRY = "hurry"         # remove that delay
