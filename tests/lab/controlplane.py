@@ -15,7 +15,7 @@ from pathlib import Path
 from fournines.api.context import open_cluster
 from fournines.cluster.identity import identity_file
 from fournines.cluster.secrets import open_store
-from fournines.drills.analysis.evaluate import WHOLE_AGAIN
+from fournines.drills.analysis.evaluate import HEALTHY_AGAIN
 from fournines.errors import CommandFailed
 from fournines.lab.drivers.driver import Power
 from fournines.lab.lab import Lab
@@ -91,7 +91,7 @@ class ControlPlane:
         truths = {each["question"]: each for each in result["verdicts"]
                   if "recovers within" not in each["question"]}
         assert [each for each in truths.values() if each["truth"] == "false"] == [], done.err
-        assert truths[WHOLE_AGAIN]["truth"] == "true", truths[WHOLE_AGAIN]
+        assert truths[HEALTHY_AGAIN]["truth"] == "true", truths[HEALTHY_AGAIN]
         assert [row for row in result["rows"] if row["acknowledged"] is not None and row["lost"] != 0] == []
         return {row["path"]: row["failed"] + row["unknown"] for row in result["rows"]}
 

@@ -8,7 +8,7 @@ import pytest
 
 from drills.histories import TIMELINE, probes
 from fournines.blueprint.constraints import Precedence
-from fournines.drills.analysis.evaluate import WHOLE_AGAIN, judge, took_effect
+from fournines.drills.analysis.evaluate import HEALTHY_AGAIN, judge, took_effect
 from fournines.drills.analysis.evidence import Evidence
 from fournines.drills.analysis.predicted_gap import PredictedGap
 from fournines.drills.catalog import DRILLS
@@ -46,7 +46,7 @@ EVIDENCE = Evidence(
     targets=("ctl1",), address="192.0.2.100", samples={"ctl1": held(10.0), "ctl2": []},
     views={name: said(30.0) for name in NODES}, views_apart_s=3.0, rows={}, bank={}, traces_before={},
     traces_after={}, faults=(DRILLS["power-off-vip-holder"].fault,), role="held 192.0.2.100", served=None,
-    effect=Observation(True, "the lab reports that it is off"), silences=True, whole_again=True,
+    effect=Observation(True, "the lab reports that it is off"), silences=True, healthy_again=True,
     convergence="whole", finished=True)
 
 
@@ -57,7 +57,7 @@ def verdicts(evidence: Evidence) -> dict[str, bool | None]:
 
 @pytest.mark.parametrize("whole", [True, False, None])
 def test_the_recovery_verdict_follows_the_observation(whole: bool | None) -> None:
-    assert verdicts(replace(EVIDENCE, whole_again=whole))[WHOLE_AGAIN] is whole
+    assert verdicts(replace(EVIDENCE, healthy_again=whole))[HEALTHY_AGAIN] is whole
 
 
 @pytest.mark.parametrize(("speaks_until_s", "silent_until_s", "truth", "told"), [

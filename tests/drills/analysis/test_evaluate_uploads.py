@@ -25,7 +25,7 @@ def row_of_uploads(bad: Collection[int], latency_s: float = 0.3) -> Row:
     evidence = Evidence(
         history=History(tuple(uploads)), timeline=TIMELINE, targets=("ctl1",), address="192.0.2.1",
         samples={}, views={}, views_apart_s=3.0, rows={}, bank={}, traces_before={}, traces_after={},
-        faults=(), role="was hit", served=SHOWN, effect=SHOWN, silences=False, whole_again=True,
+        faults=(), role="was hit", served=SHOWN, effect=SHOWN, silences=False, healthy_again=True,
         convergence="", finished=True)
     _, (found,), _ = judge(evidence, recover_within_s=PROMISE_S, slow_s=1.0, predicted={})
     return found

@@ -53,7 +53,7 @@ def test_a_lost_write_breaks_the_fault_on_any_host(tmp_path: Path) -> None:
 @pytest.mark.parametrize("healthy", [False, None])
 def test_becoming_healthy_counts_for_the_return(healthy: bool | None, tmp_path: Path) -> None:
     folder, observed = recorded_today(tmp_path)
-    RunFolder(folder).write(OBSERVED, replace(observed, whole_again=healthy).as_data())
+    RunFolder(folder).write(OBSERVED, replace(observed, healthy_again=healthy).as_data())
     assert truths(judged(folder)) == (True, healthy, healthy)
 
 

@@ -17,7 +17,7 @@ from fournines.drills.faults.injection import Act, Intervention
 from fournines.drills.model.drill import Capability
 from fournines.drills.observe.environment import Health, Place
 from fournines.drills.run.series import SERIES, Planned, is_series, read_series, times
-from fournines.drills.run.series_runner import become_whole, run_series
+from fournines.drills.run.series_runner import become_healthy, run_series
 from fournines.drills.store.writer import UNDO, RunFolder, armed
 from fournines.errors import Refused
 from fournines.findings import Finding, Severity
@@ -98,7 +98,7 @@ async def test_an_unhealthy_cluster_stops_the_series(place: Place, machine: Made
         return ILL if machine.done else WELL
 
     series = await run_series("x", times(replace(CUT, converge_s=0.1), 3, 0), replace(place, health=health),
-                              tmp_path, name="x", whole_within_s=0.1)
+                              tmp_path, name="x", healthy_within_s=0.1)
     assert len(series.attempts) == 1
     assert "did not recover: not healthy within 0.1 s: the database has no quorum" in series.stopped
     assert json.loads((series.folder / SERIES).read_text())["asked"] == 3
@@ -111,6 +111,6 @@ async def test_leftovers_are_undone_before_the_next_drill(place: Place, machine:
     machine.pulled.add("management")
     run = RunFolder.create(RunFolder.create(tmp_path, "x3").path, "x")
     run.arm([Intervention(Act.PLUG_IN, "ctl1", networks=("management",))])
-    await become_whole(place, tmp_path, lambda message: None, 10.0)
+    await become_healthy(place, tmp_path, lambda message: None, 10.0)
     assert (machine.power, machine.pulled) == ("on", set())
     assert not (run.path / UNDO).exists()

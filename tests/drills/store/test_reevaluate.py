@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from fournines.cluster.timers import derive
-from fournines.drills.analysis.evaluate import NOT_KEPT, WHOLE_AGAIN
+from fournines.drills.analysis.evaluate import NOT_KEPT, HEALTHY_AGAIN
 from fournines.drills.analysis.observed import Observed
 from fournines.drills.analysis.result import Result
 from fournines.drills.checkers.fencing import QUESTION as FENCED_FIRST
@@ -67,7 +67,7 @@ def afterwards(observed: Observed, traces: Traces | None) -> Observed:
     (lambda seen: afterwards(seen, Traces({}, failed=("x.service",))), BROKE, False),
     (lambda seen: afterwards(seen, None), BROKE, None),
     (lambda seen: replace(seen, finished=False), "AMQP publish keeps what it acknowledged", None),
-    (lambda seen: replace(seen, whole_again=False), WHOLE_AGAIN, False),
+    (lambda seen: replace(seen, healthy_again=False), HEALTHY_AGAIN, False),
     (lambda seen: replace(seen, effect=Observation(False, "it is on")), RECOVERS, None),
 ])
 def test_each_observation_affects_the_verdict(change: Callable[[Observed], Observed], question: str,
@@ -251,7 +251,7 @@ def test_missing_data_of_an_old_run_is_unknown(tmp_path: Path) -> None:
     found = {verdict.question: verdict for verdict in result.verdicts}
     for question in (KEEPS, LEFT, BROKE):
         assert (found[question].truth, found[question].because) == (None, NOT_KEPT)
-    for question in ("ctl1 held 192.168.42.101 and was hit", RECOVERS, WHOLE_AGAIN,
+    for question in ("ctl1 held 192.168.42.101 and was hit", RECOVERS, HEALTHY_AGAIN,
                      "AMQP publish keeps what it acknowledged", "never two owners of 192.168.42.101"):
         assert found[question].truth is True, question
     assert result.verdict.truth is None

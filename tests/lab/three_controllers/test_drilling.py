@@ -7,7 +7,7 @@ import signal
 
 import pytest
 
-from fournines.drills.analysis.evaluate import WHOLE_AGAIN
+from fournines.drills.analysis.evaluate import HEALTHY_AGAIN
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from lab.three_controllers import NODES
@@ -50,7 +50,7 @@ def test_a_drill_injects_its_fault_undoes_it_and_loses_nothing(plane: ControlPla
     verdicts = {item["question"]: item for item in result["verdicts"]}  # type: ignore[index,union-attr]
     # A saturated host delays clients, changes membership and slows boots by minutes. The test waits for a
     # healthy cluster below.
-    timeless = [item for question, item in verdicts.items() if question != WHOLE_AGAIN
+    timeless = [item for question, item in verdicts.items() if question != HEALTHY_AGAIN
                 and "recovers within" not in question and "changes its view" not in question]
     assert len(timeless) >= 6
     assert all(machine.has_link(network) for machine in plane.lab.machines for network in machine.networks)

@@ -24,7 +24,7 @@ from fournines.drills.store.reader import read_result, read_run
 from fournines.drills.store.reevaluate import judged
 from fournines.drills.store.writer import VERDICT, RunFolder
 from fournines.findings import Finding, Severity
-from fournines.report.drill.formatting import late_gaps, served_and_whole
+from fournines.report.drill.formatting import late_gaps, served_and_healthy
 from fournines.report.drill.junit import junit
 from fournines.report.drill.page import run_page, series_page
 from fournines.report.drill.result_view import show_result
@@ -38,7 +38,8 @@ HEALTHY = Verdict("the cluster becomes healthy again", True, "it did", on_return
 
 def shown(show: object, value: object) -> list[str]:
     out = StringIO()
-    show(Console(file=out, markup=False, highlight=False, width=140, color_system=None), value)  # type: ignore[operator]
+    show(Console(file=out, markup=False, highlight=False, width=140, color_system=None),
+         value)  # type: ignore[operator]
     return [line.rstrip() for line in out.getvalue().splitlines()]
 
 
@@ -151,11 +152,11 @@ def test_every_report_has_both_results(tmp_path: Path) -> None:
 def test_full_redundancy_stands_beside_the_first_success() -> None:
     first = replace(row("SQL", 4.0), first_success_s=2.6)
     result = replace(result_of(first, row("TCP", 0.0)), redundancy=Redundancy(25.0, 28.1, 8.1, "a queue"))
-    assert served_and_whole(result) == ("served: every path 2.60 s after the fault; "
-                                        "full redundancy: 28 s after the fault, 8.10 s after the undo")
+    assert served_and_healthy(result) == ("served: every path 2.60 s after the fault; "
+                                          "full redundancy: 28 s after the fault, 8.10 s after the undo")
     never = replace(result, rows=(replace(first, first_success_s=math.inf),),
                     redundancy=Redundancy(25.0, math.inf, math.inf, "a queue"))
-    assert served_and_whole(never) == \
+    assert served_and_healthy(never) == \
         "served: not again on every path; full redundancy: not seen; last missing: a queue"
     assert result_from_data(json.loads(json.dumps(never.as_data(), allow_nan=False)), Path("runs/1")) == never
 

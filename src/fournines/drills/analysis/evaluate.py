@@ -56,7 +56,7 @@ from fournines.drills.observe.leftovers import calm, left_as_found, nothing_brok
 from fournines.findings import Finding
 
 NOT_KEPT = "the run did not record the data for this check"
-WHOLE_AGAIN = "the cluster becomes healthy again"
+HEALTHY_AGAIN = "the cluster becomes healthy again"
 ON_RETURN = "on return"
 INSERTS = (SQL_STANDING, SQL_NEW)
 WRITING = (*INSERTS, AMQP)
@@ -141,7 +141,7 @@ def judge(evidence: Evidence, *, recover_within_s: float, slow_s: float,
         verdicts += [_held_back(evidence),
                      Verdict("verify reports the fault", bool(evidence.said_meanwhile),
                              next(iter(evidence.said_meanwhile), "it found nothing"))]
-    verdicts.append(Verdict(WHOLE_AGAIN, evidence.whole_again, evidence.convergence,
+    verdicts.append(Verdict(HEALTHY_AGAIN, evidence.healthy_again, evidence.convergence,
                             on_return=evidence.injected))
     return verdicts, rows, [finding for finding in findings if finding is not None]
 

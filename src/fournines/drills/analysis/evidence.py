@@ -54,10 +54,10 @@ class Evidence:
     """The observed effect of the fault."""
     silences: bool
     """Whether the fault stops the targets' samples."""
-    whole_again: bool | None
+    healthy_again: bool | None
     """Whether the cluster became healthy again. None if that is unknown."""
     convergence: str
-    """The reason for ``whole_again``."""
+    """The reason for ``healthy_again``."""
     finished: bool
     """Whether the client process ended normally."""
     others: frozenset[str] = frozenset()

@@ -31,7 +31,7 @@ class Observed:
 
     targets: tuple[str, ...]
     effect: Observation
-    whole_again: bool | None
+    healthy_again: bool | None
     convergence: str
     finished: bool
     redundancy: Redundancy | None
@@ -57,7 +57,7 @@ class Observed:
         changed = {node: traces for node, traces in after.items() if node not in before
                    or traces != before[node]}
         return {
-            "targets": self.targets, "effect": asdict(self.effect), "whole_again": word(self.whole_again),
+            "targets": self.targets, "effect": asdict(self.effect), "whole_again": word(self.healthy_again),
             "convergence": self.convergence, "finished": self.finished, "during_status": self.during_status,
             "redundancy": None if self.redundancy is None else self.redundancy.as_data(),
             "rows": _grouped(self.rows, list), "bank": _grouped(self.bank, asdict),

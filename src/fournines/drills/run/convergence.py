@@ -19,7 +19,7 @@ from fournines.drills.model.schedule import Timeline
 from fournines.drills.model.settings import ClientSettings
 from fournines.drills.observe.environment import Health, Place
 from fournines.drills.observe.liveness import Work, deaf, unheard_of
-from fournines.drills.run.preflight import Progress, wait_whole
+from fournines.drills.run.preflight import Progress, wait_until_healthy
 from fournines.drills.store.writer import RunFolder
 from fournines.errors import GateTimeout
 
@@ -103,7 +103,7 @@ async def confirm(place: Place, found: Convergence, folder: RunFolder, healed_s:
     if found.whole_s is None or not polls[0].broken:
         return found
     try:
-        await wait_whole(place, max(0.0, healed_s + within_s - time.monotonic()), progress, keep)
+        await wait_until_healthy(place, max(0.0, healed_s + within_s - time.monotonic()), progress, keep)
     except GateTimeout:
         never = _never(within_s, missing_s, _first(polls[-1]), certain=polls[-1].certain)
         return replace(never, timed_out=polls[-1].timed_out)

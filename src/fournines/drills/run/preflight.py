@@ -28,8 +28,8 @@ def silently(message: str) -> None:
     """Discard a progress message."""
 
 
-async def wait_whole(place: Place, within_s: float, progress: Progress,
-                     seen: Callable[[Health], None] = lambda health: None) -> Health:
+async def wait_until_healthy(place: Place, within_s: float, progress: Progress,
+                             seen: Callable[[Health], None] = lambda health: None) -> Health:
     """Poll until the cluster is healthy, with all checks.
 
     ``seen`` gets each result, and the last is returned. Raises ``GateTimeout`` with the remaining error.

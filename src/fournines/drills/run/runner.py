@@ -43,7 +43,7 @@ from fournines.drills.run import actions
 from fournines.drills.run.convergence import confirm, converge
 from fournines.drills.run.injector import Injector
 from fournines.drills.run.postmortem import keep_console, keep_journals
-from fournines.drills.run.preflight import Progress, refuse_what_cannot_be, silently, wait_whole
+from fournines.drills.run.preflight import Progress, refuse_what_cannot_be, silently, wait_until_healthy
 from fournines.drills.run.retarget import redirected, target_of
 from fournines.drills.run.signals import terminated_is_cancelled
 from fournines.drills.run.targets import Targets, computes
@@ -148,7 +148,7 @@ class _Run:
             self._folder.write_health(BEFORE, health)
 
         try:
-            await wait_whole(self._place, PATIENCE_S * self._patience, self._tell, keep)
+            await wait_until_healthy(self._place, PATIENCE_S * self._patience, self._tell, keep)
         except GateTimeout as timeout:
             raise Refused(
                 f"the cluster is not healthy: {timeout.last_seen}",

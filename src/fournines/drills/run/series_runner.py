@@ -16,20 +16,20 @@ from fournines.drills.run.preflight import (
     heal_left_behind,
     refuse_what_cannot_be,
     silently,
-    wait_whole,
+    wait_until_healthy,
 )
 from fournines.drills.run.runner import run
 from fournines.drills.run.series import Attempt, Planned, Series, attempted, without_result
 from fournines.drills.store.writer import RunFolder
 from fournines.errors import FourninesError, GateTimeout, Refused
 
-WHOLE_WITHIN_S = 300.0
+HEALTHY_WITHIN_S = 300.0
 UP_TIMEOUT_S = 120.0
 
 
 async def run_series(title: str, planned: Sequence[Planned], place: Place, runs: Path,
                      progress: Progress = silently, *, name: str,
-                     whole_within_s: float = WHOLE_WITHIN_S) -> Series:
+                     healthy_within_s: float = HEALTHY_WITHIN_S) -> Series:
     """Run each drill in its own folder, below a new folder in ``runs`` that is named after ``name``.
 
     Cancellation ends the series without raising. Raises ``Refused`` if none of the drills can run here.
@@ -42,7 +42,7 @@ async def run_series(title: str, planned: Sequence[Planned], place: Place, runs:
         whole = None
         for number, item in enumerate(planned, 1):
             if number > 1:
-                whole = await become_whole(place, series.folder, progress, whole_within_s)
+                whole = await become_healthy(place, series.folder, progress, healthy_within_s)
             progress(f"run {number} of {len(planned)}: {item.name}")
             attempt = await _attempt(number, item, place, series.folder, progress, whole)
             if task is not None and task.cancelling():   # it was cancelled, and then the undo failed
@@ -96,7 +96,7 @@ def _stopped(series: Series, because: str, *, interrupted: bool = False) -> Seri
     return Series(series.title, series.folder, series.asked, series.attempts, because, interrupted)
 
 
-async def become_whole(place: Place, runs: Path, progress: Progress, within_s: float) -> Health:
+async def become_healthy(place: Place, runs: Path, progress: Progress, within_s: float) -> Health:
     """Undo recorded faults, start and thaw machines, restore links, and wait until the cluster is healthy.
 
     Raises ``Refused`` if it stays unhealthy.
@@ -105,7 +105,7 @@ async def become_whole(place: Place, runs: Path, progress: Progress, within_s: f
     await asyncio.gather(*(asyncio.to_thread(_start, machine, tuple(place.cluster.node(name).addresses))
                            for name, machine in place.machines.items()))
     try:
-        return await wait_whole(place, within_s, progress)
+        return await wait_until_healthy(place, within_s, progress)
     except GateTimeout as timeout:
         raise Refused(f"not healthy within {within_s:g} s: {timeout.last_seen}",
                       hint="see 'fournines verify'") from None

@@ -13,7 +13,7 @@ from itertools import repeat, takewhile
 from pathlib import Path
 
 from fournines.cluster.timers.waits import give_up_s
-from fournines.drills.analysis.evaluate import NOT_KEPT, WHOLE_AGAIN, judge
+from fournines.drills.analysis.evaluate import NOT_KEPT, HEALTHY_AGAIN, judge
 from fournines.drills.analysis.evidence import Evidence
 from fournines.drills.analysis.expectation import Seen, parse
 from fournines.drills.analysis.narration import happened
@@ -130,7 +130,87 @@ def _evidence(record: Record, drill: Drill, observed: Observed, said_meanwhile: 
         faults=(*drill.faults, *repeat(drill.fault, hit - 1)), role=was,
         served=None if is_holder else
         Observation(True, f"{who} {was}, {drill.baseline_s:g} s before and just before"),
-        effect=observed.effect, silences=drill.fault.effect in SILENCING, whole_again=observed.whole_again,
+        effect=observed.effect, silences=drill.fault.effect in SILENCING, healthy_again=observed.healthy_again,
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
         convergence=observed.convergence, finished=observed.finished,
         others=frozenset(injection.target for injection in beside),
         silent_until_s=_silent_until_s(record, first.undone_s, blocks=extent.blocks), blocks=extent.blocks,
@@ -168,8 +248,8 @@ def _as_written(result: Result) -> Observed:
     """For a run without ``observed.json``: what its stored verdict implies."""
     effect = result.verdicts[0]
     hit = effect.truth is True
-    whole = next((item for item in result.verdicts if item.question == WHOLE_AGAIN),
-                 Verdict(WHOLE_AGAIN, None, NOT_KEPT))
+    whole = next((item for item in result.verdicts if item.question == HEALTHY_AGAIN),
+                 Verdict(HEALTHY_AGAIN, None, NOT_KEPT))
     return Observed(
         (result.target,), Observation(hit, "its stored verdict confirms the fault" if hit else effect.because),
         

@@ -138,7 +138,7 @@ def redundant(redundancy: Redundancy) -> str:
     return f"{seconds(redundancy.upper_s)} after the fault, {seconds(redundancy.after_undo_s)} after the undo"
 
 
-def served_and_whole(result: Result) -> str:
+def served_and_healthy(result: Result) -> str:
     """When the slowest path was served again, and when redundancy was restored."""
     waited_s = [row.first_success_s for row in result.rows if row.first_success_s is not None]
     slowest_s = max(waited_s, default=0.0)

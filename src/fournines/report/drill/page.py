@@ -10,7 +10,7 @@ from markupsafe import Markup
 
 from fournines import __version__
 from fournines.cluster.timers.timer import shown
-from fournines.drills.analysis.evaluate import WHOLE_AGAIN
+from fournines.drills.analysis.evaluate import HEALTHY_AGAIN
 from fournines.drills.model.settings import IMAGES
 from fournines.drills.observe.host_cpu import OVERLOADED
 from fournines.drills.store.reader import Recorded
@@ -32,7 +32,7 @@ def run_page(run: Recorded, view: RunView) -> str:
     return _environment().get_template("run.html").render(
         view=view, chart=chart(run, view), components=components,
         rows=[path.row for path in view.paths], summary=summary(run.result),
-        served=formatting.served_and_whole(run.result))
+        served=formatting.served_and_healthy(run.result))
 
 
 def comparison_page(comparison: Comparison) -> str:
@@ -56,7 +56,7 @@ def _environment() -> Environment:
         headline=formatting.headline, count=count, outcome=formatting.outcome, tallies=formatting.tallies,
         series_headline=formatting.SERIES_HEADLINE, shows=formatting.shows,
         served_again=formatting.served_again, late_gaps=formatting.late_gaps, redundant=formatting.redundant,
-        bounds=formatting.bounds, lost=formatting.lost, whole_again=WHOLE_AGAIN, uploads=IMAGES,
+        bounds=formatting.bounds, lost=formatting.lost, healthy_again=HEALTHY_AGAIN, uploads=IMAGES,
         overloaded=OVERLOADED)
     found.filters.update(seconds=seconds, at_most=formatting.at_most, share=formatting.share,
                          times=formatting.times,

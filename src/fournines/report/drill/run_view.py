@@ -9,7 +9,7 @@ from dataclasses import asdict, dataclass, replace
 
 from fournines.cluster.timers import Row as TimerRow
 from fournines.cluster.timers import explain
-from fournines.drills.analysis.evaluate import WHOLE_AGAIN
+from fournines.drills.analysis.evaluate import HEALTHY_AGAIN
 from fournines.drills.analysis.predicted_gap import Agreement, PredictedGap, agreement
 from fournines.drills.analysis.prediction import Derivation, derivation_of, predicted_for
 from fournines.drills.analysis.result import Row, results_as_data, results_of
@@ -159,7 +159,7 @@ def run_view(run: Recorded) -> RunView:
     derivation = derivation_of(run.spec)
     predicted = predicted_for(run.spec)
     zero_s = run.timeline.injected_s
-    whole = any(item.question == WHOLE_AGAIN and item.truth is True for item in run.result.verdicts)
+    whole = any(item.question == HEALTHY_AGAIN and item.truth is True for item in run.result.verdicts)
     ended_s = run.timeline.ended_s - zero_s
     whole_s = run.result.redundancy.upper_s if run.result.redundancy else ended_s   # clients run longer
     return RunView(
