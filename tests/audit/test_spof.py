@@ -15,7 +15,7 @@ from fournines import cli
 from fournines.api.context import open_cluster
 from fournines.audit.spof.analysis import WeakPoints, weak_points
 from fournines.audit.spof.cuts import cuts
-from fournines.audit.spof.model import HYPERVISORS, VIP, Component, plant_of
+from fournines.audit.spof.model import HYPERVISORS, VIP, Component, model_of
 from fournines.audit.spof.state import Impact, outcomes
 from fournines.cluster.topology import Cluster
 from fournines.report.audit.spof_picture import picture
@@ -119,7 +119,7 @@ def test_of_two_nodes_each_goes_on_alone_if_it_can_fence_the_other(cluster: Clus
 def test_with_a_gateway_one_link_of_two_nodes_may_fail(cluster: Cluster) -> None:
     asking = open_cluster(EXAMPLE.with_name("guide-two-node.yaml")).cluster
     assert set(singles(weak_points(asking))) == {"switch sw-a"}
-    of_two = [{*map(str, cut.components)} for cut in cuts(plant_of(asking)) if len(cut.components) == 2]
+    of_two = [{*map(str, cut.components)} for cut in cuts(model_of(asking)) if len(cut.components) == 2]
     assert {"gateway 192.168.42.1", "the link of node1 to management"} in of_two
 
 
@@ -140,11 +140,11 @@ def test_all_replicas_in_one_room_can_be_lost(cluster: Cluster) -> None:
 @pytest.mark.parametrize("changed", [{}, {"ctl2": "rack=r1"}, {"ctl3": "switch=x power=pdu-a+pdu-b"}])
 def test_cuts_are_minimal_and_complete(cluster: Cluster, changed: dict[str, str]) -> None:
     """Compare with brute force over every set of up to three failures."""
-    plant = plant_of(placed(cluster, **changed))
-    found = cuts(plant, 3)
+    model = model_of(placed(cluster, **changed))
+    found = cuts(model, 3)
     for size in (1, 2, 3):
-        for chosen in combinations(plant.components, size):
-            harmed = {service: outcome for service, outcome in outcomes(plant, frozenset(chosen)).items()
+        for chosen in combinations(model.components, size):
+            harmed = {service: outcome for service, outcome in outcomes(model, frozenset(chosen)).items()
                       if outcome is not Impact.UP}
             for service, outcome in harmed.items():
                 assert any(cut.key <= {*chosen} and service in cut.services
@@ -152,16 +152,16 @@ def test_cuts_are_minimal_and_complete(cluster: Cluster, changed: dict[str, str]
                            for cut in found)
     for cut in found:
         for service in cut.services:
-            assert outcomes(plant, cut.key)[service] is cut.outcome
+            assert outcomes(model, cut.key)[service] is cut.outcome
             for component in cut.components:
-                assert outcomes(plant, cut.key - {component})[service].rank < cut.outcome.rank
+                assert outcomes(model, cut.key - {component})[service].rank < cut.outcome.rank
 
 
 def test_the_picture_marks_single_points(cluster: Cluster) -> None:
     drawn = picture("a<b", weak_points(cluster))
     root = ElementTree.fromstring(drawn)   # noqa: S314  our own
     titles = [element.text or "" for element in root.iter("{http://www.w3.org/2000/svg}title")]
-    assert len(titles) == len([each for each in plant_of(cluster).components if each.kind != "link"])
+    assert len(titles) == len([each for each in model_of(cluster).components if each.kind != "link"])
     assert [title for title in titles if ": alone: " in title] == [
         f"switch {name}: alone: outage until repaired ({', '.join(services)})".replace(VIP, "the VIP")
         for name, services in (("sw-a", EVERY), ("sw-b", CLUSTERED))]
@@ -184,7 +184,7 @@ def test_the_command_prints_single_points_and_fails(
 def test_undeclared_domains_are_reported(cluster: Cluster) -> None:
     bare = replace(cluster, nodes=tuple(replace(node, domains={}) for node in cluster.nodes))
     assert weak_points(bare).unsaid == ("rack", "power")
-    assert Component("rack", "r1") not in plant_of(bare).components
+    assert Component("rack", "r1") not in model_of(bare).components
 
 
 @pytest.fixture
@@ -194,7 +194,7 @@ def cloud() -> Cluster:
 
 def affected(cluster: Cluster, *nodes: str) -> set[str]:
     failed = frozenset(Component("node", name) for name in nodes)
-    return {name for name, impact in outcomes(plant_of(cluster), failed).items() if impact is not Impact.UP}
+    return {name for name, impact in outcomes(model_of(cluster), failed).items() if impact is not Impact.UP}
 
 
 def test_a_cloud_survives_any_node_and_computes_have_no_vote(cloud: Cluster) -> None:
@@ -230,7 +230,7 @@ def test_a_thousand_computes_are_represented_by_a_few(cloud: Cluster, racks: int
     like = cloud.node("cmp1")
     computes = [replace(like, name=f"cmp{number}", domains={"rack": f"c{number % racks}", "row": "a"})
                 for number in range(1000)]
-    plant = plant_of(replace(cloud, nodes=(*cloud.controllers, *computes)))
-    assert len(plant.nodes) < 20
-    assert {tuple(map(str, cut.components)) for cut in cuts(plant)
+    model = model_of(replace(cloud, nodes=(*cloud.controllers, *computes)))
+    assert len(model.nodes) < 20
+    assert {tuple(map(str, cut.components)) for cut in cuts(model)
             if cut.services == (HYPERVISORS,)} == expected

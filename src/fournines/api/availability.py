@@ -9,7 +9,7 @@ from pathlib import Path
 from pydantic import TypeAdapter, ValidationError
 
 from fournines.api.context import open_cluster
-from fournines.audit.spof.model import plant_of
+from fournines.audit.spof.model import model_of
 from fournines.cluster.topology import Cluster
 from fournines.drills.analysis.spec import Spec, drill_from_data
 from fournines.drills.run.series import is_series, read_series
@@ -61,7 +61,7 @@ def _recorded_cluster(specs: dict[Path, Spec]) -> Cluster:
     *others, (newest, cluster) = ((folder, _with_settings(folder, spec.cluster))
                                   for folder, spec in specs.items())
     for folder, other in others:
-        if (other.name, plant_of(other)) != (cluster.name, plant_of(cluster)):
+        if (other.name, model_of(other)) != (cluster.name, model_of(cluster)):
             raise DrillError(f"{folder} and {newest} were recorded on different clusters",
                              hint=f"leave one out, or {NAME_THE_FILE}")
     return cluster

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from fournines.audit.spof.cuts import Cut, cuts
-from fournines.audit.spof.model import Component, Plant, plant_of
+from fournines.audit.spof.model import Component, DependencyModel, model_of
 from fournines.audit.spof.remedy import Remedy, remedy
 from fournines.audit.spof.state import Impact
 from fournines.cluster.topology import Cluster
@@ -43,27 +43,27 @@ class Pairs:
 class WeakPoints:
     """The result for one cluster. ``unsaid`` are failure domains that no node declares."""
 
-    plant: Plant
+    model: DependencyModel
     singles: tuple[Single, ...]
     pairs: tuple[Pairs, ...]
     unsaid: tuple[str, ...]
 
     def as_data(self) -> dict[str, object]:
         """Plain data for ``--json``."""
-        return {"components": [str(each) for each in self.plant.components],
-                "services": [service.name for service in self.plant.services],
+        return {"components": [str(each) for each in self.model.components],
+                "services": [service.name for service in self.model.services],
                 "one": [single.as_data() for single in self.singles],
                 "two": [pairs.as_data() for pairs in self.pairs], "unsaid": list(self.unsaid)}
 
 
 def weak_points(cluster: Cluster) -> WeakPoints:
     """Evaluate every failure of one and of two components."""
-    plant = plant_of(cluster)
-    found = cuts(plant)
+    model = model_of(cluster)
+    found = cuts(model)
     singles = tuple(Single(cut, remedy(cluster, cut, found)) for cut in found if len(cut.components) == 1)
     unsaid = tuple(kind for kind in ("rack", "power")
                    if not any(node.domains.get(kind) for node in cluster.nodes))
-    return WeakPoints(plant, singles, tuple(_pairs([cut for cut in found if len(cut.components) == 2])),
+    return WeakPoints(model, singles, tuple(_pairs([cut for cut in found if len(cut.components) == 2])),
                       unsaid)
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from itertools import combinations
 
-from fournines.audit.spof.model import MOST_FAILURES, Component, Plant
+from fournines.audit.spof.model import MOST_FAILURES, Component, DependencyModel
 from fournines.audit.spof.state import Impact, outcomes
 
 
@@ -23,16 +23,16 @@ class Cut:
         return frozenset(self.components)
 
 
-def cuts(plant: Plant, most: int = MOST_FAILURES) -> tuple[Cut, ...]:
+def cuts(model: DependencyModel, most: int = MOST_FAILURES) -> tuple[Cut, ...]:
     """All minimal cuts of up to ``most`` components, smallest and worst first."""
     harm: dict[tuple[str, Impact], set[frozenset[Component]]] = {}
     for size in range(1, most + 1):
-        for chosen in combinations(plant.components, size):
+        for chosen in combinations(model.components, size):
             failed = frozenset(chosen)
-            for service, outcome in outcomes(plant, failed).items():
+            for service, outcome in outcomes(model, failed).items():
                 if outcome is not Impact.UP and not _known(harm, service, outcome, failed):
                     harm.setdefault((service, outcome), set()).add(failed)
-    return tuple(sorted(_joined(plant, harm), key=lambda cut: (len(cut.components), -cut.outcome.rank,
+    return tuple(sorted(_joined(model, harm), key=lambda cut: (len(cut.components), -cut.outcome.rank,
                                                                cut.components)))
 
 
@@ -44,9 +44,10 @@ def _known(harm: Mapping[tuple[str, Impact], set[frozenset[Component]]], service
                for subset in subsets)
 
 
-def _joined(plant: Plant, harm: Mapping[tuple[str, Impact], set[frozenset[Component]]]) -> Iterator[Cut]:
+def _joined(model: DependencyModel,
+            harm: Mapping[tuple[str, Impact], set[frozenset[Component]]]) -> Iterator[Cut]:
     """Merge the services on which one failure has the same impact, in the model's order."""
-    order = [service.name for service in plant.services]
+    order = [service.name for service in model.services]
     together: dict[tuple[frozenset[Component], Impact], list[str]] = {}
     for (service, outcome), sets in harm.items():
         for failed in sets:

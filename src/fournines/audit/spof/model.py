@@ -59,7 +59,7 @@ class Fence:
 
 
 @dataclass(frozen=True, slots=True)
-class Plant:
+class DependencyModel:
     """The dependency model of one cluster."""
 
     components: tuple[Component, ...]
@@ -84,7 +84,7 @@ PHYSICAL = frozenset(("node", "rack", "room", "site", "fire_zone", "fire-zone", 
 """The kinds of components whose failure can destroy data."""
 
 
-def plant_of(cluster: Cluster) -> Plant:
+def model_of(cluster: Cluster) -> DependencyModel:
     """The dependency model of a cluster file."""
     cluster = _with_representative_computes(cluster)
     stands: dict[str, tuple[frozenset[Component], ...]] = {}
@@ -112,9 +112,10 @@ def plant_of(cluster: Cluster) -> Plant:
     if gateway is not None:
         named.add(gateway)
     services = tuple(_services(cluster))
-    return Plant(tuple(sorted(named)), tuple(node.name for node in cluster.nodes), stands, reaches, sides,
-                 services, tuple(_fences(cluster)), cluster.knows_who_is_cut_off, gateway,
-                 frozenset(node.name for node in cluster.voters))
+    return DependencyModel(tuple(sorted(named)), tuple(node.name for node in cluster.nodes), stands, reaches,
+                           sides,
+                           services, tuple(_fences(cluster)), cluster.knows_who_is_cut_off, gateway,
+                           frozenset(node.name for node in cluster.voters))
 
 
 def _with_representative_computes(cluster: Cluster) -> Cluster:

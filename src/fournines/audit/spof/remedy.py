@@ -8,7 +8,7 @@ from ipaddress import IPv4Address
 from types import SimpleNamespace
 
 from fournines.audit.spof.cuts import Cut, cuts
-from fournines.audit.spof.model import Component, Plant, plant_of
+from fournines.audit.spof.model import Component, DependencyModel, model_of
 from fournines.cluster.topology import Cluster, Node
 
 _ROUTER = IPv4Address("192.0.2.2")   # a placeholder: the model ignores addresses
@@ -26,14 +26,14 @@ class Remedy:
 class _Change:
     cost: int   # a rank: a setting, a cable, a device, a machine
     what: str
-    plant: Plant
+    model: DependencyModel
 
 
 def remedy(cluster: Cluster, cut: Cut, before: tuple[Cut, ...]) -> Remedy | None:
     """The cheapest change that removes ``cut``, or None. ``before`` are all cuts of the cluster."""
     singles = _harm(before)
     for change in sorted(_changes(cluster, cut), key=lambda each: each.cost):
-        after = _harm(cuts(change.plant, 1))
+        after = _harm(cuts(change.model, 1))
         own = {(cut.key, service) for service in cut.services}
         if not own & after and len(after) < len(singles):
             return Remedy(change.what, len({key for key, _ in singles} - {key for key, _ in after}))
@@ -54,13 +54,13 @@ def _changes(cluster: Cluster, cut: Cut) -> Iterator[_Change]:
                 networks = {**cluster.networks, network.name: replace(network, switch=both)}
                 yield _Change(3, f"add a second switch to network {network.name}, with every node on both "
                                  f"(switch: {network.switch or 'ONE'}+OTHER)",
-                              plant_of(replace(cluster, networks=networks)))
+                              model_of(replace(cluster, networks=networks)))
     if component.kind == "link":
         if cluster.gateway is None:
             named = replace(cluster.networks["management"], gateway=_ROUTER)
             yield _Change(0, "name the management network's gateway, so that nodes can detect their own "
                              "link failure (gateway: ADDRESS)",
-                          plant_of(replace(cluster, networks={**cluster.networks, "management": named})))
+                          model_of(replace(cluster, networks={**cluster.networks, "management": named})))
         yield _Change(1, f"make {component.name} a bond of two links",
                       _bonded(cluster, component))
     if component.kind == "connection":
@@ -68,19 +68,19 @@ def _changes(cluster: Cluster, cut: Cut) -> Iterator[_Change]:
                                  if node.domains.get("switch")}))
         nodes = tuple(replace(node, domains={**node.domains, "switch": every}) for node in cluster.nodes)
         yield _Change(3, f"connect every node to all of these switches (switch: {every})",
-                      plant_of(replace(cluster, nodes=nodes)))
+                      model_of(replace(cluster, nodes=nodes)))
     for node in cluster.nodes:
         if node.domains.get(component.kind) == component.name:
             yield from _apart(cluster, node, component.kind, component.name)
     yield from _more_fencing(cluster)
-    yield _Change(5, "add a controller in separate failure domains", plant_of(_grown(cluster)))
+    yield _Change(5, "add a controller in separate failure domains", model_of(_grown(cluster)))
 
 
 def _apart(cluster: Cluster, node: Node, kind: str, name: str) -> Iterator[_Change]:
-    def changed(value: str) -> Plant:
+    def changed(value: str) -> DependencyModel:
         nodes = tuple(replace(each, domains={**each.domains, kind: value}) if each is node else each
                       for each in cluster.nodes)
-        return plant_of(replace(cluster, nodes=nodes))
+        return model_of(replace(cluster, nodes=nodes))
 
     if kind == "power":
         yield _Change(1, f"give {node.name} a second power feed (power: {name}+OTHER)",
@@ -89,13 +89,13 @@ def _apart(cluster: Cluster, node: Node, kind: str, name: str) -> Iterator[_Chan
                   changed(f"another {kind}"))
 
 
-def _bonded(cluster: Cluster, link: Component) -> Plant:
+def _bonded(cluster: Cluster, link: Component) -> DependencyModel:
     """The model with a redundant second link."""
-    plant = plant_of(cluster)
+    model = model_of(cluster)
     beside = Component("link", f"the second of {link.name}")
     reaches = {way: tuple(choice | {beside} if link in choice else choice for choice in choices)
-               for way, choices in plant.reaches.items()}
-    return replace(plant, components=(*plant.components, beside), reaches=reaches)
+               for way, choices in model.reaches.items()}
+    return replace(model, components=(*model.components, beside), reaches=reaches)
 
 
 _FENCES = (
@@ -113,7 +113,7 @@ def _more_fencing(cluster: Cluster) -> Iterator[_Change]:
     for cost, agent, what in _FENCES if membership is not None and devices != "lab" else ():
         added = SimpleNamespace(agent=agent, nodes={})
         layers = {**cluster.layers, "membership": SimpleNamespace(fencing=(*devices, added))}
-        yield _Change(cost, what, plant_of(replace(cluster, layers=layers)))
+        yield _Change(cost, what, model_of(replace(cluster, layers=layers)))
 
 
 def _grown(cluster: Cluster) -> Cluster:

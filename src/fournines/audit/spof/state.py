@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from enum import StrEnum
 
-from fournines.audit.spof.model import PHYSICAL, Component, Fence, Hangs, ModelService, Plant, Way, connection
+from fournines.audit.spof.model import PHYSICAL, Component, Fence, Hangs, ModelService, DependencyModel, Way, connection
 from fournines.layers.ceph.topology import MIN_SIZE, REPLICAS
 
 
@@ -40,11 +40,11 @@ _LABELS = {Impact.UP: "no impact", Impact.DOWN: "outage until repaired",
            Impact.TWICE: "split-brain"}
 
 
-def outcomes(plant: Plant, failed: frozenset[Component]) -> Mapping[str, Impact]:
+def outcomes(model: DependencyModel, failed: frozenset[Component]) -> Mapping[str, Impact]:
     """The impact on each service, by name."""
-    state = _State(plant, failed)
+    state = _State(model, failed)
     found: dict[str, Impact] = {}
-    for service in plant.services:   # dependencies come first
+    for service in model.services:   # dependencies come first
         own = state.outcome(service)
         below = [found[name] for name in service.needs]
         worst = max(below, key=lambda outcome: outcome.rank, default=Impact.UP)
@@ -55,26 +55,26 @@ def outcomes(plant: Plant, failed: frozenset[Component]) -> Mapping[str, Impact]
 
 
 class _State:
-    def __init__(self, plant: Plant, failed: frozenset[Component]) -> None:
-        self._plant = plant
+    def __init__(self, model: DependencyModel, failed: frozenset[Component]) -> None:
+        self._model = model
         self._failed = failed
-        self.up = frozenset(node for node in plant.nodes if self._intact(plant.stands_on[node]))
-        self._parted = bool(plant.sides) and connection(plant.sides) in failed
+        self.up = frozenset(node for node in model.nodes if self._intact(model.stands_on[node]))
+        self._parted = bool(model.sides) and connection(model.sides) in failed
 
     def _intact(self, choices: Iterable[frozenset[Component]]) -> bool:
         return all(choice - self._failed for choice in choices)
 
     def groups(self, networks: tuple[str, ...]) -> list[frozenset[str]]:
         """Partition the running nodes into groups that can communicate in any of the networks."""
-        reached = [node for node in self._plant.nodes if node in self.up
-                   and any(self._intact(self._plant.reaches.get((node, network), (frozenset(),)))
+        reached = [node for node in self._model.nodes if node in self.up
+                   and any(self._intact(self._model.reaches.get((node, network), (frozenset(),)))
                            for network in networks)]
         alone = [frozenset((node,)) for node in self.up if node not in reached]
         if not self._parted:
             return [group for group in (frozenset(reached), *alone) if group]
         sides: dict[str, set[str]] = {}
         for node in reached:
-            sides.setdefault(self._plant.sides.get(node, node), set()).add(node)
+            sides.setdefault(self._model.sides.get(node, node), set()).add(node)
         return [*map(frozenset, sides.values()), *alone]
 
     def outcome(self, service: ModelService) -> Impact:
@@ -91,7 +91,7 @@ class _State:
                        if any(self._serves(node, service.access) for node in group & {*service.hosts})]
             return Impact.TWICE if len(holding) > 1 else Impact.UP if holding else Impact.DOWN
         if service.way is Way.ONE and len(service.voters) == 2:   # two_node: each has quorum
-            if len(groups) > 1 and not self._plant.fences:
+            if len(groups) > 1 and not self._model.fences:
                 return Impact.TWICE
             return min((self._on_one(service, [group]) for group in groups), key=lambda each: each.rank,
                        default=Impact.DOWN)
@@ -129,26 +129,26 @@ class _State:
 
     def _moves(self) -> bool:
         """Whether a connected node can prove its link, by reaching a peer or the gateway."""
-        gateway = self._plant.gateway
-        there = sum(map(self._serves, self.up & self._plant.voters))
+        gateway = self._model.gateway
+        there = sum(map(self._serves, self.up & self._model.voters))
         there += gateway is not None and gateway not in self._failed
-        return self._plant.moves and there > 1
+        return self._model.moves and there > 1
 
     def _serves(self, node: str, networks: tuple[str, ...] = ("management",)) -> bool:
         """Whether the node is up and reaches all these networks."""
-        return node in self.up and all(self._intact(self._plant.reaches.get((node, network), ()))
+        return node in self.up and all(self._intact(self._model.reaches.get((node, network), ()))
                                        for network in networks)
 
     def _fenced(self, node: str) -> bool:
-        return any(self._works(fence) for fence in self._plant.fences if fence.target == node)
+        return any(self._works(fence) for fence in self._model.fences if fence.target == node)
 
     def _works(self, fence: Fence) -> bool:
         """A BMC loses power with its node. A PDU fails only with its rack or power feed."""
         spared = {Hangs.ON_BOARD: ("node",), Hangs.OUTLET: ("node", "supply")}.get(fence.hangs)
         return spared is None or self._intact(
-            choice for choice in self._plant.stands_on[fence.target]
+            choice for choice in self._model.stands_on[fence.target]
             if not any(component.kind in spared for component in choice))
 
     def _destroyed(self, node: str) -> bool:
         return any(not choice - self._failed and all(component.kind in PHYSICAL for component in choice)
-                   for choice in self._plant.stands_on[node])
+                   for choice in self._model.stands_on[node])

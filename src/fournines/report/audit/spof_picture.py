@@ -5,7 +5,7 @@ from __future__ import annotations
 from html import escape
 
 from fournines.audit.spof.analysis import WeakPoints
-from fournines.audit.spof.model import Component, Plant
+from fournines.audit.spof.model import Component, DependencyModel
 from fournines.report.audit.spof_view import effect
 
 _WIDTH, _HEIGHT, _GAP, _ROW, _LEFT, _TOP = 184, 34, 24, 96, 110, 70
@@ -16,7 +16,7 @@ _ONE, _TWO, _SAFE = "#c62828", "#ef8f00", "#607d8b"
 def picture(name: str, found: WeakPoints) -> str:
     """The SVG document. Red marks a single point of failure, amber a part of a failing pair, and each box's
     title gives the effect."""
-    rows = _rows(found.plant)
+    rows = _rows(found.model)
     widest = max(len(row) for _, row in rows)
     width = _LEFT + widest * (_WIDTH + _GAP) + _GAP
     height = _TOP + len(rows) * _ROW + 20
@@ -26,7 +26,7 @@ def picture(name: str, found: WeakPoints) -> str:
     shapes = [f'<text x="{_GAP}" y="34" class="title">{escape(name)}: points of failure</text>']
     shapes += [f'<text x="{_GAP}" y="{_TOP + number * _ROW + 22}" class="row">{escape(kind)}</text>'
                for number, (kind, _) in enumerate(rows)]
-    shapes += _lines(found.plant, places)
+    shapes += _lines(found.model, places)
     shapes += [_box(component, *places[component], *harm.get(component, (_SAFE, "")))
                for component in places]
     style = ("text{font:13px "
@@ -36,13 +36,13 @@ def picture(name: str, found: WeakPoints) -> str:
             f'<rect width="100%" height="100%" fill="#fff"/>{"".join(shapes)}</svg>\n')
 
 
-def _rows(plant: Plant) -> list[tuple[str, list[Component]]]:
+def _rows(model: DependencyModel) -> list[tuple[str, list[Component]]]:
     """Failure domains go above the nodes and networks below. Links are drawn as lines."""
-    kinds = dict.fromkeys(component.kind for component in plant.components)
+    kinds = dict.fromkeys(component.kind for component in model.components)
     below = ("supply", "node", "switch", "connection", "gateway")
     order = [*(kind for kind in kinds if kind not in (*below, "link")), *below]
     return [(kind, row) for kind in order
-            if (row := [component for component in plant.components if component.kind == kind])]
+            if (row := [component for component in model.components if component.kind == kind])]
 
 
 def _harm(found: WeakPoints) -> dict[Component, tuple[str, str]]:
@@ -57,11 +57,11 @@ def _harm(found: WeakPoints) -> dict[Component, tuple[str, str]]:
     return harm
 
 
-def _lines(plant: Plant, places: dict[Component, tuple[int, int]]) -> list[str]:
+def _lines(model: DependencyModel, places: dict[Component, tuple[int, int]]) -> list[str]:
     shapes = []
-    for node in plant.nodes:
-        below = [choice for (name, _), choices in plant.reaches.items() if name == node for choice in choices]
-        for choice in (*plant.stands_on[node], *below):
+    for node in model.nodes:
+        below = [choice for (name, _), choices in model.reaches.items() if name == node for choice in choices]
+        for choice in (*model.stands_on[node], *below):
             for component in sorted(choice):
                 own = Component("node", node)
                 if component != own and component in places and own in places:

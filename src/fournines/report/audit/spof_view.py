@@ -12,7 +12,7 @@ from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, 
 
 def show_weak_points(console: Console, name: str, found: WeakPoints) -> None:
     """Single failures first, then pairs, then the totals."""
-    services = [service.name for service in found.plant.services]
+    services = [service.name for service in found.model.services]
     for single in found.singles:
         (component,) = single.cut.components
         console.print(line((f"{component} fails", BAD),
@@ -33,7 +33,7 @@ def show_weak_points(console: Console, name: str, found: WeakPoints) -> None:
         console.print(line((f"not analysed: no node has {kind}: NAME in the cluster file", DOUBTFUL)))
     console.print(line((name, STRONG), f": {count(len(found.singles), 'single point')} of failure and "
                        f"{count(len(found.pairs), 'group')} of failing pairs, among "
-                       f"{count(len(found.plant.components), 'component')} and "
+                       f"{count(len(found.model.components), 'component')} and "
                        f"{count(len(services), 'service')}"))
 
 

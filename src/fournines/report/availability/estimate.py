@@ -8,7 +8,7 @@ from dataclasses import asdict, dataclass
 from statistics import fmean
 
 from fournines.audit.spof.cuts import Cut, cuts
-from fournines.audit.spof.model import MOST_FAILURES, plant_of
+from fournines.audit.spof.model import MOST_FAILURES, model_of
 from fournines.audit.spof.state import Impact
 from fournines.cluster.topology import Cluster
 from fournines.drills.analysis.confidence import at_least
@@ -130,14 +130,14 @@ class Estimate:
 def estimate(cluster: Cluster, measured: Sequence[Measurement], left_out: Sequence[LeftOut] = (),
              assumptions: Sequence[str] = ()) -> Estimate:
     """``assumptions`` are the caller's, about the runs."""
-    plant, rates = plant_of(cluster), Rates(cluster.availability)
-    all_cuts, services = cuts(plant), []
-    for service in plant.services:
+    model, rates = model_of(cluster), Rates(cluster.availability)
+    all_cuts, services = cuts(model), []
+    for service in model.services:
         if service.name not in PATHS:
             continue
         own_cuts = [cut for cut in all_cuts if service.name in cut.services]
         fatal = [cut.components[0] for cut in own_cuts if len(cut.components) == 1]
-        failovers = failovers_a_year(cluster, plant, service, fatal, rates)
+        failovers = failovers_a_year(cluster, model, service, fatal, rates)
         own = [each for each in measured if each.service == service.name
                and any(failover.is_measured_by(each) for failover in failovers)]
         found = [*_outages(own_cuts, rates),
@@ -145,11 +145,11 @@ def estimate(cluster: Cluster, measured: Sequence[Measurement], left_out: Sequen
         found.sort(key=lambda each: (each.downtime_s is None, -(each.downtime_s or 0.0)))
         services.append(ServiceEstimate(service.name, tuple(found), len(own),
                                         sum(each.gap_s is None for each in own), rates.manual_recovery_s))
-    present = {PROCESS, *(setting_of(component.kind) for component in plant.components)}
+    present = {PROCESS, *(setting_of(component.kind) for component in model.components)}
     undeclared = [f"No node has {kind}: NAME in the cluster file, so failures of that domain are not counted."
                   for kind in ("rack", "power") if kind not in present]
     return Estimate(cluster.name, tuple(services),
-                    tuple(service.name for service in plant.services if service.name not in PATHS), rates,
+                    tuple(service.name for service in model.services if service.name not in PATHS), rates,
                     tuple(kind for kind in DEFAULT_HOURS if kind in present),
                     (*assumptions, *ASSUMPTIONS, *undeclared),
                     tuple(dict.fromkeys(each.run for each in measured)), tuple(left_out))

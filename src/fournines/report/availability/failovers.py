@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
-from fournines.audit.spof.model import VIP, Component, ModelService, Plant, Way
+from fournines.audit.spof.model import VIP, Component, ModelService, DependencyModel, Way
 from fournines.cluster.topology import Cluster
 from fournines.layers.api.services import SERVICES
 from fournines.report.availability.measurements import (
@@ -51,14 +51,15 @@ def label(service: str) -> str:
     return "the VIP" if service == VIP else service
 
 
-def failovers_a_year(cluster: Cluster, plant: Plant, service: ModelService, fatal: Sequence[Component],
+def failovers_a_year(cluster: Cluster, model: DependencyModel, service: ModelService,
+                     fatal: Sequence[Component],
                      rates: Rates) -> dict[Failover, float]:
     """How often each class of failure hits the service. ``fatal`` are its single points of failure."""
-    involved = _involved(plant, service)
+    involved = _involved(model, service)
     found: dict[Failover, float] = {}
-    for component in plant.components:
+    for component in model.components:
         if component not in fatal:
-            for failover in dict.fromkeys(_caused_by(component, cluster, plant, involved)):
+            for failover in dict.fromkeys(_caused_by(component, cluster, model, involved)):
                 found[failover] = found.get(failover, 0.0) + rates.of(component.kind).failures_a_year
     for each in involved:
         if each.name in {*SERVICE_OF_LAYER.values(), *_APIS, FLOATING_IPS}:
@@ -67,20 +68,20 @@ def failovers_a_year(cluster: Cluster, plant: Plant, service: ModelService, fata
     return found
 
 
-def _involved(plant: Plant, service: ModelService) -> list[ModelService]:
+def _involved(model: DependencyModel, service: ModelService) -> list[ModelService]:
     """The service and all that its clients depend on, which includes the load balancer and Keystone."""
     names = {service.name}
     if service.name in _APIS:
         names.add(KEYSTONE)
     if service.name in (DATABASE, MESSAGING) and service.way is not Way.ONE:
         names.add(VIP)
-    for each in reversed(plant.services):   # dependencies come first
+    for each in reversed(model.services):   # dependencies come first
         if each.name in names:
             names.update(each.needs)
-    return [each for each in plant.services if each.name in names]
+    return [each for each in model.services if each.name in names]
 
 
-def _caused_by(component: Component, cluster: Cluster, plant: Plant,
+def _caused_by(component: Component, cluster: Cluster, model: DependencyModel,
                involved: Sequence[ModelService]) -> Iterator[Failover]:
     """Nothing for a component with an alternative, such as one of two power feeds."""
     alone = frozenset((component,))
@@ -89,9 +90,9 @@ def _caused_by(component: Component, cluster: Cluster, plant: Plant,
     for service in involved:
         for name in service.hosts:
             roles = roles_of(cluster.node(name))
-            if alone in plant.stands_on[name]:
+            if alone in model.stands_on[name]:
                 yield Failover(Failure.NODE, roles=roles)
                 continue
             for network in (*service.access, *service.networks):
-                if alone in plant.reaches.get((name, network), ()):
+                if alone in model.reaches.get((name, network), ()):
                     yield Failover(Failure.LINK, network, roles)
