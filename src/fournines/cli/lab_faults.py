@@ -43,7 +43,7 @@ class Bmc(StrEnum):
     NORMAL = "normal"
 
 
-class Cable(StrEnum):
+class LinkAction(StrEnum):
     """A link action."""
 
     CUT = "cut"
@@ -117,14 +117,15 @@ def throttle(node: MachineName,
 
 
 def link(node: MachineName, network: Annotated[str, typer.Argument(metavar="NETWORK", help="A network.")],
-         what: Annotated[Cable, typer.Argument(help="What to do.")], cluster: ClusterOption = None) -> int:
+         what: Annotated[LinkAction, typer.Argument(help="What to do.")],
+         cluster: ClusterOption = None) -> int:
     """Cut a node's link to a network, or restore it.
 
     Examples: `fournines lab link ctl1 replication cut` · `fournines lab link ctl1 replication heal`
     """
     machine = open_machine(node, cluster)
     _check_link(machine, network)
-    if what is Cable.CUT:
+    if what is LinkAction.CUT:
         machine.cut(network)
     else:
         machine.heal(network)

@@ -19,7 +19,7 @@ from fournines.lab.drivers.driver import Machine
 from fournines.lab.drivers.nspawn import NspawnMachine
 from fournines.lab.drivers.uml import UmlMachine
 from fournines.lab.image import builder, rootfs
-from fournines.lab.network.bridges import Cables
+from fournines.lab.network.bridges import LabLinks
 from fournines.lab.paths import LabPlaces
 
 
@@ -63,7 +63,7 @@ class Layout:
 
     @property
     def cabled(self) -> tuple[str, ...]:
-        """The ``nodes`` for ``Cables``."""
+        """The ``nodes`` for ``LabLinks``."""
         return self.slots or tuple(self.machines)
 
     def with_machines(self, machines: Mapping[str, Made]) -> Layout:
@@ -80,14 +80,14 @@ class Layout:
     def machine(self, name: str, images: Path, places: LabPlaces) -> Machine:
         """Raises ``KeyError`` for an unknown name."""
         made = self.machines[name]
-        cables = Cables(self.lab, self.cabled, self.networks)
+        lab_links = LabLinks(self.lab, self.cabled, self.networks)
         if made.driver is Driver.NSPAWN:
             on_reboot = (sys.executable, "-m", "fournines.lab.reboot", str(images), str(places.directory),
                          name)
-            return NspawnMachine(self.lab, name, made.interfaces, places.node(name), cables,
+            return NspawnMachine(self.lab, name, made.interfaces, places.node(name), lab_links,
                                  builder.root_of(images / self.image), made.disks, on_reboot)
         system = images / self.image / self.system
-        return UmlMachine(self.lab, name, made.interfaces, places, cables, uml_disk.kernel_of(system),
+        return UmlMachine(self.lab, name, made.interfaces, places, lab_links, uml_disk.kernel_of(system),
                           uml_disk.disks_of(places.node(name), system, made.disks))
 
 

@@ -14,14 +14,14 @@ from fournines.errors import Refused
 from fournines.lab.bmc import control as bmc
 from fournines.lab.drivers.nspawn import NspawnMachine
 from fournines.lab.events import Event, Progress, silently
-from fournines.lab.network.bridges import Cables
+from fournines.lab.network.bridges import LabLinks
 from fournines.lab.paths import Places
 
 
 def take_down(name: str, everywhere: Places, progress: Progress = silently) -> None:
     """Power off and remove processes, mounts, network, control groups and disks. The image stays."""
     if not everywhere.lab(name).directory.exists():
-        Cables(name, (), ()).remove()
+        LabLinks(name, (), ()).remove()
         return
     with alone(name, everywhere):
         remove(name, everywhere, progress)
@@ -29,14 +29,14 @@ def take_down(name: str, everywhere: Places, progress: Progress = silently) -> N
 
 def remove(name: str, everywhere: Places, progress: Progress) -> None:
     """Like ``take_down``, for a caller that already holds the lab's lock."""
-    places, cables = everywhere.lab(name), Cables(name, (), ())
+    places, lab_links = everywhere.lab(name), LabLinks(name, (), ())
     bmc.stop(places.bmc)   # first, so that it cannot power a machine on again
     if places.nodes.is_dir():
         for entry in sorted(places.nodes.iterdir()):
             progress(Event(entry.name, "power off"))
             # Powering off is the same for every driver.
-            NspawnMachine(name, entry.name, {}, places.node(entry.name), cables, Path()).power_off()
-    cables.remove()
+            NspawnMachine(name, entry.name, {}, places.node(entry.name), lab_links, Path()).power_off()
+    lab_links.remove()
     shutil.rmtree(places.directory)
 
 

@@ -9,7 +9,7 @@ import pytest
 from fournines.blueprint.requests import Failed, Reply
 from fournines.drills.faults.effects import (
     Running,
-    of_cables,
+    of_links,
     of_machine,
     of_packets,
     of_share,
@@ -92,9 +92,9 @@ def test_the_driver_reports_the_power_state() -> None:
 def test_every_cut_link_must_be_down() -> None:
     assert of_share(3).shown
     assert not of_share(0).shown
-    assert of_cables({"management": False, "replication": False}).shown
-    assert not of_cables({"management": False, "replication": True}).shown
-    assert not of_cables({}).shown
+    assert of_links({"management": False, "replication": False}).shown
+    assert not of_links({"management": False, "replication": True}).shown
+    assert not of_links({}).shown
 
 
 DROP_IN = "/run/systemd/system/mariadb.service.d/90-fournines-drill.conf"

@@ -110,9 +110,9 @@ async def test_an_interrupted_cascade_undoes_both(place: Place, unit: Unit, mach
 
 
 async def test_a_second_fault_needs_its_capabilities_too(place: Place, tmp_path: Path) -> None:
-    only_cables = replace(place, can=frozenset({Capability.CABLES}))
+    only_links = replace(place, can=frozenset({Capability.LINKS}))
     with pytest.raises(Refused, match="not allowed: processes"):
-        await run(replace(CUT, then=HANG.fault), only_cables, tmp_path)
+        await run(replace(CUT, then=HANG.fault), only_links, tmp_path)
 
 
 @dataclass

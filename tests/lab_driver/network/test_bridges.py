@@ -32,9 +32,10 @@ def test_a_network_without_room_for_clients_is_refused() -> None:
 def test_interface_names_fit_the_kernels_limit() -> None:
     cluster = small_cluster("a-lab-with-quite-a-long-name")
     fabric = Fabric(cluster)
-    cables = {fabric.cable(node.name, network) for node in cluster.nodes for network in cluster.networks}
+    lab_links = {fabric.link_name(node.name, network) for node in cluster.nodes
+                 for network in cluster.networks}
 
-    assert len(cables) == 6
-    assert all(len(cable) <= 15 for cable in cables)   # IFNAMSIZ - 1
+    assert len(lab_links) == 6
+    assert all(len(link_name) <= 15 for link_name in lab_links)   # IFNAMSIZ - 1
     assert fabric.inside(["true"]) == (
         "nsenter", "--net=/run/netns/fournines-a-lab-with-quite-a-long-name", "true")

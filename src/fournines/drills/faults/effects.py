@@ -186,7 +186,7 @@ def of_share(times: int) -> Observation:
     return Observation(times > 0, f"the lab reports that it was throttled {times} times")
 
 
-def of_cables(links: Mapping[str, bool]) -> Observation:
+def of_links(links: Mapping[str, bool]) -> Observation:
     """``links`` tells for each network that was cut whether its link is still up."""
     left = [network for network, link in links.items() if link]
     if left or not links:

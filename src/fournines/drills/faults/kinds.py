@@ -23,7 +23,7 @@ def throttle(target: Target, percent: int) -> Fault:
 
 def cut(target: Target, *networks: str) -> Fault:
     """The links to these networks go down. Without a name, all links do."""
-    return Fault(Act.CUT, Act.PLUG_IN, target, frozenset({Capability.CABLES}), Effect.HAS_NO_LINK,
+    return Fault(Act.CUT, Act.PLUG_IN, target, frozenset({Capability.LINKS}), Effect.HAS_NO_LINK,
                  networks=networks)
 
 

@@ -61,7 +61,7 @@ class Act(StrEnum):
 
 
 MACHINE_ACTS = frozenset({Act.POWER_OFF, Act.POWER_ON, Act.FREEZE, Act.THAW, Act.THROTTLE, Act.UNTHROTTLE})
-CABLE_ACTS = frozenset({Act.CUT, Act.PLUG_IN})
+LINK_ACTS = frozenset({Act.CUT, Act.PLUG_IN})
 
 
 class Capability(StrEnum):
@@ -73,7 +73,7 @@ class Capability(StrEnum):
     POWER = "power"
     FREEZE = "freeze"
     THROTTLE = "throttle"
-    CABLES = "cables"
+    LINKS = "cables"
     PROCESSES = "processes"   # signals and systemctl commands for a node's units
     PACKETS = "packets"       # rules in a node's packet filter
     DELAYS = "delays"         # netem in a node's kernel

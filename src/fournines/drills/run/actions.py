@@ -14,7 +14,7 @@ from fournines.blueprint.requests import Failed, Reply, Request, Run, UnitFacts
 from fournines.drills.faults import effects, node_requests
 from fournines.drills.faults.effects import Running, Observation
 from fournines.drills.faults.injection import Intervention
-from fournines.drills.model.drill import CABLE_ACTS, MACHINE_ACTS, Act, Effect
+from fournines.drills.model.drill import LINK_ACTS, MACHINE_ACTS, Act, Effect
 from fournines.drills.observe.environment import Machine, Place
 from fournines.engine.wait import wait_until
 from fournines.errors import DrillError, GateTimeout, LabError, Unreachable
@@ -29,7 +29,7 @@ _AFTER_A_RESTART = (Effect.IS_MISCONFIGURED, Effect.HAS_EXPIRED)
 
 def is_outside(act: Act) -> bool:
     """Whether the lab's driver performs it, rather than the node."""
-    return act in MACHINE_ACTS or act in CABLE_ACTS
+    return act in MACHINE_ACTS or act in LINK_ACTS
 
 
 async def at_once(works: Iterable[Awaitable[Done]]) -> list[Done]:
@@ -141,10 +141,10 @@ async def look(place: Place, effect: Effect, injection: Intervention, before: Ru
         if effect is Effect.IS_SLOW:
             return effects.of_share(await asyncio.to_thread(lambda: machine.throttled))
         return effects.of_machine(effect, await asyncio.to_thread(lambda: machine.power))
-    if injection.act in CABLE_ACTS:
+    if injection.act in LINK_ACTS:
         machine = place.machines[injection.target]
-        return effects.of_cables({network: await asyncio.to_thread(machine.has_link, network)
-                                  for network in injection.networks})
+        return effects.of_links({network: await asyncio.to_thread(machine.has_link, network)
+                                 for network in injection.networks})
     if effect in effects.TOLD_BY_A_TEXT:
         try:
             reply = (await place.nodes[injection.target].ask(node_requests.look(effect, injection)))[0]

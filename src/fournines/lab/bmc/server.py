@@ -30,7 +30,7 @@ from fournines.lab.bmc.redfish import Reset, ResetType, Response
 from fournines.lab.drivers.driver import Machine, Power
 from fournines.lab.drivers.pids import ProcessId
 from fournines.lab.layout import Layout, read_layout
-from fournines.lab.network.bridges import Cables, fabric_socket
+from fournines.lab.network.bridges import LabLinks, fabric_socket
 from fournines.lab.paths import LabPlaces
 
 SILENCE_S = 30.0   # an idle connection is closed after this
@@ -229,8 +229,8 @@ def main(words: list[str]) -> None:
         sys.exit("the lab is not up")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(places.bmc.certificate, places.bmc.key)
-    cables = Cables(layout.lab, (), ())
-    listening = fabric_socket(cables.path)
+    lab_links = LabLinks(layout.lab, (), ())
+    listening = fabric_socket(lab_links.path)
     listening.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
     listening.bind((words[2], int(words[3])))
     listening.listen(BACKLOG)
@@ -238,7 +238,7 @@ def main(words: list[str]) -> None:
     handler = type("LabHandler", (Handler,), {"service": service})
     if words[4:] == ["ipmi"]:
         ipmi.Ipmi(places.bmc.ipmi, words[2], ipmi.ports(layout.machines),
-                  (USER, places.bmc.password.read_text()), service.chassis, cables.inside())
+                  (USER, places.bmc.password.read_text()), service.chassis, lab_links.inside())
     process = ProcessId.of(os.getpid())
     assert process is not None
     write_process(places.bmc, process)

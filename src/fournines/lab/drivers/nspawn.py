@@ -21,7 +21,7 @@ from fournines.lab.drivers.pids import ProcessId
 from fournines.lab.drivers.process_machine import ProcessMachine
 from fournines.lab.drivers.state import MachineState
 from fournines.lab.image import rootfs
-from fournines.lab.network.bridges import Cables
+from fournines.lab.network.bridges import LabLinks
 from fournines.lab.paths import NodePlaces
 
 ORDERLY_POWEROFF = signal.SIGRTMIN + 4   # systemd(1), "Signals"
@@ -40,11 +40,12 @@ class NspawnMachine(ProcessMachine):
 
     firmware_s = 10.0
 
-    def __init__(self, lab: str, name: str, interfaces: Mapping[str, str], places: NodePlaces, cables: Cables,
+    def __init__(self, lab: str, name: str, interfaces: Mapping[str, str], places: NodePlaces,
+                 lab_links: LabLinks,
                  image: Path, disks: Sequence[Disk] = (), on_reboot: Sequence[str] = ()) -> None:
         """``image`` is the overlay's lower directory. ``disks`` are its shared disks. ``on_reboot`` is a lab
         host command that calls ``finish_reboot``."""
-        super().__init__(lab, name, interfaces, places, cables)
+        super().__init__(lab, name, interfaces, places, lab_links)
         self._image = image
         self._disks = disks
         self._on_reboot = on_reboot
@@ -61,7 +62,7 @@ class NspawnMachine(ProcessMachine):
     def _start(self, group: ControlGroup) -> MachineState:
         rootfs.mount(self._places, self._image, f"fournines-{self._lab}-{self._name}")
         devices = shared_disk.attach(self._places, self._disks)
-        return self._run(self._cables.inside(self._nspawn_argv(devices)), group, ENVIRONMENT, _leader,
+        return self._run(self._links.inside(self._nspawn_argv(devices)), group, ENVIRONMENT, _leader,
                          outside=self._watch_for_reboot())
 
     def _watch_for_reboot(self) -> tuple[str, ...]:
@@ -83,13 +84,13 @@ class NspawnMachine(ProcessMachine):
         os.kill(init.pid, ORDERLY_POWEROFF)
 
     def _nspawn_argv(self, devices: Mapping[str, Path]) -> list[str]:
-        cables = [f"--network-veth-extra={self._cables.cable(self._name, network)}:{interface}"
-                  for network, interface in self._interfaces.items()]
+        lab_links = [f"--network-veth-extra={self._links.link_name(self._name, network)}:{interface}"
+                     for network, interface in self._interfaces.items()]
         return ["systemd-nspawn", "--quiet", "--boot", "--settings=no", "--register=no", "--keep-unit",
                 f"--machine={self._lab}-{self._name}", f"--hostname={self._name}",
                 f"--directory={self._places.root}", f"--bind={self._places.srv}:/srv", "--bind=/dev/fuse",
                 f"--capability={CAPABILITIES}", f"--rlimit={OPEN_FILES}", "--resolv-conf=off",
-                "--timezone=off", "--link-journal=no", "--console=read-only", *cables,
+                "--timezone=off", "--link-journal=no", "--console=read-only", *lab_links,
                 *(f"--bind={folder}:{path}" for path, folder in devices.items())]
 
 

@@ -27,7 +27,7 @@ from fournines.lab.drivers.driver import Power
 from fournines.lab.drivers.pids import ProcessId, parent_of
 from fournines.lab.drivers.state import MachineState, read_machine, write_machine
 from fournines.lab.image import rootfs
-from fournines.lab.network.bridges import Cables
+from fournines.lab.network.bridges import LabLinks
 from fournines.lab.paths import NodePlaces
 from fournines.lab.process import run, start_detached
 
@@ -42,13 +42,13 @@ class ProcessMachine(ABC):
     firmware_s: ClassVar[float]
 
     def __init__(self, lab: str, name: str, interfaces: Mapping[str, str], places: NodePlaces,
-                 cables: Cables) -> None:
+                 lab_links: LabLinks) -> None:
         """``interfaces`` maps each of its networks to the interface name inside."""
         self._lab = lab
         self._name = name
         self._interfaces = interfaces
         self._places = places
-        self._cables = cables
+        self._links = lab_links
 
     @abstractmethod
     def _start(self, group: ControlGroup) -> MachineState:
@@ -167,7 +167,7 @@ class ProcessMachine(ABC):
 
     def has_link(self, network: str) -> bool:
         """See ``driver.Machine``."""
-        return self.power.runs and self._cables.has_link(self._name, network)
+        return self.power.runs and self._links.has_link(self._name, network)
 
     def enter_argv(self, argv: Sequence[str] = ()) -> tuple[str, ...]:
         """See ``driver.Machine``."""
@@ -193,7 +193,7 @@ class ProcessMachine(ABC):
             group.create()
             state = replace(self._start(group), cut=self._state().cut)
             write_machine(self._places.state, state)
-            self._cables.plug(self._name, self.networks, cut=state.cut)
+            self._links.plug(self._name, self.networks, cut=state.cut)
         except BaseException:
             self._destroy(group)
             self._clean_up()
@@ -227,7 +227,7 @@ class ProcessMachine(ABC):
             cut = set(state.cut) - {network} if up else {*state.cut, network}
             write_machine(self._places.state, replace(state, cut=tuple(sorted(cut))))
             if self.power.runs:
-                self._cables.set_link(self._name, network, up=up)
+                self._links.set_link(self._name, network, up=up)
             if self.power is Power.FROZEN:   # setting the link up re-enabled the bridge port
                 self._set_silent(True)
 
@@ -235,8 +235,8 @@ class ProcessMachine(ABC):
         """Drop a frozen machine's traffic. A container shares the host's kernel, which would go on
         acknowledging packets and answering ARP. A hung server does neither."""
         for network in self.networks:
-            if self._cables.has_link(self._name, network):
-                self._cables.set_silent(self._name, network, silent=silent)
+            if self._links.has_link(self._name, network):
+                self._links.set_silent(self._name, network, silent=silent)
 
     def _run(self, argv: Sequence[str], group: ControlGroup, env: Mapping[str, str],
              init_of: Callable[[socket.socket], ProcessId | None],
@@ -281,8 +281,8 @@ class ProcessMachine(ABC):
         state = self._state()
         if state.init is not None and state.init.alive:
             for network in self.networks:
-                if self._cables.has_link(self._name, network):
-                    self._cables.set_link(self._name, network, up=False)
+                if self._links.has_link(self._name, network):
+                    self._links.set_link(self._name, network, up=False)
             state.init.kill()
             group.thaw()
             if not state.init.wait_gone(DEATH_TIMEOUT_S):
@@ -295,7 +295,7 @@ class ProcessMachine(ABC):
         """Remove what a dead machine leaves on the lab host, except its disk."""
         group = self._group()
         group.kill_all()
-        self._cables.unplug(self._name, self.networks)
+        self._links.unplug(self._name, self.networks)
         rootfs.unmount(self._places)
         group.remove()
         state = self._state()

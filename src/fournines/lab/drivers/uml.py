@@ -26,7 +26,7 @@ from fournines.lab.drivers.pids import ProcessId
 from fournines.lab.drivers.process_machine import ProcessMachine, script
 from fournines.lab.drivers.state import MachineState
 from fournines.lab.drivers.uml_kernel import Kernel
-from fournines.lab.network.bridges import Cables, fabric_socket
+from fournines.lab.network.bridges import LabLinks, fabric_socket
 from fournines.lab.network.dial import dial
 from fournines.lab.paths import LabPlaces
 from fournines.lab.process import run
@@ -98,20 +98,21 @@ class UmlMachine(ProcessMachine):
 
     firmware_s = 25.0
 
-    def __init__(self, lab: str, name: str, interfaces: Mapping[str, str], places: LabPlaces, cables: Cables,
+    def __init__(self, lab: str, name: str, interfaces: Mapping[str, str], places: LabPlaces,
+                 lab_links: LabLinks,
                  kernel: Kernel, disks: Disks) -> None:
-        super().__init__(lab, name, interfaces, places.node(name), cables)
+        super().__init__(lab, name, interfaces, places.node(name), lab_links)
         self._lab_places = places
         self._kernel = kernel
         self._disks = disks
 
     def _start(self, group: ControlGroup) -> MachineState:
         cards = cards_of(self._lab, self._name, self._interfaces)
-        far = {interface: self._cables.cable(self._name, network)
+        far = {interface: self._links.link_name(self._name, network)
                for network, interface in self._interfaces.items()}
         self._places.memory.mkdir(exist_ok=True)
-        cpu = cpu_of(self._cables.number(self._name), os.sched_getaffinity(0))
-        start = start_of(cards, far, self._cables.namespace, self._places.memory, self._kernel,
+        cpu = cpu_of(self._links.number(self._name), os.sched_getaffinity(0))
+        start = start_of(cards, far, self._links.namespace, self._places.memory, self._kernel,
                          self._disks, cpu)
         write_durably(self._places.start, start.as_json())
         state = self._run(["unshare", "--net", "--pid", "--mount", "--propagation", "private", "--fork",

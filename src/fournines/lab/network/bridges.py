@@ -35,7 +35,7 @@ def client_address(cluster: Cluster, network: Network) -> IPv4Address:
                    hint=f"give {network.name} a larger cidr")
 
 
-class Cables:
+class LabLinks:
     """The links of one lab, which is all that a machine needs of the fabric.
 
     Interface ``node1net0`` is the second node's link to the first network. ``ip link`` shows the node and
@@ -69,7 +69,7 @@ class Cables:
         """The node's index in the lab, from 0."""
         return self._nodes.index(node)
 
-    def cable(self, node: str, network: str) -> str:
+    def link_name(self, node: str, network: str) -> str:
         """The interface name of the fabric's end of a link."""
         return f"node{self.number(node)}net{self._networks.index(network)}"
 
@@ -77,33 +77,33 @@ class Cables:
         """Attach a node's links to the bridges once they exist. Those in ``cut`` stay down."""
         end = time.monotonic() + APPEAR_TIMEOUT_S
         for network in networks:
-            cable = self.cable(node, network)
-            while not self._has(cable):
+            link_name = self.link_name(node, network)
+            while not self._has(link_name):
                 if time.monotonic() > end:
                     raise LabError(f"{node}: its link to {network} did not appear", hint="see its console")
                 time.sleep(0.02)
             bridge = f"net{self._networks.index(network)}"
-            self._ip("link", "set", cable, "alias", f"{node} {network}", "master", bridge,
+            self._ip("link", "set", link_name, "alias", f"{node} {network}", "master", bridge,
                      "down" if network in set(cut) else "up")
 
     def unplug(self, node: str, networks: Iterable[str]) -> None:
         """Delete a dead machine's links now. The kernel would do so only later."""
         for network in networks:
-            run(self._ip_words("link", "delete", self.cable(node, network)), accept=None)
+            run(self._ip_words("link", "delete", self.link_name(node, network)), accept=None)
 
     def has_link(self, node: str, network: str) -> bool:
         """Whether the link exists and is not cut."""
-        shown = run(self._ip_words("-oneline", "link", "show", self.cable(node, network)), accept=None)
+        shown = run(self._ip_words("-oneline", "link", "show", self.link_name(node, network)), accept=None)
         flags = shown.output.partition("<")[2].partition(">")[0].split(",")
         return shown.returncode == 0 and "UP" in flags
 
     def set_link(self, node: str, network: str, *, up: bool) -> None:
         """Restore or cut a running node's link. While it is cut, both ends lose carrier."""
-        self._ip("link", "set", self.cable(node, network), "up" if up else "down")
+        self._ip("link", "set", self.link_name(node, network), "up" if up else "down")
 
     def set_silent(self, node: str, network: str, *, silent: bool) -> None:
         """Drop all traffic while both ends keep carrier, by disabling the bridge port."""
-        run(["bridge", "-netns", self.namespace, "link", "set", "dev", self.cable(node, network),
+        run(["bridge", "-netns", self.namespace, "link", "set", "dev", self.link_name(node, network),
              "state", "disabled" if silent else "forwarding"])
 
     def _has(self, link: str) -> bool:
@@ -116,7 +116,7 @@ class Cables:
         return ["ip", "-netns", self.namespace, *words]
 
 
-class Fabric(Cables):
+class Fabric(LabLinks):
     """The links and bridges of one lab. Interface ``net0`` is the first network's bridge."""
 
     def __init__(self, cluster: Cluster, nodes: Sequence[str] = ()) -> None:
@@ -154,7 +154,7 @@ class Fabric(Cables):
 
         Every link stays up, and clients reach all nodes. Replaces an earlier partition; no sides removes it.
         """
-        pairs = [f"{self.cable(one, network)} . {self.cable(other, network)}"
+        pairs = [f"{self.link_name(one, network)} . {self.link_name(other, network)}"
                  for number, side in enumerate(sides) for one in side
                  for far, others in enumerate(sides) if far != number for other in others
                  for network in self._networks]
