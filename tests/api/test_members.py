@@ -114,7 +114,7 @@ def machines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys) -> Machine
     made = Machines(tmp_path / "cluster.yaml")
     layers = (Layer("ring", FrontSpec, (), lambda cluster, timers: Exchange(), ring,
                     lifecycle=lambda: idle(depart={Forget.MEMBERS: forget})),)
-    monkeypatch.setattr("fournines.nodes.pipe.PipeNode", lambda door: made.nodes[door.name])
+    monkeypatch.setattr("fournines.nodes.pipe.PipeNode", lambda transport: made.nodes[transport.name])
     monkeypatch.setattr("fournines.engine.preflight.facts.gather", no_facts)
     monkeypatch.setattr("fournines.api.operations.shutdown.LAYERS", layers)
     monkeypatch.setattr("fournines.layers.LAYERS", layers)

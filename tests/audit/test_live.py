@@ -10,14 +10,14 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.connection import doors_of_hosts
+from fournines.api.connection import transports_of_hosts
 from fournines.audit import live
 from fournines.audit.evaluate import judge
 from fournines.audit.live import collect_live, described
 from fournines.blueprint.requests import Failed, ReadTree, Reply, Request, Run
 from fournines.errors import FourninesError, Unreachable
 from fournines.nodes.pipe import PipeNode
-from fournines.nodes.transport import CommandDoor
+from fournines.nodes.transport import CommandTransport
 
 CFG = "listen a\n server a 10.0.0.1:80 check\n server b 10.0.0.2:80\n"
 NOBODY = 65534
@@ -35,11 +35,11 @@ def etc(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 @pytest.fixture
 async def node() -> AsyncIterator[PipeNode]:
-    door = CommandDoor("ctl1", ())
-    node = PipeNode(door)
+    transport = CommandTransport("ctl1", ())
+    node = PipeNode(transport)
     yield node
     await node.close()
-    await door.close()
+    await transport.close()
 
 
 async def test_the_files_of_a_node_are_evaluated_with_their_permissions(node: PipeNode, etc: Path) -> None:
@@ -153,7 +153,7 @@ async def test_another_user_is_told_what_it_may_not_read(etc: Path) -> None:
             above.chmod(0o755)
     become = (f"import os, sys; os.setgroups([]); os.setgid({NOBODY}); os.setuid({NOBODY}); "
               "os.execv('/usr/bin/python3', sys.argv[1:])")
-    node = PipeNode(CommandDoor("ctl1", (sys.executable, "-c", become)))
+    node = PipeNode(CommandTransport("ctl1", (sys.executable, "-c", become)))
     try:
         cloud = await collect_live({"ctl1": node})
     finally:
@@ -164,9 +164,9 @@ async def test_another_user_is_told_what_it_may_not_read(etc: Path) -> None:
 
 
 def test_hosts_are_named_as_ssh_names_them() -> None:
-    doors = doors_of_hosts(["admin@ctl1:2222", "ctl2", "[fd00::1]"], None, as_root=True)
-    assert list(doors) == ["ctl1", "ctl2", "fd00::1"]
-    assert list(doors_of_hosts([f"admin@bastion:{port}" for port in (2201, 2202, 2203)], None,
-                               as_root=True)) == ["bastion", "bastion:2202", "bastion:2203"]
+    transports = transports_of_hosts(["admin@ctl1:2222", "ctl2", "[fd00::1]"], None, as_root=True)
+    assert list(transports) == ["ctl1", "ctl2", "fd00::1"]
+    assert list(transports_of_hosts([f"admin@bastion:{port}" for port in (2201, 2202, 2203)], None,
+                                    as_root=True)) == ["bastion", "bastion:2202", "bastion:2203"]
     with pytest.raises(FourninesError, match="is not a host"):
-        doors_of_hosts(["-oProxyCommand=x"], None, as_root=True)
+        transports_of_hosts(["-oProxyCommand=x"], None, as_root=True)

@@ -49,8 +49,8 @@ layers:
 @pytest.fixture
 def file(tmp_path: Path, world: World, monkeypatch: pytest.MonkeyPatch) -> Path:
     """A cluster file whose nodes are the world's fake nodes."""
-    def node_behind(door: object) -> FakeNode:
-        return world.nodes[door.name]  # type: ignore[attr-defined]
+    def node_behind(transport: object) -> FakeNode:
+        return world.nodes[transport.name]  # type: ignore[attr-defined]
 
     async def no_facts(name: str, node: object) -> None:
         """Fake nodes have none of the preflight's tools."""

@@ -100,7 +100,7 @@ def place(namespaces: dict[str, Namespace], machine: MadeUpMachine, service: Ser
     fakes = {name: FakeNode(name) for name in namespaces}
     for fake in fakes.values():
         fake.script(lambda request: isinstance(request, Run) and looks_for_traces(request.argv), NO_TRACES)
-    return Place(cluster, {name: node.door() for name, node in namespaces.items()}, fakes, healthy,
+    return Place(cluster, {name: node.transport() for name, node in namespaces.items()}, fakes, healthy,
                  lambda run: ClientSettings("127.0.0.1", tcp_port=service.port, periods_s={TCP: 0.05}),
                  machines={"ctl1": machine}, can=frozenset(Capability),
                  timers={"vrrp.advert_int": "0.2s"})

@@ -25,7 +25,7 @@ from fournines.drills.model.drill import Drill
 from fournines.drills.observe.environment import Place
 from fournines.drills.run.runner import run
 from fournines.nodes.fake import FakeNode
-from fournines.nodes.transport import CommandDoor
+from fournines.nodes.transport import CommandTransport
 
 VIP = IPv4Address("192.0.2.100")
 MOMENT_S = 0.05
@@ -51,9 +51,9 @@ class Namespace:
     def off(self) -> Path:
         return self.home / f"{self.name}.off"
 
-    def door(self) -> CommandDoor:
+    def transport(self) -> CommandTransport:
         enter = f'[ -e {self.off} ] && exit 1; exec nsenter --net=/run/netns/{self.netns} "$@"'
-        return CommandDoor(self.name, ("sh", "-c", enter, "sh"))
+        return CommandTransport(self.name, ("sh", "-c", enter, "sh"))
 
     def take(self, address: IPv4Address = VIP) -> None:
         ip("-n", self.netns, "address", "add", f"{address}/32", "dev", "lo")

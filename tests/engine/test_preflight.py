@@ -15,7 +15,7 @@ from fournines.engine.preflight import checks, facts, preflight
 from fournines.engine.preflight.checks import GIB
 from fournines.engine.preflight.facts import Address, Host, Socket
 from fournines.nodes.pipe import PipeNode
-from fournines.nodes.transport import CommandDoor
+from fournines.nodes.transport import CommandTransport
 
 CLOUD = Path(__file__).parents[2] / "examples" / "cloud.yaml"
 
@@ -105,8 +105,8 @@ async def test_real_tools_and_an_unreachable_compute(cloud, tool, tmp_path, monk
     monkeypatch.setitem(facts._FACTS, "deployed", (marker, facts._FACTS["deployed"][1]))
     setup = 'hostname cmp1; ip link set lo up; ip address add 192.168.52.21/23 dev lo; exec "$@"'
     prefix = ("unshare", "--net", "--uts", "sh", "-ec", setup, "sh", sys.executable, "-c", LISTEN_THEN_RUN)
-    nodes = {"cmp1": PipeNode(CommandDoor("cmp1", prefix)),
-             "cmp2": PipeNode(CommandDoor("cmp2", ("false",)))}
+    nodes = {"cmp1": PipeNode(CommandTransport("cmp1", prefix)),
+             "cmp2": PipeNode(CommandTransport("cmp2", ("false",)))}
     try:
         new = "\n".join(each.summary for each in await preflight(*cloud, nodes))
         (tmp_path / "deployed").mkdir()

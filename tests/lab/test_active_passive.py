@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.connection import Via, doors_of, leave
+from fournines.api.connection import Via, transports_of, leave
 from fournines.api.context import open_cluster
 from fournines.drills.observe.node_sampler import COROSYNC
 from fournines.drills.observe.sampling import sampling
@@ -72,8 +72,8 @@ def test_the_password_of_the_bmc_is_in_no_configuration_and_no_log(plane: Contro
 async def test_samplers_report_quorum_and_leave_nothing_running(plane: ControlPlane) -> None:
     leaves = next(name for name in NODES if name not in holders(plane))
     stay = [name for name in NODES if name != leaves]
-    doors = doors_of(open_cluster(plane.file), Via.LAB, None)
-    async with sampling(doors, [ADDRESS], majorities={COROSYNC: dict.fromkeys(NODES, "")}) as samples:
+    transports = transports_of(open_cluster(plane.file), Via.LAB, None)
+    async with sampling(transports, [ADDRESS], majorities={COROSYNC: dict.fromkeys(NODES, "")}) as samples:
         async def until_all_of(nodes: Sequence[str]) -> None:
             def seen() -> bool:
                 views = samples.views(COROSYNC)
@@ -86,7 +86,7 @@ async def test_samplers_report_quorum_and_leave_nothing_running(plane: ControlPl
         await until_all_of(stay)
         await asyncio.to_thread(on, plane.lab, leaves, "systemctl", "start", "pacemaker")
         await until_all_of(NODES)
-    await leave({}, doors)
+    await leave({}, transports)
     eventually(lambda: not any("corosync-quorum" in on(plane.lab, name, "ps", "-eo", "comm=")
                                for name in NODES), "no monitor of the quorum is left")
     plane.wait_healthy()

@@ -7,11 +7,11 @@ from collections.abc import AsyncIterator
 import pytest_asyncio
 
 from fournines.nodes.pipe import PipeNode
-from fournines.nodes.transport import CommandDoor
+from fournines.nodes.transport import CommandTransport
 
 
 @pytest_asyncio.fixture
 async def node() -> AsyncIterator[PipeNode]:
-    here = PipeNode(CommandDoor("here"))
+    here = PipeNode(CommandTransport("here"))
     yield here
     await here.close()

@@ -13,7 +13,7 @@ import pytest_asyncio
 from fournines.artifacts import environment
 from fournines.blueprint.requests import RunInUnit
 from fournines.nodes.pipe import PipeNode
-from fournines.nodes.transport import CommandDoor
+from fournines.nodes.transport import CommandTransport
 from nodes.asked import mapping, refused
 
 UNIT = "fournines-migrate-glance.service"
@@ -40,7 +40,8 @@ async def node(tmp_path: Path) -> AsyncIterator[PipeNode]:
         (tmp_path / name).chmod(0o755)
     (tmp_path / "agent.py").write_text(AGENT.format(tmp_path))
     (tmp_path / "state").write_text("inactive")
-    here = PipeNode(CommandDoor("here", ("sh", "-c", f"exec {sys.executable} {tmp_path}/agent.py", "sh")))
+    here = PipeNode(CommandTransport("here",
+                                     ("sh", "-c", f"exec {sys.executable} {tmp_path}/agent.py", "sh")))
     yield here
     await here.close()
 

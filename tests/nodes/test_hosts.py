@@ -18,7 +18,7 @@ import pytest
 from fournines.blueprint.requests import Run, WriteFile
 from fournines.cluster.topology import Node, Reach
 from fournines.errors import Refused, Unreachable
-from fournines.nodes.hosts import SshDoor, reach_of
+from fournines.nodes.hosts import SshTransport, reach_of
 from fournines.nodes.openssh import SshFiles
 from fournines.nodes.pipe import PipeNode
 
@@ -73,7 +73,7 @@ class Sshd:
         return SshFiles((path,), (self.home / "known_hosts",))
 
     def node(self, files: SshFiles, reach: Reach | None = None) -> PipeNode:
-        return PipeNode(SshDoor("ctl1", reach or Reach("127.0.0.1", "root", self.port), files))
+        return PipeNode(SshTransport("ctl1", reach or Reach("127.0.0.1", "root", self.port), files))
 
 
 class _Server(asyncssh.SSHServer):
@@ -231,7 +231,7 @@ async def test_a_jump_host_is_used_and_checked(sshd: Sshd, tmp_path: Path,
 
 
 async def test_a_refused_connection() -> None:
-    node = PipeNode(SshDoor("ctl1", Reach("127.0.0.1", "root", 1), SshFiles((), ())))
+    node = PipeNode(SshTransport("ctl1", Reach("127.0.0.1", "root", 1), SshFiles((), ())))
     problem = await why_unreachable(node)
     assert "ctl1: SSH to 127.0.0.1:1: " in problem.message
     assert "ssh -p 1 root@127.0.0.1" in problem.hint

@@ -17,7 +17,7 @@ from fournines.nodes import lock
 from fournines.nodes.fake import FakeNode
 from fournines.nodes.lock import HoldLock, cluster_lock
 from fournines.nodes.pipe import PipeNode
-from fournines.nodes.transport import CommandDoor
+from fournines.nodes.transport import CommandTransport
 
 pytestmark = pytest.mark.asyncio
 NAMES = ("ctl1", "ctl2", "ctl3")
@@ -37,7 +37,7 @@ class Controller(PipeNode):
     """One run's connection. While ``flowing`` is clear, it stays open and nothing arrives."""
 
     def __init__(self, name: str) -> None:
-        super().__init__(CommandDoor(name))
+        super().__init__(CommandTransport(name))
         self.flowing = asyncio.Event()
         self.flowing.set()
         self.answers: asyncio.Queue[Reply] = asyncio.Queue()

@@ -17,7 +17,7 @@ from fournines.blueprint.requests import Failed, JsonValue, Reply, Run, WriteFil
 from fournines.errors import Unreachable
 from fournines.nodes.agent import MAX_FRAME
 from fournines.nodes.pipe import PipeNode, pack, send_program, unpack
-from fournines.nodes.transport import CommandDoor
+from fournines.nodes.transport import CommandTransport
 
 json_values = st.recursive(
     st.none() | st.booleans() | st.integers() | st.floats(allow_nan=False, allow_infinity=False) | st.text(),
@@ -90,21 +90,21 @@ async def test_large_frames(node: PipeNode, tmp_path: Path) -> None:
 
 
 async def test_no_python_on_the_node() -> None:
-    node = PipeNode(CommandDoor("ctl1", ("env", "PATH=/nowhere")))
+    node = PipeNode(CommandTransport("ctl1", ("env", "PATH=/nowhere")))
     with pytest.raises(Unreachable, match="ctl1: there is no python3") as caught:
         await node.ask([counting(1)])
     assert "install python3" in caught.value.hint
     await node.close()
 
 
-def counted_door(tmp_path: Path) -> tuple[PipeNode, Path]:
+def counted_transport(tmp_path: Path) -> tuple[PipeNode, Path]:
     """A node, and a file with a line for the beginning of every conversation with it."""
     log = tmp_path / "opened"
-    return PipeNode(CommandDoor("ctl1", ("sh", "-c", f"echo $$ >> {log}; exec \"$@\"", "sh"))), log
+    return PipeNode(CommandTransport("ctl1", ("sh", "-c", f"echo $$ >> {log}; exec \"$@\"", "sh"))), log
 
 
 async def test_the_first_request_uses_the_early_connection(tmp_path: Path) -> None:
-    node, log = counted_door(tmp_path)
+    node, log = counted_transport(tmp_path)
     node.approach()
     await until(log.exists)   # nobody has asked anything yet
     assert [await node.ask([counting(n)]) for n in range(3)] == [[echoed(n)] for n in range(3)]
@@ -113,7 +113,7 @@ async def test_the_first_request_uses_the_early_connection(tmp_path: Path) -> No
 
 
 async def test_a_failed_early_connection_is_reported_once() -> None:
-    node = PipeNode(CommandDoor("ctl1", ("/no/such/nsenter",)))
+    node = PipeNode(CommandTransport("ctl1", ("/no/such/nsenter",)))
     node.approach()
     with pytest.raises(Unreachable, match="nsenter cannot be started"):
         await node.ask([counting(1)])
@@ -124,7 +124,7 @@ async def test_a_failed_early_connection_is_reported_once() -> None:
 
 @pytest.mark.parametrize("late", [False, True])
 async def test_an_unused_early_connection_is_closed(tmp_path: Path, late: bool) -> None:
-    node, log = counted_door(tmp_path)
+    node, log = counted_transport(tmp_path)
     node.approach()
     await until(lambda: log.exists() and log.read_text().endswith("\n"))
     if late:   # the agent is there; else it is still starting
@@ -134,7 +134,7 @@ async def test_an_unused_early_connection_is_closed(tmp_path: Path, late: bool) 
 
 
 async def test_a_missing_transport_command() -> None:
-    node = PipeNode(CommandDoor("ctl1", ("/no/such/nsenter",)))
+    node = PipeNode(CommandTransport("ctl1", ("/no/such/nsenter",)))
     with pytest.raises(Unreachable, match="nsenter cannot be started"):
         await node.ask([counting(1)])
     await node.close()
@@ -142,22 +142,22 @@ async def test_a_missing_transport_command() -> None:
 
 async def test_a_banner_before_the_agent_is_skipped() -> None:
     banner = "echo Welcome to ctl1; printf '\\000\\n'; exec \"$@\""
-    node = PipeNode(CommandDoor("ctl1", ("sh", "-c", banner, "sh")))
+    node = PipeNode(CommandTransport("ctl1", ("sh", "-c", banner, "sh")))
     assert await node.ask([counting(7)]) == [echoed(7)]
     await node.close()
 
 
 async def test_the_output_of_a_shell_that_runs_nothing_is_quoted() -> None:
-    node = PipeNode(CommandDoor("ctl1", ("sh", "-c", "echo Account not available; exit 1")))
+    node = PipeNode(CommandTransport("ctl1", ("sh", "-c", "echo Account not available; exit 1")))
     with pytest.raises(Unreachable, match="exit status 1; it printed: Account not available"):
         await node.ask([counting(1)])
     await node.close()
 
 
 async def test_a_login_that_hangs() -> None:
-    door = CommandDoor("ctl1", ("sh", "-c", "exec sleep 600"))
+    transport = CommandTransport("ctl1", ("sh", "-c", "exec sleep 600"))
     with pytest.raises(Unreachable, match=r"did not start there within 0\.3 s"):
-        await send_program(door, b"", b"ready", timeout_s=0.3)
+        await send_program(transport, b"", b"ready", timeout_s=0.3)
 
 
 async def agent_pid(node: PipeNode) -> int:
@@ -219,7 +219,7 @@ async def test_a_cancelled_ask_ends_its_command_and_leaves_nothing_for_the_next(
 
 
 async def test_closing_kills_the_agents_children(tmp_path: Path) -> None:
-    node = PipeNode(CommandDoor("here"))
+    node = PipeNode(CommandTransport("here"))
     pid = tmp_path / "pid"
     asked = long_run(node, f"echo $$ > {pid}")
     await until(lambda: pid.exists() and pid.read_text().endswith("\n"))
@@ -254,7 +254,7 @@ async def test_garbage_instead_of_a_reply(tmp_path: Path) -> None:
     babble.write_text("import sys\nfrom fournines.nodes.agent import READY\n"
                       "sys.stdout.buffer.write(READY + b'\\x00\\x00\\x00\\x02[]')\n"
                       "sys.stdout.buffer.flush()\nsys.stdin.buffer.read()\n")
-    node = PipeNode(CommandDoor("ctl1", ("sh", "-c", f"exec {sys.executable} {babble}", "sh")))
+    node = PipeNode(CommandTransport("ctl1", ("sh", "-c", f"exec {sys.executable} {babble}", "sh")))
     with pytest.raises(Unreachable, match="is not a reply"):
         await node.ask([counting(1)])
     await node.close()

@@ -8,10 +8,10 @@ from fournines.blueprint.requests import Run
 from fournines.nodes import pool as limits
 from fournines.nodes.pipe import PipeNode
 from fournines.nodes.pool import Pool
-from fournines.nodes.transport import CommandDoor
+from fournines.nodes.transport import CommandTransport
 
 
-class CountingDoor(CommandDoor):
+class CountingTransport(CommandTransport):
     """Runs a real agent locally, and records how many are connected at each login."""
 
     def __init__(self, name, connected, counts):
@@ -29,7 +29,8 @@ class CountingDoor(CommandDoor):
 
 async def test_idle_connections_make_room_and_reconnect():
     pool, connected, counts = Pool(max_open=3, max_busy=2), set(), []
-    nodes = [pool.node(PipeNode(pool.door(CountingDoor(f"n{n}", connected, counts)))) for n in range(5)]
+    nodes = [pool.node(PipeNode(pool.transport(CountingTransport(f"n{n}", connected, counts))))
+             for n in range(5)]
     try:
         replies = await asyncio.gather(*(node.ask([Run(("echo", node.name))]) for node in nodes * 2))
         assert [reply["stdout"] for (reply,) in replies] == [f"{node.name}\n" for node in nodes * 2]
@@ -46,7 +47,7 @@ async def test_logins_are_limited_but_dead_nodes_give_up_their_slots(monkeypatch
     monkeypatch.setattr(limits, "LOGIN_SLOT_S", 0.2)
     started, all_started = [], asyncio.Event()
 
-    class DeadDoor:
+    class DeadTransport:
         async def open(self, argv):
             started.append(self)
             if len(started) == 2 * limits.MAX_LOGINS:
@@ -54,7 +55,7 @@ async def test_logins_are_limited_but_dead_nodes_give_up_their_slots(monkeypatch
             await all_started.wait()
 
     pool = Pool()
-    logins = asyncio.gather(*(pool.door(DeadDoor()).open([]) for _ in range(2 * limits.MAX_LOGINS)))
+    logins = asyncio.gather(*(pool.transport(DeadTransport()).open([]) for _ in range(2 * limits.MAX_LOGINS)))
     await asyncio.sleep(0)
     assert len(started) == limits.MAX_LOGINS
     await asyncio.wait_for(logins, 30)

@@ -16,7 +16,7 @@ import pytest
 
 from fournines.cluster.topology import Reach
 from fournines.errors import Unreachable
-from fournines.nodes.hosts import SshDoor
+from fournines.nodes.hosts import SshTransport
 from fournines.nodes.openssh import SshFiles
 
 pytestmark = pytest.mark.tool("sshd", "openssh-server")
@@ -103,16 +103,16 @@ def sshd(tool, tmp_path, monkeypatch):
 
 
 async def echoed(files):
-    door = SshDoor("ctl1", Reach("ctl1"), files, as_root=False)
+    transport = SshTransport("ctl1", Reach("ctl1"), files, as_root=False)
     try:
-        channel = await door.open(("head", "-c", str(len(BYTES))))
+        channel = await transport.open(("head", "-c", str(len(BYTES))))
         channel.writer.write(BYTES)
         async with asyncio.timeout(60):
             received = await channel.reader.readexactly(len(BYTES))
         await channel.close()
         return received
     finally:
-        await door.close()
+        await transport.close()
 
 
 @pytest.mark.parametrize("config", WORKING.values(), ids=WORKING)

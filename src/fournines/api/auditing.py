@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from fournines.api.connection import Via, doors_of, doors_of_hosts, leave
+from fournines.api.connection import Via, transports_of, transports_of_hosts, leave
 from fournines.api.context import Opened, open_cluster
 from fournines.errors import FourninesError
 from fournines.findings import Place
@@ -19,7 +19,7 @@ from fournines.findings import Place
 if TYPE_CHECKING:
     from fournines.audit.cloud import Accepted, Cloud, File, Goal
     from fournines.audit.evaluate import Audit
-    from fournines.nodes.channel import Door
+    from fournines.nodes.channel import Transport
 
 CLUSTER_FILES = (".yaml", ".yml")
 
@@ -155,23 +155,23 @@ async def _live(paths: Sequence[Path], hosts: Sequence[str], live: bool, via: Vi
     """What the nodes of cluster files have, with ``--live``, and what single hosts have."""
     from fournines.audit.cloud import Cloud
 
-    doors: dict[str, Door] = {}
+    transports: dict[str, Transport] = {}
     for path in cluster_files(paths) if live else ():
-        doors |= doors_of(open_cluster(path), via, ssh_config)
+        transports |= transports_of(open_cluster(path), via, ssh_config)
     if hosts:
-        doors |= doors_of_hosts(hosts, ssh_config, as_root=sudo)
-    if not doors:
+        transports |= transports_of_hosts(hosts, ssh_config, as_root=sudo)
+    if not transports:
         return Cloud()
     from fournines.audit.live import collect_live, described
     from fournines.nodes.pipe import PipeNode
 
-    on_notice("\n  ".join((f"on {', '.join(doors)}, and nothing else:", *described())))
+    on_notice("\n  ".join((f"on {', '.join(transports)}, and nothing else:", *described())))
 
-    nodes = {name: PipeNode(door) for name, door in doors.items()}
+    nodes = {name: PipeNode(transport) for name, transport in transports.items()}
     try:
         return await collect_live(nodes)
     finally:
-        await leave(nodes, doors)
+        await leave(nodes, transports)
 
 
 def _rendered(opened: Opened) -> Iterator[File]:

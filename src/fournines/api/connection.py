@@ -16,7 +16,7 @@ from fournines.errors import FourninesError
 from fournines.lab.paths import Places
 
 if TYPE_CHECKING:
-    from fournines.nodes.channel import Door
+    from fournines.nodes.channel import Transport
     from fournines.nodes.node import Node
     from fournines.nodes.openssh import SshFiles
 
@@ -40,27 +40,28 @@ async def connected(opened: Opened, via: Via = Via.AUTO,
     from fournines.nodes.pipe import PipeNode
     from fournines.nodes.pool import Pool
 
-    doors = doors_of(opened, via, ssh_config)
+    transports = transports_of(opened, via, ssh_config)
     pool, voters = Pool(), {node.name for node in opened.cluster.voters}
-    nodes = {name: PipeNode(door) if name in voters else pool.node(PipeNode(pool.door(door)))
-             for name, door in doors.items()}
+    nodes = {name: PipeNode(transport) if name in voters else pool.node(PipeNode(pool.transport(transport)))
+             for name, transport in transports.items()}
     for node in nodes.values():
         node.approach()
     try:
         yield nodes
     finally:
-        await leave(nodes, doors)
+        await leave(nodes, transports)
 
 
-async def leave(nodes: Mapping[str, Node], doors: Mapping[str, Door]) -> None:
+async def leave(nodes: Mapping[str, Node], transports: Mapping[str, Transport]) -> None:
     """Close the nodes, then their transports."""
     await asyncio.gather(*(node.close() for node in nodes.values()))
-    await asyncio.gather(*(door.close() for door in doors.values()))
+    await asyncio.gather(*(transport.close() for transport in transports.values()))
 
 
-def doors_of(opened: Opened, via: Via = Via.AUTO, ssh_config: Path | None = None) -> dict[str, Door]:
+def transports_of(opened: Opened, via: Via = Via.AUTO, ssh_config: Path | None = None) -> dict[str,
+                                                                                               Transport]:
     """A transport for each node, by name. Nothing is connected yet."""
-    return _lab_doors(opened) if is_lab(opened, via) else _ssh_doors(opened, ssh_config)
+    return _lab_transports(opened) if is_lab(opened, via) else _ssh_transports(opened, ssh_config)
 
 
 def is_lab(opened: Opened, via: Via) -> bool:
@@ -83,18 +84,18 @@ def is_real(opened: Opened, via: Via, ssh_config: Path | None) -> bool:
     return not is_lab(opened, via) and (ssh_config is None or Path(ssh_config).resolve() != of_lab.resolve())
 
 
-def _lab_doors(opened: Opened) -> dict[str, Door]:
+def _lab_transports(opened: Opened) -> dict[str, Transport]:
     from fournines.lab.lab import Lab
-    from fournines.nodes.transport import CommandDoor
+    from fournines.nodes.transport import CommandTransport
 
-    return {machine.name: CommandDoor(machine.name, machine.enter_argv())
+    return {machine.name: CommandTransport(machine.name, machine.enter_argv())
             for machine in Lab(opened.cluster).machines}
 
 
-def _ssh_doors(opened: Opened, ssh_config: Path | None) -> dict[str, Door]:
-    from fournines.nodes.hosts import doors
+def _ssh_transports(opened: Opened, ssh_config: Path | None) -> dict[str, Transport]:
+    from fournines.nodes.hosts import transports
 
-    return dict(doors(opened.cluster, _files(ssh_config)))
+    return dict(transports(opened.cluster, _files(ssh_config)))
 
 
 def _files(ssh_config: Path | None) -> SshFiles:
@@ -105,16 +106,17 @@ def _files(ssh_config: Path | None) -> SshFiles:
     return replace(files, configs=(ssh_config,)) if ssh_config else files
 
 
-def doors_of_hosts(hosts: Sequence[str], ssh_config: Path | None, *, as_root: bool) -> dict[str, Door]:
+def transports_of_hosts(hosts: Sequence[str], ssh_config: Path | None, *, as_root: bool) -> dict[str,
+                                                                                                 Transport]:
     """An SSH transport for each ``[USER@]HOST[:PORT]``. Nothing is connected yet.
 
     The key is the host, with the port added if the host is repeated.
     """
     from fournines.cluster.topology import Reach
-    from fournines.nodes.hosts import SshDoor
+    from fournines.nodes.hosts import SshTransport
 
     files = _files(ssh_config)
-    found: dict[str, Door] = {}
+    found: dict[str, Transport] = {}
     for text in hosts:
         match = _HOST.fullmatch(text)
         if match is None:
@@ -123,7 +125,7 @@ def doors_of_hosts(hosts: Sequence[str], ssh_config: Path | None, *, as_root: bo
         port = int(match["port"] or 0)
         host = match["host"].strip("[]")
         name = f"{host}:{port}" if host in found else host
-        found[name] = SshDoor(name, Reach(host, match["user"] or "", port), files, as_root)
+        found[name] = SshTransport(name, Reach(host, match["user"] or "", port), files, as_root)
     return found
 
 

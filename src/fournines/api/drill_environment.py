@@ -10,7 +10,7 @@ from ipaddress import IPv4Network
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from fournines.api.connection import Via, doors_of, is_cloud_lab, is_lab, leave
+from fournines.api.connection import Via, transports_of, is_cloud_lab, is_lab, leave
 from fournines.api.context import Notify, Opened, ignore, open_cluster
 from fournines.errors import Refused
 
@@ -96,12 +96,12 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None, tenant: Te
     paths = chosen_paths(options, opened.cluster, in_lab=lab is not None, progress=on_notice)
     prepare = preparing(paths, options, prefix, _accounts(opened, secrets), opened.state,
                         partial(_guest_image, on_notice)) if paths else None
-    doors = doors_of(opened, via, ssh_config)
-    nodes = {node: PipeNode(door) for node, door in doors.items()}
+    transports = transports_of(opened, via, ssh_config)
+    nodes = {node: PipeNode(transport) for node, transport in transports.items()}
     resources = resources_of(opened.cluster, opened.timers)
     try:
         yield Place(
-            opened.cluster, doors, nodes, health_of(blueprint, nodes, paced=cloud_lab),
+            opened.cluster, transports, nodes, health_of(blueprint, nodes, paced=cloud_lab),
             clients_of(opened.cluster, opened.timers, secrets, arp=lab is not None, low_rates=cloud_lab,
                        planned_work=planned_work and lab is not None),
             machines={machine.name: machine for machine in lab.machines} if lab else {},
@@ -118,7 +118,7 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None, tenant: Te
             reopen=lambda: place_of(open_cluster(opened.file), via, ssh_config, tenant,
                                     planned_work=planned_work))
     finally:
-        await leave(nodes, doors)
+        await leave(nodes, transports)
 
 
 async def remove_tenant(opened: Opened, via: Via, on_notice: Notify) -> None:

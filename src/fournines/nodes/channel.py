@@ -43,7 +43,7 @@ class Channel(Protocol):
         ...
 
 
-class Door(Protocol):
+class Transport(Protocol):
     """A transport that opens channels to one node. It raises only ``Unreachable``."""
 
     @property

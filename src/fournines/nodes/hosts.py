@@ -45,11 +45,12 @@ def reach_of(node: Node, files: SshFiles, configured: HostLines | None = None) -
     return Reach(host, node.reach.user, node.reach.port)
 
 
-def doors(cluster: Cluster, files: SshFiles | None = None) -> dict[str, SshDoor]:
+def transports(cluster: Cluster, files: SshFiles | None = None) -> dict[str, SshTransport]:
     """A transport for each node, including arbitrators. Nothing is connected yet."""
     files = files or SshFiles.of_operator()
     configured = HostLines(files.configs)
-    return {node.name: SshDoor(node.name, reach_of(node, files, configured), files) for node in cluster.nodes}
+    return {node.name: SshTransport(node.name, reach_of(node, files, configured), files)
+            for node in cluster.nodes}
 
 
 @contextlib.contextmanager
@@ -125,7 +126,7 @@ class SshChannel:
 
 
 @dataclass(slots=True)
-class SshDoor:
+class SshTransport:
     """Opens channels on one SSH connection, which is made on demand and again after it is lost."""
 
     name: str
@@ -138,7 +139,7 @@ class SshDoor:
     _connecting: asyncio.Lock = field(default_factory=asyncio.Lock)
 
     async def open(self, argv: Sequence[str]) -> Channel:
-        """See ``channel.Door``."""
+        """See ``channel.Transport``."""
         connection = await self._connected()
         user = str(connection.get_extra_info("username"))
         command = list(argv) if user == "root" or not self.as_root else ["sudo", "-n", "--", *argv]
@@ -151,7 +152,7 @@ class SshDoor:
         return SshChannel(process)
 
     async def close(self) -> None:
-        """See ``channel.Door``."""
+        """See ``channel.Transport``."""
         connections, self._connection, self._jumps = (self._connection, *reversed(self._jumps)), None, []
         for connection in filter(None, connections):
             connection.close()
@@ -189,7 +190,7 @@ class SshDoor:
         except (ValueError, asyncssh.Error, OSError) as problem:
             raise self._unusable(problem) from None
         for hop in hops:
-            jumps.append(await SshDoor(self.name, hop, self.files)._connect(jumps, depth + 1))
+            jumps.append(await SshTransport(self.name, hop, self.files)._connect(jumps, depth + 1))
         try:
             return await asyncssh.connect(
                 self.reach.host, self.reach.port or (), username=self.reach.user or (),

@@ -16,7 +16,7 @@ from collections.abc import Sequence
 from fournines.blueprint.requests import NODE_PYTHON, Failed, JsonValue, Reply, Request
 from fournines.errors import Unreachable
 from fournines.nodes.agent import MAX_FRAME, READY
-from fournines.nodes.channel import Channel, Door, Reader
+from fournines.nodes.channel import Channel, Transport, Reader
 from fournines.nodes.program import program
 
 # The program comes through stdin and stdin stays open for it.
@@ -50,7 +50,7 @@ async def unpack(reader: Reader) -> JsonValue:
     return frame
 
 
-async def send_program(door: Door, source: bytes, ready: bytes, *,
+async def send_program(transport: Transport, source: bytes, ready: bytes, *,
                        timeout_s: float = START_TIMEOUT_S) -> Channel:
     """Start ``source`` under the node's ``python3`` and skip whatever is printed before ``ready``.
 
@@ -59,16 +59,16 @@ async def send_program(door: Door, source: bytes, ready: bytes, *,
     channel: Channel | None = None
     try:
         async with asyncio.timeout(timeout_s):
-            channel = await door.open(PYTHON)
+            channel = await transport.open(PYTHON)
             with contextlib.suppress(OSError):   # it exited at once, and its output has the reason
                 channel.writer.write(b"%d\n" % len(source) + source)
                 await channel.writer.drain()
             banner = await _skip_until(channel.reader, ready)
             if banner is None:
                 return channel
-            problem = _no_program(door.name, banner, await channel.ending())
+            problem = _no_program(transport.name, banner, await channel.ending())
     except TimeoutError:
-        problem = Unreachable(door.name, f"python3 did not start there within {timeout_s:g} s",
+        problem = Unreachable(transport.name, f"python3 did not start there within {timeout_s:g} s",
                               hint="check whether a manual login hangs too")
     except BaseException:
         await _close(channel)
@@ -206,15 +206,15 @@ def _reply(item: JsonValue) -> Reply:
 class PipeNode:
     """Implements ``node.Node`` over a transport. Connects on demand, and again after a connection is lost."""
 
-    def __init__(self, door: Door) -> None:
-        self._door = door
+    def __init__(self, transport: Transport) -> None:
+        self._transport = transport
         self._connecting = asyncio.Lock()
         self._approach: asyncio.Task[_Session] | None = None
         self._session: _Session | None = None
 
     @property
     def name(self) -> str:
-        return self._door.name
+        return self._transport.name
 
     async def ask(self, requests: Sequence[Request], *, together: bool = False,
                   timeout_s: float = 60.0) -> list[Reply]:
@@ -247,7 +247,7 @@ class PipeNode:
 
     async def _connect(self) -> _Session:
         source = program("fournines.nodes.agent", "conversation")
-        return _Session(self.name, await send_program(self._door, source, READY))
+        return _Session(self.name, await send_program(self._transport, source, READY))
 
     async def _drop(self) -> None:
         if self._approach is not None:   # no request has used it
@@ -263,4 +263,4 @@ class PipeNode:
     async def close(self) -> None:
         """See ``node.Node``."""
         await self._drop()
-        await self._door.close()
+        await self._transport.close()

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from fournines.blueprint.requests import Reply, Request
-from fournines.nodes.channel import Channel, Door
+from fournines.nodes.channel import Channel, Transport
 from fournines.nodes.node import Node
 
 MAX_OPEN = 256
@@ -37,9 +37,9 @@ class Pool:
         """``node`` within the limits. Time spent in the queue does not count toward a request's timeout."""
         return _PooledNode(self, node)
 
-    def door(self, door: Door) -> Door:
-        """``door`` within the limit on simultaneous logins."""
-        return _PacedDoor(door, self._logins)
+    def transport(self, transport: Transport) -> Transport:
+        """``transport`` within the limit on simultaneous logins."""
+        return _PacedTransport(transport, self._logins)
 
     async def ask(self, node: Node, requests: Sequence[Request], together: bool,
                   timeout_s: float) -> list[Reply]:
@@ -88,15 +88,15 @@ class _PooledNode:
         await self._node.close()
 
 
-class _PacedDoor:
-    """Implements ``channel.Door``."""
+class _PacedTransport:
+    """Implements ``channel.Transport``."""
 
-    def __init__(self, door: Door, logins: asyncio.Semaphore) -> None:
-        self._door, self._logins = door, logins
+    def __init__(self, transport: Transport, logins: asyncio.Semaphore) -> None:
+        self._transport, self._logins = transport, logins
 
     @property
     def name(self) -> str:
-        return self._door.name
+        return self._transport.name
 
     async def open(self, argv: Sequence[str]) -> Channel:
         await self._logins.acquire()
@@ -108,10 +108,10 @@ class _PacedDoor:
 
         timer = asyncio.get_running_loop().call_later(LOGIN_SLOT_S, release_once)
         try:
-            return await self._door.open(argv)
+            return await self._transport.open(argv)
         finally:
             timer.cancel()
             release_once()
 
     async def close(self) -> None:
-        await self._door.close()
+        await self._transport.close()

@@ -60,7 +60,7 @@ class CommandChannel:
                 await self._stdin.wait_closed()
 
 
-class CommandDoor:
+class CommandTransport:
     """Opens channels by putting ``prefix`` before the command: ``("nsenter", "--target=4711", "--all")``."""
 
     def __init__(self, name: str, prefix: Sequence[str] = ()) -> None:
@@ -72,7 +72,7 @@ class CommandDoor:
         return self._name
 
     async def open(self, argv: Sequence[str]) -> CommandChannel:
-        """See ``channel.Door``. In its own session, so that Ctrl-C reaches this program only."""
+        """See ``channel.Transport``. In its own session, so that Ctrl-C reaches this program only."""
         command = [*self._prefix, *argv]
         try:
             loop = asyncio.get_running_loop()

@@ -16,7 +16,7 @@ from fournines.blueprint.contribution import Exchange, SecretKind, SecretNeed
 from fournines.blueprint.datasets import Dataset, pipeline
 from fournines.blueprint.requests import Failed, Run
 from fournines.nodes.fake import FakeFile
-from fournines.nodes.transport import CommandDoor
+from fournines.nodes.transport import CommandTransport
 from store_cluster import FRONT, FRONT_UNIT, NODES, STORE, World
 
 READY, EMPTY = ("store-ready",), ("store-empty",)
@@ -64,8 +64,8 @@ def scene(file: Path, world: World, monkeypatch: pytest.MonkeyPatch, capsys) -> 
     scene = Scene(world, file.parent)
     store = replace(STORE, datasets=scene.datasets, exchange=lambda *_: Exchange(secrets=NEEDS))
     monkeypatch.setattr("fournines.layers.LAYERS", (store, FRONT))
-    monkeypatch.setattr("fournines.api.operations.backup.streams.doors_of",
-                        lambda *_: {name: CommandDoor(name) for name in NODES})
+    monkeypatch.setattr("fournines.api.operations.backup.streams.transports_of",
+                        lambda *_: {name: CommandTransport(name) for name in NODES})
     monkeypatch.setattr("fournines.api.operations.backup.restoring.ONE_LOAD", ())
     for folder in ("data", "certs"):
         (file.parent / folder).mkdir()

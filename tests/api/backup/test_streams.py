@@ -12,14 +12,14 @@ import pytest
 from fournines.api.operations.backup.streams import Streams, size_text
 from fournines.blueprint.datasets import pipeline
 from fournines.errors import Interrupted, Refused, RequestFailed, Unreachable
-from fournines.nodes.transport import CommandDoor
+from fournines.nodes.transport import CommandTransport
 
 
 @pytest.fixture
 def streams() -> Streams:
     context = SimpleNamespace(stop=asyncio.Event(), notice=print,
                               store=SimpleNamespace(mask=lambda text: text.replace("hunter2", "***")))
-    return Streams(context, {"ctl1": CommandDoor("ctl1")})
+    return Streams(context, {"ctl1": CommandTransport("ctl1")})
 
 
 async def test_both_directions_flow_at_once(streams):

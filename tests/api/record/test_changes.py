@@ -34,7 +34,7 @@ OS_RELEASE = FakeFile(b'ID=debian\nVERSION_ID="13"\n')
 
 def connect(patch: pytest.MonkeyPatch, machines: Machines) -> None:
     folder = machines.file.parent
-    patch.setattr("fournines.nodes.pipe.PipeNode", lambda door: machines.nodes[door.name])
+    patch.setattr("fournines.nodes.pipe.PipeNode", lambda transport: machines.nodes[transport.name])
     patch.setattr("fournines.layers.LAYERS", tuple(map(modelled, LAYERS)))
     patch.setattr("fournines.api.context.Places", lambda: Places(labs=folder / "labs"))
     patch.setenv("HOME", str(folder))

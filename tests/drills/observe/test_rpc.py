@@ -13,7 +13,7 @@ from fournines.drills.clients.probe_loop import start
 from fournines.drills.model.operation import Outcome
 from fournines.drills.model.settings import RPC
 from fournines.drills.observe.rpc import RpcSettings, RpcWorkload
-from fournines.nodes.transport import CommandDoor
+from fournines.nodes.transport import CommandTransport
 
 SYSTEM = ("env", "PATH=/usr/bin:/bin")
 
@@ -28,7 +28,7 @@ async def test_calls_use_the_drills_account_and_the_nodes_broker(broker: Server,
     config = tmp_path / "nova.conf"
     config.write_text(f"[DEFAULT]\ntransport_url = rabbit://nova:other@127.0.0.1:{broker.port}/\n")
     settings = RpcSettings(str(config), "drills", PASSWORD, "drills", timeout_s=30.0)
-    workload = RpcWorkload(CommandDoor("cmp1", SYSTEM), settings, RPC, 1.0)
+    workload = RpcWorkload(CommandTransport("cmp1", SYSTEM), settings, RPC, 1.0)
     try:
         await asyncio.wait_for(start(workload, print), 60)
         replies = await asyncio.gather(*(workload.attempt(f"rpc-{number}") for number in range(3)))

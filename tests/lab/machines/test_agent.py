@@ -23,10 +23,10 @@ from fournines.cluster.topology import Reach
 from fournines.drills.observe.sampling import sampling
 from fournines.errors import Unreachable
 from fournines.lab.lab import Lab
-from fournines.nodes.hosts import SshDoor
+from fournines.nodes.hosts import SshTransport
 from fournines.nodes.openssh import SshFiles
 from fournines.nodes.pipe import PipeNode
-from fournines.nodes.transport import CommandDoor
+from fournines.nodes.transport import CommandTransport
 
 pytestmark = pytest.mark.quick
 
@@ -36,13 +36,13 @@ BROKEN = ("[Service]\nType=oneshot\n"
 STEADY = "[Service]\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\n"
 
 
-def ssh(lab: Lab, name: str) -> SshDoor:
-    return SshDoor(name, Reach(name), SshFiles((lab.ssh_config,), ()))
+def ssh(lab: Lab, name: str) -> SshTransport:
+    return SshTransport(name, Reach(name), SshFiles((lab.ssh_config,), ()))
 
 
 @pytest.fixture(params=["local", "over SSH"])
 async def node(lab: Lab, request: pytest.FixtureRequest) -> AsyncIterator[PipeNode]:
-    inside = CommandDoor("ctl1", lab.machine("ctl1").enter_argv())
+    inside = CommandTransport("ctl1", lab.machine("ctl1").enter_argv())
     reached = PipeNode(inside if request.param == "local" else ssh(lab, "ctl1"))
     yield reached
     await reached.close()
@@ -107,8 +107,8 @@ async def test_packages_are_queried_and_an_installation_cleans_up(node: PipeNode
 async def test_the_samplers_see_a_machine_lose_its_power_and_come_back(lab: Lab) -> None:
     machine = lab.machine("ctl2")
     address = "192.168.42.12"
-    found_doors = {each.name: CommandDoor(each.name, each.enter_argv()) for each in lab.machines}
-    async with sampling(found_doors, [address]) as samples:
+    found_transports = {each.name: CommandTransport(each.name, each.enter_argv()) for each in lab.machines}
+    async with sampling(found_transports, [address]) as samples:
         assert await samples.first_of_each(60.0) == ()
         (session,) = samples.sessions["ctl2"]
         assert session.offset.lo_s <= 0.0 <= session.offset.hi_s   # one kernel, one clock

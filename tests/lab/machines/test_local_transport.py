@@ -11,7 +11,7 @@ from fournines.errors import Unreachable
 from fournines.lab.lab import Lab
 from fournines.lab.process import run
 from fournines.nodes.pipe import PipeNode
-from fournines.nodes.transport import CommandDoor
+from fournines.nodes.transport import CommandTransport
 from lab.conftest import eventually, on
 
 pytestmark = pytest.mark.quick
@@ -22,7 +22,7 @@ UNIT = "fournines-lasting.service"
 
 async def test_a_request_to_a_frozen_machine_times_out_and_works_after_a_thaw(lab: Lab) -> None:
     machine = lab.machine("ctl1")
-    node = PipeNode(CommandDoor("ctl1", machine.enter_argv()))
+    node = PipeNode(CommandTransport("ctl1", machine.enter_argv()))
     before = await node.ask(HOSTNAME)
     machine.freeze()
     try:
@@ -44,7 +44,7 @@ def test_an_unstartable_program_has_a_shells_exit_code(lab: Lab, program: str, c
 
 async def test_the_transport_survives_a_power_cycle(lab: Lab) -> None:
     machine = lab.machine("ctl1")
-    node = PipeNode(CommandDoor("ctl1", machine.enter_argv()))
+    node = PipeNode(CommandTransport("ctl1", machine.enter_argv()))
     before = await node.ask(HOSTNAME)
 
     machine.power_off()
@@ -64,8 +64,8 @@ async def test_a_transient_unit_completes_after_its_client_disconnects(lab: Lab)
     def asked(script: str) -> RunInUnit:
         return RunInUnit(UNIT, ("sh", "-c", script), {"SECRET": "hush"}, "daemon", 60.0)
 
-    door = CommandDoor("ctl1", lab.machine("ctl1").enter_argv())
-    gone, node = PipeNode(door), PipeNode(door)
+    transport = CommandTransport("ctl1", lab.machine("ctl1").enter_argv())
+    gone, node = PipeNode(transport), PipeNode(transport)
     first = asyncio.create_task(gone.ask([
         asked("until [ -e /tmp/alone ]; do sleep 0.2; done; echo loud; "
               "id -un > /tmp/ended; echo $SECRET >> /tmp/ended")]))

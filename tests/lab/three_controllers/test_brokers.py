@@ -15,7 +15,7 @@ from fournines.layers.messaging import health
 from fournines.layers.messaging.artifacts import BROKER_UNIT
 from fournines.layers.messaging.node import broker_guard
 from fournines.nodes.pipe import PipeNode
-from fournines.nodes.transport import CommandDoor
+from fournines.nodes.transport import CommandTransport
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 
@@ -153,7 +153,7 @@ async def test_a_replica_that_is_away_briefly_is_not_reported(plane: ControlPlan
     away = ("Away = ets:tab2list(ra_state), ets:delete_all_objects(ra_state), "
             f"spawn(fun() -> timer:sleep({away_ms}), ets:insert(ra_state, Away) end),\n")
     asking = health.asking(str(open_cluster(plane.file).cluster.node("ctl1").replication))
-    node = PipeNode(CommandDoor("ctl1", plane.lab.machine("ctl1").enter_argv()))
+    node = PipeNode(CommandTransport("ctl1", plane.lab.machine("ctl1").enter_argv()))
     (reply,) = await node.ask([replace(asking, stdin=away + asking.stdin)])
     await node.close()
     assert not isinstance(reply, Failed), reply

@@ -159,7 +159,7 @@ def test_macs_are_stable_and_unique() -> None:
 
 
 def test_logins_use_the_labs_key_and_check_the_host_key(tmp_path: Path) -> None:
-    words = uml.door_argv("ctl1", 4711, LabPlaces(tmp_path / "100%"))
+    words = uml.transport_argv("ctl1", 4711, LabPlaces(tmp_path / "100%"))
 
     assert words[0] == "ssh"
     assert words[-1] == "ctl1"

@@ -11,7 +11,7 @@ from enum import StrEnum
 from pathlib import Path
 
 from fournines.api import signals
-from fournines.api.connection import Via, doors_of, doors_of_hosts, is_lab, leave
+from fournines.api.connection import Via, transports_of, transports_of_hosts, is_lab, leave
 from fournines.api.context import STORE_NAME, Notify, ignore, open_cluster, state_of
 from fournines.api.operations.backup.operator_files import is_below
 from fournines.api.record import applied
@@ -22,7 +22,7 @@ from fournines.durable import make_private_directory, write_durably
 from fournines.engine.lock import only_one
 from fournines.errors import FourninesError, Refused, SecretsError
 from fournines.nodes import pipe
-from fournines.nodes.channel import Door
+from fournines.nodes.channel import Transport
 
 
 class Outcome(StrEnum):
@@ -68,15 +68,15 @@ def pull(file: str | os.PathLike[str], hosts: Sequence[str] = (), *, via: Via = 
         raise FourninesError("--from logs in over SSH", hint="leave out --via lab")
     opened = open_cluster(file) if file.exists() else None
     if hosts:
-        doors = doors_of_hosts(hosts, ssh_config, as_root=True)
+        transports = transports_of_hosts(hosts, ssh_config, as_root=True)
     elif opened:
-        every = doors_of(opened, via, ssh_config)
-        doors = {node.name: every[node.name] for node in opened.cluster.controllers}
+        every = transports_of(opened, via, ssh_config)
+        transports = {node.name: every[node.name] for node in opened.cluster.controllers}
     else:
         raise FourninesError(f"there is no {file} that names the controllers",
                              hint="name one of them: --from [USER@]HOST[:PORT]")
     identity = read_identity(identity_file(os.environ, Path.home()).path)
-    record = signals.run(_fetch(doors, identity, on_notice), "nothing was changed")
+    record = signals.run(_fetch(transports, identity, on_notice), "nothing was changed")
     if opened and opened.cluster.name != record.cluster:
         raise Refused(f"the controllers belong to the cluster {record.cluster}, but {file} describes "
                       f"{opened.cluster.name}", hint="name a file that does not exist yet, and use --from")
@@ -94,12 +94,13 @@ def pull(file: str | os.PathLike[str], hosts: Sequence[str] = (), *, via: Via = 
     return Pulled(record.cluster, record.at, record.by, record.secrets.serial, done)
 
 
-async def _fetch(doors: Mapping[str, Door], identity: Identity, on_notice: Notify) -> applied.Record:
-    nodes = {name: pipe.PipeNode(door) for name, door in doors.items()}
+async def _fetch(transports: Mapping[str, Transport], identity: Identity,
+                 on_notice: Notify) -> applied.Record:
+    nodes = {name: pipe.PipeNode(transport) for name, transport in transports.items()}
     try:
         copies = await applied.read(nodes, identity)
     finally:
-        await leave(nodes, doors)
+        await leave(nodes, transports)
     gone = [f"{name} is {why}" for name, why in copies.gone.items()]
     if not copies.by_node:
         raise Refused("\n".join(gone), hint="check that ssh logs in there, or name another with --from")

@@ -27,7 +27,7 @@ from fournines.engine.observe import consulted, observe, observe_paced
 from fournines.engine.verify import Checked, verify, verify_one
 from fournines.findings import Finding, Severity
 from fournines.layers import LAYERS
-from fournines.nodes.channel import Door
+from fournines.nodes.channel import Transport
 from fournines.nodes.node import Node
 
 _TIMEOUT = re.compile(r"no answer \([^;]*(not done within|timed out)")
@@ -122,7 +122,7 @@ class Place:
     """Where a drill runs."""
 
     cluster: Cluster
-    doors: Mapping[str, Door]
+    transports: Mapping[str, Transport]
     """The transport to each node. It bypasses the networks that a drill may break."""
     nodes: Mapping[str, Node]
     """The agent on each node, over the same transports."""

@@ -13,7 +13,7 @@ from fournines.drills.clients.line_service import LineService, Pipe
 from fournines.drills.clients.workloads.workload import Reply
 from fournines.drills.observe.node_rpc import READY
 from fournines.errors import Unreachable
-from fournines.nodes.channel import Channel, Door
+from fournines.nodes.channel import Channel, Transport
 from fournines.nodes.pipe import send_program
 
 START_TIMEOUT_S = 90.0
@@ -32,13 +32,13 @@ class RpcSettings:
 
 
 class RpcWorkload:
-    """One RPC call per probe, with client and server on the node behind ``door``. See ``Workload``."""
+    """One RPC call per probe, with client and server on the node behind ``transport``. See ``Workload``."""
 
     op = "call"
 
-    def __init__(self, door: Door, settings: RpcSettings, path: str, period_s: float) -> None:
+    def __init__(self, transport: Transport, settings: RpcSettings, path: str, period_s: float) -> None:
         self.path, self.period_s = path, period_s
-        self._door, self._settings = door, settings
+        self._transport, self._settings = transport, settings
         self._lines = LineService(self._started, settings.timeout_s + 1.0)
 
     async def start(self) -> None:
@@ -62,7 +62,7 @@ class RpcWorkload:
     async def _started(self) -> AsyncIterator[Pipe]:
         source = resources.files("fournines.drills.observe").joinpath("node_rpc.py").read_bytes()
         try:
-            channel = await send_program(self._door, source, READY)
+            channel = await send_program(self._transport, source, READY)
         except Unreachable as problem:
             raise OSError(problem.message) from None
         try:
@@ -70,7 +70,7 @@ class RpcWorkload:
             lines = _lines_of(channel)
             async with asyncio.timeout(START_TIMEOUT_S):
                 if await anext(lines, b"") != b"ready":
-                    raise OSError(f"{self._door.name}: {await channel.ending()}")
+                    raise OSError(f"{self._transport.name}: {await channel.ending()}")
             yield channel.writer.write, lines
         finally:
             await channel.close()

@@ -19,7 +19,7 @@ from fournines.drills.model.groups import DATABASE
 from fournines.drills.observe.node_sampler import READY
 from fournines.drills.observe.quorum_groups import Majorities
 from fournines.errors import Unreachable
-from fournines.nodes.channel import Channel, Door
+from fournines.nodes.channel import Channel, Transport
 from fournines.nodes.pipe import send_program
 
 PERIOD_S = 0.1
@@ -139,19 +139,19 @@ class Sampling:
                 await asyncio.gather(*(event.wait() for event in self._heard.values()))
         return tuple(node for node, event in self._heard.items() if not event.is_set())
 
-    async def follow(self, door: Door, wanted: Mapping[str, object]) -> None:
+    async def follow(self, transport: Transport, wanted: Mapping[str, object]) -> None:
         """Sample one node until cancelled, and restart its sampler when it ends.
 
         ``wanted`` is the sampler's first input line.
         """
-        self.sessions[door.name] = []
-        self._heard[door.name] = asyncio.Event()
+        self.sessions[transport.name] = []
+        self._heard[transport.name] = asyncio.Event()
         source = resources.files("fournines.drills.observe").joinpath("node_sampler.py").read_bytes()
         while True:
             with contextlib.suppress(Unreachable, OSError, EOFError, ValueError, KeyError):
-                channel = await send_program(door, source, READY, timeout_s=START_TIMEOUT_S)
+                channel = await send_program(transport, source, READY, timeout_s=START_TIMEOUT_S)
                 try:
-                    await self._listen(door.name, channel, wanted)
+                    await self._listen(transport.name, channel, wanted)
                 finally:
                     await channel.close()
             await asyncio.sleep(RETRY_S)
@@ -188,7 +188,7 @@ async def _compare_clocks(session: Session, channel: Channel) -> None:
 
 
 @asynccontextmanager
-async def sampling(doors: Mapping[str, Door], addresses: Sequence[str],
+async def sampling(transports: Mapping[str, Transport], addresses: Sequence[str],
                    record: HistoryWriter | None = None,
                    majorities: Majorities | None = None,
                    mounts: Mapping[str, str] = NOWHERE) -> AsyncIterator[Sampling]:
@@ -196,10 +196,10 @@ async def sampling(doors: Mapping[str, Door], addresses: Sequence[str],
     found = Sampling(record)
     wanted = {"addresses": list(addresses), "mounts": dict(mounts), "period_s": PERIOD_S}
     asked = {name: {group: where[name] for group, where in (majorities or {}).items() if name in where}
-             for name in doors}
-    following = [asyncio.create_task(found.follow(door, {**wanted, "majorities": asked[name]}),
+             for name in transports}
+    following = [asyncio.create_task(found.follow(transport, {**wanted, "majorities": asked[name]}),
                                      name=f"samples of {name}")
-                 for name, door in doors.items()]
+                 for name, transport in transports.items()]
     await asyncio.sleep(0)   # registers every node before the caller waits for samples
     try:
         yield found

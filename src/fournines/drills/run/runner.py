@@ -177,7 +177,7 @@ class _Run:
     async def _experiment(self, cpu_load: Sequence[Reading]) -> float:
         """Record everything in the run's folder. Returns the start of the baseline."""
         # Other nodes hold no VIP and belong to no quorum, and there may be hundreds of them.
-        voters = {node.name: self._place.doors[node.name] for node in self._place.cluster.voters}
+        voters = {node.name: self._place.transports[node.name] for node in self._place.cluster.voters}
         with HistoryWriter(self._folder.history) as asked, HistoryWriter(self._folder.samples) as seen:
             async with sampling(voters, self._addresses, seen,
                                 self._place.majorities, self._place.mounts) as samples:

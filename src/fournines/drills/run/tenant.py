@@ -143,7 +143,7 @@ async def rpc_calls(place: Place, clients: ClientProcess) -> AsyncIterator[None]
         yield
         return
     node = place.cluster.with_role(COMPUTE)[-1].name
-    workload, stop = RpcWorkload(place.doors[node], place.rpc, RPC, PERIOD_S[RPC]), asyncio.Event()
+    workload, stop = RpcWorkload(place.transports[node], place.rpc, RPC, PERIOD_S[RPC]), asyncio.Event()
 
     async def call() -> None:
         await start(workload, clients.hear)

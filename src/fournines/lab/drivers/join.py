@@ -66,10 +66,10 @@ def enter(state: str, command: list[str]) -> None:
     with open(f"/proc/{pid}/stat", encoding="ascii", errors="replace") as file:
         if int(file.read().rpartition(")")[2].split()[19]) != started:
             raise OSError("it is powered off")
-    if door := machine.get("door"):
+    if transport := machine.get("door"):
         terminal = ["-t"] if command and os.isatty(0) and os.isatty(1) else []
-        os.execvp(door[0], [*door[:-1], *terminal, door[-1],  # noqa: S606 - as above
-                            *([shlex.join(command)] if command else [])])
+        os.execvp(transport[0], [*transport[:-1], *terminal, transport[-1],  # noqa: S606 - as above
+                                 *([shlex.join(command)] if command else [])])
     groups = [os.open(os.path.join(directory, "cgroup.procs"), os.O_WRONLY)
               for directory in machine["visitors"]]
     for descriptor in groups:

@@ -26,12 +26,12 @@ class MachineState:
     """The control group directories for processes that enter the node."""
     cut: tuple[str, ...] = ()
     """The networks whose link is cut."""
-    door: tuple[str, ...] = ()
+    transport: tuple[str, ...] = ()
     """The login command of a machine that cannot be entered through its namespaces."""
 
     def off(self) -> MachineState:
         """The same machine without power."""
-        return replace(self, init=None, supervisor=None, visitors=(), door=())
+        return replace(self, init=None, supervisor=None, visitors=(), transport=())
 
 
 def read_machine(path: Path) -> MachineState:
@@ -50,7 +50,7 @@ def write_machine(path: Path, state: MachineState) -> None:
     """Read by ``join.py`` too."""
     data = {"init": _pair(state.init), "supervisor": _pair(state.supervisor),
             "visitors": list(state.visitors), "cut": list(state.cut),
-            "door": list(state.door)}
+            "door": list(state.transport)}
     write_durably(path, (json.dumps(data, indent=1) + "\n").encode())
 
 

@@ -33,10 +33,10 @@ from fournines.lab.process import run
 
 MEMORY_MIB = 2048   # an upper limit; untouched pages cost nothing
 # The login link. It ends in the machine's own namespace, so every machine can use the same addresses.
-DOOR = "door"
-DOOR_NEAR = "169.254.254.1/30"
-DOOR_FAR = "169.254.254.2"
-DOOR_PORT = 22022
+TRANSPORT = "door"
+TRANSPORT_NEAR = "169.254.254.1/30"
+TRANSPORT_FAR = "169.254.254.2"
+TRANSPORT_PORT = 22022
 KNOCK_TIMEOUT_S = 0.3
 # OpenSSH 10 starts a program for each connection before it greets, and blocks a client that keeps leaving.
 GREETING_TIMEOUT_S = 20.0
@@ -120,7 +120,7 @@ class UmlMachine(ProcessMachine):
                           group, {}, _sender)
         assert state.init is not None
         return MachineState(state.init, state.supervisor,
-                            door=door_argv(self._name, state.init.pid, self._lab_places))
+                            transport=transport_argv(self._name, state.init.pid, self._lab_places))
 
     def _may_be_up(self) -> bool:
         """Whether sshd answers on the login link. This is much quicker than a login."""
@@ -129,7 +129,7 @@ class UmlMachine(ProcessMachine):
             if init is not None:
                 with fabric_socket(Path(f"/proc/{init.pid}/ns/net")) as knock:
                     knock.settimeout(KNOCK_TIMEOUT_S)
-                    knock.connect((DOOR_FAR, DOOR_PORT))
+                    knock.connect((TRANSPORT_FAR, TRANSPORT_PORT))
                     knock.settimeout(GREETING_TIMEOUT_S)
                     return knock.recv(4) == b"SSH-"
         return False
@@ -142,7 +142,7 @@ def cards_of(lab: str, name: str, interfaces: Mapping[str, str]) -> tuple[Card, 
     """One interface for each network, then the login link's. MACs are stable across power cycles."""
     cards = [Card(interface, interface, _mac(lab, name, network))
              for network, interface in interfaces.items()]
-    return (*cards, Card(DOOR, f"{DOOR}-far", _mac(lab, name, DOOR)))
+    return (*cards, Card(TRANSPORT, f"{TRANSPORT}-far", _mac(lab, name, TRANSPORT)))
 
 
 def cpu_of(number: int, usable: Iterable[int]) -> int:
@@ -162,12 +162,13 @@ def start_of(cards: Sequence[Card], far: Mapping[str, str], fabric: str, memory:
     Both ends of the login link stay in the machine's namespace, and its card is on the far one. Near ends
     have no addresses.
     """
-    ends = [*((card.near, far[card.near]) for card in cards[:-1]), (cards[-1].near, DOOR)]
+    ends = [*((card.near, far[card.near]) for card in cards[:-1]), (cards[-1].near, TRANSPORT)]
     links: list[tuple[str, ...]] = [("link", "add", "name", near, "type", "veth", "peer", "name", other,
                                      *WHOLE_PACKETS) for near, other in ends]
     links += [("link", "set", near, "addrgenmode", "none", "up") for near, _ in ends]
     links += [("link", "set", other, "netns", fabric) for _, other in ends[:-1]]
-    links += [("link", "set", DOOR, "addrgenmode", "none", "up"), ("address", "add", DOOR_NEAR, "dev", DOOR)]
+    links += [("link", "set", TRANSPORT, "addrgenmode", "none", "up"),
+              ("address", "add", TRANSPORT_NEAR, "dev", TRANSPORT)]
     return Start(tuple(links), str(memory), MEMORY_MIB, cpu, str(kernel.libraries),
                  kernel_argv(kernel, memory, disks, cards))
 
@@ -185,14 +186,14 @@ def kernel_argv(kernel: Kernel, memory: Path, disks: Disks, cards: Sequence[Card
     return (str(kernel.program), "seccomp=auto", "umid=machine", f"uml_dir={memory}/", f"mem={MEMORY_MIB}M",
             *drives, *network, "con=null", "con0=null,fd:1", "root=/dev/ubda", "rw",
             "rootflags=noinit_itable", "init=/usr/lib/fournines-lab/init",
-            f"lab_cards={','.join(card.name for card in cards)}", f"lab_door={DOOR_FAR}/30",
+            f"lab_cards={','.join(card.name for card in cards)}", f"lab_door={TRANSPORT_FAR}/30",
             "net.ifnames=0", "TERM=dumb")
 
 
-def door_argv(name: str, init: int, places: LabPlaces) -> tuple[str, ...]:
+def transport_argv(name: str, init: int, places: LabPlaces) -> tuple[str, ...]:
     """The ssh command for the login link of the machine whose PID 1 is ``init``. Its proxy runs in the
     machine's namespaces and dies with the machine, so that no session hangs."""
-    through = ["nsenter", f"--target={init}", "--net", "--pid", *dial(DOOR_FAR, str(DOOR_PORT))]
+    through = ["nsenter", f"--target={init}", "--net", "--pid", *dial(TRANSPORT_FAR, str(TRANSPORT_PORT))]
     options = {"IdentityFile": str(places.key), "IdentitiesOnly": "yes", "BatchMode": "yes",
                "UserKnownHostsFile": str(places.known_hosts), "GlobalKnownHostsFile": "none",
                "StrictHostKeyChecking": "yes", "HostKeyAlias": name, "LogLevel": "ERROR",

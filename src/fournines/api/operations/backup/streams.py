@@ -12,14 +12,14 @@ from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from fournines.api.connection import Via, doors_of, leave
+from fournines.api.connection import Via, transports_of, leave
 from fournines.api.operations.operation import Context
 from fournines.blueprint.datasets import Dataset
 from fournines.blueprint.requests import Failed, Run
 from fournines.errors import Interrupted, Refused, RequestFailed, Unreachable
 from fournines.layers.node import data_command
 from fournines.layers.node.data_command import CHUNK_BYTES, READY, frame
-from fournines.nodes.channel import Channel, Door
+from fournines.nodes.channel import Channel, Transport
 from fournines.nodes.pipe import send_program
 from fournines.nodes.program import program
 
@@ -55,7 +55,7 @@ class Streams:
     """Transports to the nodes, beside those of the agents."""
 
     context: Context
-    doors: Mapping[str, Door]
+    transports: Mapping[str, Transport]
 
     async def run(self, node: str, what: str, argv: Sequence[str], *, source: Iterator[bytes] | None = None,
                   sink: Callable[[bytes], object] = len, harmless: str = "") -> int:
@@ -64,7 +64,7 @@ class Streams:
         Raises ``NodeError`` or ``Interrupted``. The node kills the command when the connection ends.
         """
         package, _, module = data_command.__name__.rpartition(".")
-        channel = await send_program(self.doors[node], program(package, module), READY)
+        channel = await send_program(self.transports[node], program(package, module), READY)
         transfer = _Transfer(channel)
         channel.writer.write(frame(json.dumps({"argv": argv, "harmless": harmless}).encode()))
         sending = asyncio.create_task(transfer.send(source or iter(())))
@@ -152,8 +152,8 @@ class _Transfer:
 @asynccontextmanager
 async def streams(context: Context, via: Via, ssh_config: Path | None) -> AsyncIterator[Streams]:
     """Connections are made on demand, and closed afterwards."""
-    doors = doors_of(context.opened, via, ssh_config)
+    transports = transports_of(context.opened, via, ssh_config)
     try:
-        yield Streams(context, doors)
+        yield Streams(context, transports)
     finally:
-        await leave({}, doors)
+        await leave({}, transports)
