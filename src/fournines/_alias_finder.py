@@ -1,4 +1,4 @@
-"""An import hook that serves the old import paths listed in ``_aliases.py``.
+"""An import hook that serves the old names listed in ``_aliases.py``.
 
 Every command loads this module, so it imports nothing that Python has not loaded already.
 """
@@ -7,20 +7,22 @@ from __future__ import annotations
 
 import sys
 
-from fournines._aliases import MODULES, NAMES
+from fournines._aliases import MEMBERS, MODULES, NAMES
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
     from importlib.machinery import ModuleSpec
     from types import CodeType, ModuleType
     from typing import Any
 
 
 class AliasFinder:
-    """A meta path finder for moved modules, and for modules that have lost a name."""
+    """A meta path finder for moved modules, and for modules in which something was renamed."""
 
-    def __init__(self, root: str, modules: Mapping[str, str], names: Mapping[str, str]) -> None:
+    def __init__(self, root: str, modules: Mapping[str, str], names: Mapping[str, str],
+                 members: Mapping[str, Mapping[str, str]]) -> None:
+        self._members = {f"{root}.{module}": renamed for module, renamed in members.items()}
         self._modules = {f"{root}.{old}": f"{root}.{new}" for old, new in modules.items()}
         self._names: dict[str, dict[str, str]] = {}
         for old, new in names.items():
@@ -39,10 +41,11 @@ class AliasFinder:
 
             loader: Any = _MovedModule(self._current(name))
             return ModuleSpec(name, loader)
-        if name in self._names:
+        if name in self._names or name in self._members:
             for finder in sys.meta_path:
                 if finder is not self and (spec := finder.find_spec(name, path, target)):
-                    loader = _WithOldNames(spec.loader, self._names[name])
+                    loader = _WithOldNames(spec.loader, self._names.get(name, {}),
+                                           self._members.get(name, {}))
                     spec.loader = loader
                     return spec
         return None
@@ -74,10 +77,10 @@ class _MovedModule:
 
 
 class _WithOldNames:
-    """Gives a module a ``__getattr__`` for its old names, then hands it back to its real loader."""
+    """Gives a module a ``__getattr__`` for its old names, and its classes and functions their old members."""
 
-    def __init__(self, loader: Any, names: Mapping[str, str]) -> None:
-        self._loader, self._names = loader, names
+    def __init__(self, loader: Any, names: Mapping[str, str], members: Mapping[str, str]) -> None:
+        self._loader, self._names, self._members = loader, names, members
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._loader, name)
@@ -92,10 +95,55 @@ class _WithOldNames:
             home, _, new = self._names[name].rpartition(".")
             return getattr(import_module(home), new)
 
-        spec.loader = self._loader
         module = type(sys)(spec.name)
         vars(module)["__getattr__"] = old_name
         return module
+
+    def exec_module(self, module: Any) -> None:
+        module.__loader__ = module.__spec__.loader = self._loader
+        self._loader.exec_module(module)
+        for old, new in self._members.items():
+            path, _, keyword = old.rstrip("=)").partition("(")
+            owner, _, name = path.rpartition(".")
+            home = getattr(module, owner) if owner else module
+            if keyword:
+                setattr(home, name, _with_old_keyword(vars(home)[name], keyword, new))
+            else:
+                setattr(home, name, _OldAttribute(f"{module.__name__}.{old}", new))
+                if new in getattr(home, "__members__", ()):   # an enum, which is also indexed by name
+                    home._member_map_[name] = home[new]
+
+
+class _OldAttribute:
+    """Forwards a renamed field, method, property or enum member."""
+
+    def __init__(self, old: str, new: str) -> None:
+        self._old, self._new = old, new
+
+    def __get__(self, instance: object, owner: type) -> object:
+        _warn(self._old, self._new)
+        return getattr(owner if instance is None else instance, self._new)
+
+    def __set__(self, instance: object, value: object) -> None:
+        _warn(self._old, self._new)
+        setattr(instance, self._new, value)
+
+
+def _with_old_keyword(function: Callable[..., object], old: str, new: str) -> object:
+    """The old keyword wins over the new one, because ``dataclasses.replace`` passes every current field."""
+    from functools import wraps
+
+    if isinstance(function, classmethod | staticmethod):
+        return type(function)(_with_old_keyword(function.__func__, old, new))   # type: ignore[arg-type]
+
+    @wraps(function)
+    def call(*arguments: object, **keywords: object) -> object:
+        if old in keywords:
+            _warn(f"{function.__module__}.{function.__qualname__}({old}=)", f"{new}=")
+            keywords[new] = keywords.pop(old)
+        return function(*arguments, **keywords)
+
+    return call
 
 
 def _warn(old: str, new: str) -> None:
@@ -103,7 +151,8 @@ def _warn(old: str, new: str) -> None:
     import warnings
 
     frame, level = sys._getframe(2), 3
-    while frame.f_back and frame.f_globals.get("__name__", "").startswith(("importlib", "_frozen_importlib")):
+    skipped = ("importlib", "_frozen_importlib", "dataclasses", __name__)
+    while frame.f_back and frame.f_globals.get("__name__", "").startswith(skipped):
         level += "_bootstrap" not in frame.f_code.co_filename   # warn() skips those frames by itself
         frame = frame.f_back
     warnings.warn(f"{old} is deprecated: use {new}", DeprecationWarning, stacklevel=level)
@@ -111,4 +160,4 @@ def _warn(old: str, new: str) -> None:
 
 def install() -> None:
     """Go first: the path finder would load a module of a moved package a second time, under its old name."""
-    sys.meta_path.insert(0, AliasFinder("fournines", MODULES, NAMES))
+    sys.meta_path.insert(0, AliasFinder("fournines", MODULES, NAMES, MEMBERS))

@@ -1,4 +1,4 @@
-"""Old import paths that still work, with a ``DeprecationWarning``. ``_alias_finder.py`` serves them.
+"""Old names that still work, with a ``DeprecationWarning``. ``_alias_finder.py`` serves them.
 
 One entry per line, under the comment for its package. Paths are relative to ``fournines``.
 """
@@ -192,7 +192,9 @@ NAMES = {
     "audit.evaluate.Verdict": "audit.evaluate.Violation",
     "audit.rules.addresses.EVERYWHERE": "audit.dependencies.machines.EVERYWHERE",
     "audit.rules.addresses.LOOPBACK": "audit.rules.memcached.LOOPBACK",
+    "audit.spof.model.Plant": "audit.spof.model.DependencyModel",
     "audit.spof.model.Service": "audit.spof.model.ModelService",
+    "audit.spof.model.plant_of": "audit.spof.model.model_of",
     "audit.spof.state.Outcome": "audit.spof.state.Impact",
     "audit.systems.services.Service": "audit.systems.services.Daemon",
     "audit.timing.chain.Step": "audit.timing.chain.Stage",
@@ -202,7 +204,7 @@ NAMES = {
     "cli.apply.fernet": "cli.operations.rotate.fernet",
     "cli.audit.CLUSTER_FILES": "api.auditing.CLUSTER_FILES",
     "cli.lab.Bmc": "cli.lab_faults.Bmc",
-    "cli.lab.Cable": "cli.lab_faults.Cable",
+    "cli.lab.Cable": "cli.lab_faults.LinkAction",
     "cli.lab.Power": "cli.lab_faults.Power",
     "cli.lab.bmc": "cli.lab_faults.bmc",
     "cli.lab.freeze": "cli.lab_faults.freeze",
@@ -214,6 +216,11 @@ NAMES = {
     # cluster
     # distros
     # drills
+    "drills.analysis.evaluate.WHOLE_AGAIN": "drills.analysis.evaluate.HEALTHY_AGAIN",
+    "drills.analysis.predicted_gap.Foreseen": "drills.analysis.predicted_gap.PredictedGap",
+    "drills.analysis.predicted_gap.foreseen_by": "drills.analysis.predicted_gap.gap_of_chain",
+    "drills.analysis.predicted_gap.foreseen_from_data": "drills.analysis.predicted_gap.predicted_from_data",
+    "drills.checkers.bank.Books": "drills.checkers.bank.BankState",
     "drills.clients.AHEAD_OF_THE_CLUSTER": "drills.clients.probe_loop.AHEAD_OF_THE_CLUSTER",
     "drills.clients.FINISH_TIMEOUT_S": "drills.clients.probe_loop.FINISH_TIMEOUT_S",
     "drills.clients.LAST_PROBES_S": "drills.clients.probe_loop.LAST_PROBES_S",
@@ -227,6 +234,8 @@ NAMES = {
     "drills.clients.main": "drills.clients.probe_loop.main",
     "drills.clients.obey": "drills.clients.probe_loop.obey",
     "drills.clients.probe": "drills.clients.probe_loop.probe",
+    "drills.clients.process.Crowd": "drills.clients.process.ClientProcess",
+    "drills.clients.process.crowd": "drills.clients.process.client_process",
     "drills.clients.start": "drills.clients.probe_loop.start",
     "drills.clients.workloads.workload.Answer": "drills.clients.workloads.workload.Reply",
     "drills.faults.cut": "drills.faults.kinds.cut",
@@ -234,6 +243,8 @@ NAMES = {
     "drills.faults.detach": "drills.faults.kinds.detach",
     "drills.faults.drop": "drills.faults.kinds.drop",
     "drills.faults.drop_of_one": "drills.faults.kinds.drop_of_one",
+    "drills.faults.effects.Sight": "drills.faults.effects.Observation",
+    "drills.faults.effects.of_cables": "drills.faults.effects.of_links",
     "drills.faults.expired_certificate": "drills.faults.kinds.expired_certificate",
     "drills.faults.fill": "drills.faults.kinds.fill",
     "drills.faults.freeze": "drills.faults.kinds.freeze",
@@ -251,16 +262,27 @@ NAMES = {
     "drills.faults.starve": "drills.faults.kinds.starve",
     "drills.faults.stop": "drills.faults.kinds.stop",
     "drills.faults.suspend": "drills.faults.kinds.suspend",
-    "drills.faults.swallow": "drills.faults.kinds.swallow",
+    "drills.faults.swallow": "drills.faults.kinds.blackhole",
     "drills.faults.throttle": "drills.faults.kinds.throttle",
     "drills.faults.unmanage": "drills.faults.kinds.unmanage",
     "drills.faults.unreach_fencing": "drills.faults.kinds.unreach_fencing",
     "drills.faults.wrong_fencing_password": "drills.faults.kinds.wrong_fencing_password",
+    "drills.model.drill.CABLE_ACTS": "drills.model.drill.LINK_ACTS",
+    "drills.model.drill.MENDED_BY_PACEMAKER": "drills.model.drill.FIXED_BY_PACEMAKER",
+    "drills.model.schedule.Deed": "drills.model.schedule.Injection",
+    "drills.observe.host_cpu.watching_processors": "drills.observe.host_cpu.watching_cpus",
     "drills.observe.pacemaker_log.Step": "drills.observe.pacemaker_log.TakeoverStep",
+    "drills.observe.readback.books": "drills.observe.readback.bank_state",
+    "drills.observe.readback.books_everywhere": "drills.observe.readback.bank_state_everywhere",
+    "drills.run.injector.Blow": "drills.run.injector.NodeFault",
+    "drills.run.injector.Striker": "drills.run.injector.Injector",
+    "drills.run.preflight.wait_whole": "drills.run.preflight.wait_until_healthy",
     "drills.run.runner.AGAIN_LOOKS": "drills.run.targets.ATTEMPTS",
     "drills.run.runner.FRESH_S": "drills.run.targets.FRESH_S",
     "drills.run.convergence.Redundancy": "drills.model.redundancy.Redundancy",
     "drills.run.convergence.redundancy_from_data": "drills.model.redundancy.redundancy_from_data",
+    "drills.run.series_runner.WHOLE_WITHIN_S": "drills.run.series_runner.HEALTHY_WITHIN_S",
+    "drills.run.series_runner.become_whole": "drills.run.series_runner.become_healthy",
     # engine
     "engine.apply.Outcome": "engine.apply.ActionOutcome",
     "engine.steps.decide.Verdict": "engine.steps.decide.DecisionKind",
@@ -278,6 +300,12 @@ NAMES = {
     "lab.bmc.server.Service": "lab.bmc.server.BmcService",
     "lab.bmc.stop": "lab.bmc.control.stop",
     "lab.bmc.write_process": "lab.bmc.control.write_process",
+    "lab.drivers.uml.DOOR": "lab.drivers.uml.TRANSPORT",
+    "lab.drivers.uml.DOOR_FAR": "lab.drivers.uml.TRANSPORT_FAR",
+    "lab.drivers.uml.DOOR_NEAR": "lab.drivers.uml.TRANSPORT_NEAR",
+    "lab.drivers.uml.DOOR_PORT": "lab.drivers.uml.TRANSPORT_PORT",
+    "lab.drivers.uml.door_argv": "lab.drivers.uml.transport_argv",
+    "lab.drivers.uml.processor_of": "lab.drivers.uml.cpu_of",
     "lab.image.BUILD_TIMEOUT_S": "lab.image.builder.BUILD_TIMEOUT_S",
     "lab.image.KEEP": "lab.image.builder.KEEP",
     "lab.image.PACKAGE_COUNT": "lab.image.builder.PACKAGE_COUNT",
@@ -287,10 +315,182 @@ NAMES = {
     "lab.image.prune": "lab.image.builder.prune",
     "lab.image.publish": "lab.image.builder.publish",
     "lab.image.root_of": "lab.image.builder.root_of",
+    "lab.network.bridges.Cables": "lab.network.bridges.LabLinks",
     # layers
+    "layers.messaging.node.broker_guard.APART_S": "layers.messaging.node.broker_guard.PARTITIONED_S",
+    "layers.messaging.node.broker_guard.STRIKES": "layers.messaging.node.broker_guard.CONFIRMATIONS",
+    "layers.messaging.node.broker_guard.WAS_APART": "layers.messaging.node.broker_guard.WAS_PARTITIONED",
     # nodes
+    "nodes.channel.Door": "nodes.channel.Transport",
     "nodes.fake.Answer": "nodes.fake.Responder",
+    "nodes.hosts.SshDoor": "nodes.hosts.SshTransport",
+    "nodes.hosts.doors": "nodes.hosts.transports",
+    "nodes.transport.CommandDoor": "nodes.transport.CommandTransport",
     # ocf
     "ocf.web.Answer": "ocf.web.HttpReply",
     # report
+    "api.connection.doors_of": "api.connection.transports_of",
+    "api.connection.doors_of_hosts": "api.connection.transports_of_hosts",
+    "report.drill.formatting.served_and_whole": "report.drill.formatting.served_and_healthy",
+}
+
+# Current module: {"Class.old_attribute" or "function(old_keyword=)": new name}.
+MEMBERS: dict[str, dict[str, str]] = {
+    "api.connection": {
+        "leave(doors=)": "transports",
+    },
+    "api.operations.backup.streams": {
+        "Streams.__init__(doors=)": "transports",
+        "Streams.doors": "transports",
+    },
+    "audit.spof.analysis": {
+        "WeakPoints.__init__(plant=)": "model",
+        "WeakPoints.plant": "model",
+    },
+    "audit.spof.cuts": {
+        "cuts(plant=)": "model",
+    },
+    "audit.spof.state": {
+        "outcomes(plant=)": "model",
+    },
+    "drills.analysis.evaluate": {
+        "judge(foreseen=)": "predicted",
+    },
+    "drills.analysis.evidence": {
+        "Evidence.__init__(processors=)": "cpu_load",
+        "Evidence.__init__(whole_again=)": "healthy_again",
+        "Evidence.processors": "cpu_load",
+        "Evidence.whole_again": "healthy_again",
+    },
+    "drills.analysis.observed": {
+        "Observed.__init__(processors=)": "cpu_load",
+        "Observed.__init__(whole_again=)": "healthy_again",
+        "Observed.processors": "cpu_load",
+        "Observed.whole_again": "healthy_again",
+    },
+    "drills.analysis.predicted_gap": {
+        "agreement(foreseen=)": "predicted",
+        "if_possible(foreseen=)": "predicted",
+        "too_slow(foreseen=)": "predicted",
+    },
+    "drills.analysis.prediction": {
+        "Derivation.__init__(foreseen=)": "predicted",
+        "Derivation.foreseen": "predicted",
+    },
+    "drills.checkers.bank": {
+        "balanced(books=)": "bank_state",
+    },
+    "drills.faults.effects": {
+        "of_text(deed=)": "injection",
+    },
+    "drills.faults.node_requests": {
+        "look(deed=)": "injection",
+        "making_s(deed=)": "injection",
+        "requests(deed=)": "injection",
+        "rules(deed=)": "injection",
+    },
+    "drills.model.drill": {
+        "Act.SWALLOW": "BLACKHOLE",
+        "Capability.CABLES": "LINKS",
+        "Drill.__init__(mended=)": "self_heals",
+        "Drill.mended": "self_heals",
+    },
+    "drills.observe.environment": {
+        "Place.__init__(doors=)": "transports",
+        "Place.doors": "transports",
+    },
+    "drills.observe.rpc": {
+        "RpcWorkload.__init__(door=)": "transport",
+    },
+    "drills.observe.sampling": {
+        "Sampling.follow(door=)": "transport",
+        "sampling(doors=)": "transports",
+    },
+    "drills.run.actions": {
+        "await_effect(deed=)": "injection",
+        "inject(deed=)": "injection",
+        "look(deed=)": "injection",
+    },
+    "drills.run.injector": {
+        "Injector.__init__(deeds=)": "injections",
+        "Injector.deeds": "injections",
+        "Injector.inject(blows=)": "node_faults",
+        "Injector.strike": "inject",
+        "NodeFault.__init__(deed=)": "injection",
+        "NodeFault.deed": "injection",
+    },
+    "drills.run.series_runner": {
+        "run_series(whole_within_s=)": "healthy_within_s",
+    },
+    "drills.run.targets": {
+        "Targets.blow": "node_fault",
+    },
+    "drills.store.reader": {
+        "Record.__init__(deeds=)": "injections",
+        "Record.deeds": "injections",
+        "Recorded.__init__(deeds=)": "injections",
+        "Recorded.deeds": "injections",
+    },
+    "lab.drivers.nspawn": {
+        "NspawnMachine.__init__(cables=)": "lab_links",
+    },
+    "lab.drivers.process_machine": {
+        "ProcessMachine.__init__(cables=)": "lab_links",
+    },
+    "lab.drivers.state": {
+        "MachineState.__init__(door=)": "transport",
+        "MachineState.door": "transport",
+    },
+    "lab.drivers.uml": {
+        "Start.__init__(processor=)": "cpu",
+        "Start.processor": "cpu",
+        "UmlMachine.__init__(cables=)": "lab_links",
+        "start_of(processor=)": "cpu",
+    },
+    "lab.network.bridges": {
+        "LabLinks.cable": "link_name",
+    },
+    "layers.messaging.node.broker_guard": {
+        "Answer.__init__(agreeing=)": "syncing",
+        "Answer.__init__(apart=)": "partitioned",
+        "Answer.__init__(astray=)": "in_minority",
+        "Answer.__init__(lacks=)": "disk_needed",
+        "Answer.__init__(swollen=)": "memory_alarm",
+        "Answer.agreeing": "syncing",
+        "Answer.alone": "serves_in_minority",
+        "Answer.apart": "partitioned",
+        "Answer.astray": "in_minority",
+        "Answer.in_the_way": "blocks_publishers",
+        "Answer.lacks": "disk_needed",
+        "Answer.swollen": "memory_alarm",
+        "Watch.__init__(agreeing_since_s=)": "syncing_since_s",
+        "Watch.__init__(apart_since_s=)": "partitioned_since_s",
+        "Watch.__init__(heir_since_s=)": "successor_since_s",
+        "Watch.__init__(strikes=)": "bad_polls",
+        "Watch.__init__(was_apart=)": "was_partitioned",
+        "Watch.__init__(was_lean=)": "ran_without_alarm",
+        "Watch.agreeing_since_s": "syncing_since_s",
+        "Watch.apart_since_s": "partitioned_since_s",
+        "Watch.heir_since_s": "successor_since_s",
+        "Watch.strikes": "bad_polls",
+        "Watch.was_apart": "was_partitioned",
+        "Watch.was_lean": "ran_without_alarm",
+        "Watch.wrong": "restart_reason",
+        "restart(in_good_order=)": "gracefully",
+    },
+    "nodes.pipe": {
+        "PipeNode.__init__(door=)": "transport",
+        "send_program(door=)": "transport",
+    },
+    "nodes.pool": {
+        "Pool.door": "transport",
+        "Pool.transport(door=)": "transport",
+    },
+    "report.availability.failovers": {
+        "failovers_a_year(plant=)": "model",
+    },
+    "report.drill.run_view": {
+        "RunView.__init__(deeds=)": "injections",
+        "RunView.deeds": "injections",
+    },
 }

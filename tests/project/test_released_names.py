@@ -1,16 +1,20 @@
-"""Every module and public name of the last release still imports, and old paths warn."""
+"""Every released module, name, attribute and keyword argument still works, and old ones warn."""
 
 from __future__ import annotations
 
+import inspect
+import re
 import subprocess
 import sys
+from dataclasses import replace
+from functools import reduce
 from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
 
-from fournines._aliases import MODULES, NAMES
+from fournines._aliases import MEMBERS, MODULES, NAMES
 
 LINES = Path(__file__).with_name("released_names.txt").read_text(encoding="utf-8").splitlines()
 RELEASED = {line.split(":")[0]: line.split()[1:] for line in LINES if not line.startswith("#")}
@@ -47,6 +51,62 @@ def test_every_alias_is_the_same_object_as_its_target():
         assert import_module(f"fournines.{old}") is import_module(f"fournines.{new}"), old
     for old, new in NAMES.items():
         assert attribute(old) is attribute(new), old
+
+
+def released_members():
+    """(module, class or function, is it a function, name of an attribute or keyword)"""
+    for line in Path(__file__).with_name("released_members.txt").read_text(encoding="utf-8").splitlines()[2:]:
+        module, entries = line.split(": ")
+        for path, called, names in re.findall(r"([\w.]+)(\(\))?=(\S+)", entries):
+            yield from ((module, path, bool(called), name) for name in names.split(","))
+
+
+def has_attribute(kind, name):
+    """Also one that only instances have."""
+    return any(name in vars(base) or name in inspect.get_annotations(base)
+               or (inspect.isfunction(init := vars(base).get("__init__"))
+                   and name in inspect.unwrap(init).__code__.co_names) for base in kind.__mro__)
+
+
+def takes_keyword(function, name):
+    aliases = MEMBERS.get(function.__module__.removeprefix("fournines."), {})
+    return aliases.get(f"{function.__qualname__}({name}=)", name) in inspect.signature(function).parameters
+
+
+@quiet
+def test_every_released_attribute_and_keyword_argument_exists():
+    missing = []
+    for module, path, called, name in released_members():
+        found = reduce(getattr, path.split("."), import_module(module))
+        if not (takes_keyword if called else has_attribute)(found, name):
+            missing.append(f"{module}.{path}: {name}")
+    assert not missing, "add these to MEMBERS in src/fournines/_aliases.py"
+
+
+def test_every_old_attribute_has_a_target():
+    for module, renamed in MEMBERS.items():
+        for old, new in renamed.items():
+            if "(" not in old:
+                assert has_attribute(getattr(import_module(f"fournines.{module}"), old.split(".")[0]), new), old
+
+
+def test_an_old_field_is_given_read_and_replaced():
+    from fournines.layers.messaging.node.broker_guard import Answer, Watch
+
+    with pytest.warns(DeprecationWarning, match="use (memory_alarm|bad_polls|restart_reason)") as warned:
+        answer, watch = Answer(swollen=True), Watch("a", ["a"])
+        watch.strikes = 7
+        assert (answer.swollen, answer.memory_alarm, watch.bad_polls) == (True, True, 7)
+        assert replace(answer, swollen=False) == Answer()
+        assert watch.wrong(answer=answer, now_s=0) == ""
+    assert [each.filename for each in warned] == [__file__] * 5
+
+
+def test_an_old_enum_member_is_the_new_one():
+    from fournines.drills.model.drill import Act
+
+    with pytest.warns(DeprecationWarning, match="use BLACKHOLE"):
+        assert Act.SWALLOW is Act["SWALLOW"] is Act("swallow") is Act.BLACKHOLE
 
 
 @pytest.mark.parametrize(("statement", "new"), [

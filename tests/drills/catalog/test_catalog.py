@@ -166,10 +166,9 @@ def test_a_link_fault_involves_only_the_timers_of_that_network() -> None:
 
 
 def test_fencing_is_blocked_at_the_devices_addresses() -> None:
-    injection = injection(DRILLS["power-off-with-fencing-unreachable"].beside, GUIDE,
-                          "node2")  # type: ignore[arg-type]
-    assert str(injection) == "block route to 192.168.42.254"
-    (asked,) = node_requests.requests(injection)
+    made = injection(DRILLS["power-off-with-fencing-unreachable"].beside, GUIDE, "node2")  # type: ignore[arg-type]
+    assert str(made) == "block route to 192.168.42.254"
+    (asked,) = node_requests.requests(made)
     assert isinstance(asked, Run)
     assert asked.argv[-1] == "192.168.42.254"
     with pytest.raises(Refused, match="no fencing device"):
@@ -182,21 +181,21 @@ def test_a_wrong_password_needs_a_fence_device() -> None:
 
 
 def test_a_cut_without_names_affects_every_network() -> None:
-    injection = injection(DRILLS["cut-all-links-of-vip-holder"].fault, CLUSTER, "ctl2")
-    assert injection.networks == ("management", "replication")
-    assert str(injection) == "cut management and replication"
+    made = injection(DRILLS["cut-all-links-of-vip-holder"].fault, CLUSTER, "ctl2")
+    assert made.networks == ("management", "replication")
+    assert str(made) == "cut management and replication"
 
 
 def test_a_partition_is_from_the_other_controllers_only() -> None:
-    injection = injection(DRILLS["asymmetric-partition"].fault, CLUSTER, "ctl1")
-    assert injection.peers == ("192.168.42.12", "192.168.42.13")
+    made = injection(DRILLS["asymmetric-partition"].fault, CLUSTER, "ctl1")
+    assert made.peers == ("192.168.42.12", "192.168.42.13")
     both = injection(DRILLS["partition-halves"].fault, CLUSTER, "ctl1")
     assert both.peers == ("192.168.42.12", "192.168.42.13", "10.0.42.12", "10.0.42.13")
 
 
 def test_a_partial_partition_is_from_one_of_the_others() -> None:
-    injection = injection(DRILLS["partial-partition"].fault, CLUSTER, "ctl2")
-    assert injection.peers == ("192.168.42.11", "10.0.42.11")
+    made = injection(DRILLS["partial-partition"].fault, CLUSTER, "ctl2")
+    assert made.peers == ("192.168.42.11", "10.0.42.11")
 
 
 def test_every_process_fails_in_every_way() -> None:

@@ -94,7 +94,7 @@ def test_a_broker_low_on_memory_restarts_unless_it_has_unreplicated_messages(
         return on(plane.lab, "ctl3", *memory_limit.asked(address, expressions))
 
     def acted() -> bool:
-        return "short of memory" in on(plane.lab, "ctl3", "journalctl", "--unit=fournines-broker-guard")
+        return "memory alarm" in on(plane.lab, "ctl3", "journalctl", "--unit=fournines-broker-guard")
 
     name = 'rabbit_misc:r(<<"/">>, queue, <<"only here">>)'
     ask(f'rabbit_amqqueue:declare({name}, false, false, [{{<<"x-queue-type">>, longstr, <<"classic">>}}], '
@@ -128,14 +128,15 @@ def test_a_channel_opened_before_an_election_works_after_it(plane: ControlPlane)
 def test_a_past_partition_is_cleared_once_no_other_broker_is_leaving(plane: ControlPlane) -> None:
     """Mnesia reports a partition when two brokers reconnect, and RabbitMQ keeps that report."""
     def acted() -> bool:
-        return broker_guard.WAS_APART in on(plane.lab, "ctl2", "journalctl", "--unit=fournines-broker-guard")
+        return broker_guard.WAS_PARTITIONED in on(plane.lab, "ctl2", "journalctl",
+                                                  "--unit=fournines-broker-guard")
 
     noted = "rabbit_node_monitor:partitions()."
     assert on(plane.lab, "ctl3", "rabbitmqctl", "eval", broker_guard.TURN).startswith("true")
     on(plane.lab, "ctl2", "rabbitmqctl", "eval", "rabbit_node_monitor ! {mnesia_system_event, "
        "{inconsistent_database, running_partitioned_network, 'rabbit@ctl1'}}.")
     assert "rabbit@ctl1" in on(plane.lab, "ctl2", "rabbitmqctl", "eval", noted)
-    time.sleep(2 * broker_guard.APART_S)
+    time.sleep(2 * broker_guard.PARTITIONED_S)
     assert not acted()
     on(plane.lab, "ctl3", "rabbitmqctl", "eval", "persistent_term:erase(fournines_leaving).")
     eventually(acted, "its guard acts")

@@ -57,14 +57,15 @@ class Observed:
         changed = {node: traces for node, traces in after.items() if node not in before
                    or traces != before[node]}
         return {
-            "targets": self.targets, "effect": asdict(self.effect), "whole_again": word(self.healthy_again),
+            "targets": self.targets, "effect": asdict(self.effect),
+            **dict.fromkeys(("healthy_again", "whole_again"), word(self.healthy_again)),
             "convergence": self.convergence, "finished": self.finished, "during_status": self.during_status,
             "redundancy": None if self.redundancy is None else self.redundancy.as_data(),
             "rows": _grouped(self.rows, list), "bank": _grouped(self.bank, asdict),
             "before": _grouped(before, asdict), "after": _grouped(changed, asdict),
             "steps": [step.as_data() for step in self.steps],
             **({"sightings": list(map(asdict, self.sightings))} if self.sightings else {}),
-            "processors": [asdict(reading) for reading in self.cpu_load],
+            **dict.fromkeys(("cpu_load", "processors"), [asdict(reading) for reading in self.cpu_load]),
             "actions": {node: [asdict(action) for action in done] for node, done in self.actions.items()}}
 
 

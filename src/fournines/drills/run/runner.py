@@ -77,7 +77,8 @@ async def run(drill: Drill, place: Place, runs: Path, progress: Progress = silen
     drill = redirected(drill, named, place.cluster)
     folder = RunFolder.create(runs, drill.name)
     folder.write(SPEC, {
-        "drill": asdict(drill), "cluster": place.cluster, "timers": place.timers, "named": node,
+        "drill": {**asdict(drill), "mended": drill.self_heals},
+        "cluster": place.cluster, "timers": place.timers, "named": node,
         "seed": seed, "machines": place.made_of, "expect": [item.text for item in expect],
         "predicted": predicted(place.chains, drill.chain, lower_holds=drill.lower_holds and not node),
         "views_apart_s": place.views_apart_s if DATABASE in place.majorities else None,
@@ -274,7 +275,7 @@ class _Run:
         for name in targets:
             await keep_console(self._place.machines.get(name), self._folder, name)
         self._folder.write(TIMELINE, {**asdict(timeline), "clocks": samples.clocks(),
-                                      "deeds": self._injector.injections})
+                                      **dict.fromkeys(("injections", "deeds"), self._injector.injections)})
         self._folder.write(OBSERVED, Observed(
             targets, effect, converged.truth, converged.because, finished, converged.redundancy(timeline),
             rows, bank, before.traces, traces_after, told.steps, tuple(cpu_load),

@@ -103,8 +103,8 @@ class Targets:
     async def node_fault(self, node: str, fault: Fault, which: str = "") -> NodeFault:
         """The fault on that node. Raises ``DrillError`` if its unit is not running there."""
         resolved = replace(fault, unit=await actions.resolve_unit(self._place, node, fault.unit))
-        injection = injection(resolved, self._place.cluster, node)
-        return NodeFault(fault, injection, await self._serving_unit(resolved, node), which)
+        intervention = injection(resolved, self._place.cluster, node)
+        return NodeFault(fault, intervention, await self._serving_unit(resolved, node), which)
 
     async def _serving_unit(self, fault: Fault, target: str) -> Running | None:
         """The current state of the fault's unit. It must be running, or the effect could not be confirmed."""

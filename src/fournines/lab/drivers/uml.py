@@ -76,7 +76,7 @@ class Start:
     """The kernel's command line."""
 
     def as_json(self) -> bytes:
-        return json.dumps(asdict(self), indent=1).encode()
+        return json.dumps({**asdict(self), "processor": self.cpu}, indent=1).encode()
 
 
 @dataclass(frozen=True, slots=True)

@@ -151,6 +151,7 @@ class RunView:
                  "verdicts": [item.as_data() for item in self.verdicts],
                  "paths": [path.as_data() for path in self.paths],
                  "findings": [finding.as_data() for finding in self.findings]}
+        plain |= {"deeds": plain["injections"]}
         return {key: without_infinity(value) for key, value in plain.items()}
 
 

@@ -8,9 +8,9 @@ case rabbit_boot_state:get() of
         Serving = [Node || Node <- nodes(), Ask(Node, rabbit_boot_state, get, []) =:= ready],
         Views = [{Node, Seen} || Node <- [node() | Serving],
                                  Seen <- [Ask(Node, mnesia, system_info, [running_db_nodes])], is_list(Seen)],
-        Apart = [Node || {Node, Seen} <- Views,
-                         Noted <- [Ask(Node, rabbit_node_monitor, partitions, [])], is_list(Noted),
-                         Noted =/= [] orelse [node() | Serving] -- Seen =/= []],
+        Partitioned = [Node || {Node, Seen} <- Views,
+                               Noted <- [Ask(Node, rabbit_node_monitor, partitions, [])], is_list(Noted),
+                               Noted =/= [] orelse [node() | Serving] -- Seen =/= []],
         Joined = [Node || {Node, Seen} <- Views, 2 * length(Seen) > length(rabbit_nodes:all())],
         Disk = fun(Node, Name) -> Ask(Node, rabbit_disk_monitor, Name, []) end,
         Roomy = fun(Node) ->
@@ -18,24 +18,24 @@ case rabbit_boot_state:get() of
                     is_integer(Free) andalso is_integer(Limit) andalso Free >= 2 * Limit
                 end,
         Short = [{Of, Node} || {{resource_limit, Of, Node}, _} <- rabbit_alarm:get_alarms()],
-        Lacks = case Short =:= [{disk, node()}] andalso lists:all(Roomy, Serving) of
-                    true -> rabbit_disk_monitor:get_disk_free_limit();
-                    false -> 0
-                end,
-        Lean = fun(Node) -> Ask(Node, vm_memory_monitor, get_memory_use, [ratio]) < 0.75 end,
+        Needed = case Short =:= [{disk, node()}] andalso lists:all(Roomy, Serving) of
+                     true -> rabbit_disk_monitor:get_disk_free_limit();
+                     false -> 0
+                 end,
+        HasMemory = fun(Node) -> Ask(Node, vm_memory_monitor, get_memory_use, [ratio]) < 0.75 end,
         Nothing = fun(Q) -> amqqueue:get_type(Q) =/= rabbit_classic_queue orelse amqqueue:qnode(Q) =/= node()
                             orelse rabbit_amqqueue:info(Q, [messages]) =:= [{messages, 0}] end,
-        Swollen = Short =:= [{memory, node()}] andalso lists:all(Lean, Serving)
-                  andalso lists:all(Nothing, rabbit_amqqueue:list()),
+        MemoryAlarm = Short =:= [{memory, node()}] andalso lists:all(HasMemory, Serving)
+                      andalso lists:all(Nothing, rabbit_amqqueue:list()),
         io:format("{\"running\": ~b, \"members\": ~b, \"reached\": [~s], \"serving\": ~b, "
-                  "\"astray\": ~b, \"apart\": [~s], \"lacks\": ~b, \"swollen\": ~s}",
+                  "\"in_minority\": ~b, \"partitioned\": [~s], \"disk_needed\": ~b, \"memory_alarm\": ~s}",
                   [length(rabbit_mnesia:cluster_nodes(running)), length(rabbit_nodes:all()), Names(nodes()),
-                   length(Serving), length(Serving -- Joined), Names(Apart), Lacks, Swollen]);
+                   length(Serving), length(Serving -- Joined), Names(Partitioned), Needed, MemoryAlarm]);
     State ->
         Calls = [{Module, Name} || Process <- erlang:processes(),
                                    {_, Stack} <- [erlang:process_info(Process, current_stacktrace)],
                                    {Module, Name, _, _} <- Stack],
-        Agreeing = [{rabbit_node_monitor, global_sync}, {global, set_lock_on_nodes}],
+        Syncing = [{rabbit_node_monitor, global_sync}, {global, set_lock_on_nodes}],
         Paused = [{rabbit_node_monitor, wait_for_cluster_recovery}],
         Waits = fun(For) -> lists:any(fun(Call) -> lists:member(Call, For) end, Calls) end,
         {Theirs, _} = rpc:multicall(nodes(), erlang, nodes, [], 1000),
@@ -45,8 +45,8 @@ case rabbit_boot_state:get() of
                      {error, _} -> true;
                      _ -> false
                  end,
-        io:format("{\"agreeing\": ~s, \"paused\": ~s, \"loading\": ~s, \"failed\": ~s, "
+        io:format("{\"syncing\": ~s, \"paused\": ~s, \"loading\": ~s, \"failed\": ~s, "
                   "\"serving\": ~b, \"reached\": [~s], \"beyond\": [~s]}",
-                  [Waits(Agreeing), Waits(Paused), Waits([{rabbit_table, wait}]), Failed,
+                  [Waits(Syncing), Waits(Paused), Waits([{rabbit_table, wait}]), Failed,
                    length([ready || ready <- States]), Names(nodes()), Names(Beyond)])
 end.

@@ -178,16 +178,16 @@ class Watch:
         if self.partitioned_since_s is not None and now_s - self.partitioned_since_s >= PARTITIONED_S:
             self.was_partitioned = True
         if self.bad_polls >= CONFIRMATIONS and answer.serves_in_minority:
-            return f"serves while it sees {answer.running} of {answer.members}"
+            return f"serves in a minority: it sees {answer.running} of {answer.members}"
         if self.bad_polls >= CONFIRMATIONS and memory_alarm:
-            return "holds all publishers back, for it alone is short of memory"
+            return "has the only memory alarm, which blocks all publishers"
         if self.bad_polls >= CONFIRMATIONS and answer.failed:
-            return "has failed to start again, and systemd does not know"
+            return "failed to start after a pause, but its VM still runs"
         if self.bad_polls >= CONFIRMATIONS:
-            return f"waits, though it reaches {', '.join(sorted(answer.reached))} and outranks the rest"
+            return f"is paused, though it reaches {', '.join(sorted(answer.reached))} and outranks the rest"
         if self.successor_since_s is not None and now_s - self.successor_since_s >= AWAY_S:
             away_s = now_s - self.successor_since_s
-            return f"waits, though no broker has reached {', '.join(unheard)} for {away_s:.0f} s"
+            return f"is paused, though no broker has reached {', '.join(unheard)} for {away_s:.0f} s"
         if self.was_partitioned and all_serve and not {*answer.partitioned} & {*self._higher_priority}:
             return WAS_PARTITIONED
         return self._hung(answer, now_s)
@@ -202,7 +202,7 @@ class Watch:
             return f"has waited for tables for {now_s - self.loading_since_s:.0f} s, while a majority serves"
         if self.syncing_since_s is not None and now_s - self.syncing_since_s >= HUNG_S:
             waited_s = now_s - self.syncing_since_s
-            return f"has not agreed with the others on Erlang's global names for {waited_s:.0f} s"
+            return f"has been synchronizing Erlang's global names for {waited_s:.0f} s"
         return ""
 
 
@@ -251,15 +251,15 @@ def main(arguments: list[str]) -> int:
     watch = Watch(broker, brokers)
     while True:
         if has_room_again(SHORT, DATA):
-            print("the disk of this broker has room again: starting it", flush=True)
+            print("this broker has enough disk space again: starting it", flush=True)
             systemctl("start", "--no-block")
             SHORT.unlink()
         answer = ask(address)
         reason = watch.restart_reason(answer, time.monotonic())
         gracefully = reason == WAS_PARTITIONED
         if answer.blocks_publishers and answer.disk_needed:
-            print(f"this broker holds all publishers back, for {DATA} has less than {answer.disk_needed // 10**6} "
-                  "MB free: stopping it until there is room", flush=True)
+            print(f"this broker has the only disk alarm, which blocks all publishers: {DATA} has less than "
+                  f"{answer.disk_needed // 10**6} MB free: stopping it until there is space", flush=True)
             SHORT.write_text(str(answer.disk_needed), encoding="ascii")
             stop()
             watch = Watch(broker, brokers)
