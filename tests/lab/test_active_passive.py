@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.connection import Via, transports_of, leave
+from fournines.api.connection import Via, leave, transports_of
 from fournines.api.context import open_cluster
 from fournines.drills.observe.node_sampler import COROSYNC
 from fournines.drills.observe.sampling import sampling

@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from fournines.api.connection import Via, transports_of, transports_of_hosts, leave
+from fournines.api.connection import Via, leave, transports_of, transports_of_hosts
 from fournines.api.context import Opened, open_cluster
 from fournines.errors import FourninesError
 from fournines.findings import Place

@@ -10,7 +10,7 @@ from ipaddress import IPv4Network
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from fournines.api.connection import Via, transports_of, is_cloud_lab, is_lab, leave
+from fournines.api.connection import Via, is_cloud_lab, is_lab, leave, transports_of
 from fournines.api.context import Notify, Opened, ignore, open_cluster
 from fournines.errors import Refused
 

@@ -16,7 +16,7 @@ from collections.abc import Sequence
 from fournines.blueprint.requests import NODE_PYTHON, Failed, JsonValue, Reply, Request
 from fournines.errors import Unreachable
 from fournines.nodes.agent import MAX_FRAME, READY
-from fournines.nodes.channel import Channel, Transport, Reader
+from fournines.nodes.channel import Channel, Reader, Transport
 from fournines.nodes.program import program
 
 # The program comes through stdin and stdin stays open for it.

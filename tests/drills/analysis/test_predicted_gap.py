@@ -14,8 +14,8 @@ from fournines.drills.analysis.predicted_gap import (
     PredictedGap,
     agreement,
     gap_of_chain,
-    predicted_from_data,
     if_possible,
+    predicted_from_data,
     too_slow,
 )
 from fournines.drills.analysis.result import Row

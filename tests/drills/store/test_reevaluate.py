@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from fournines.cluster.timers import derive
-from fournines.drills.analysis.evaluate import NOT_KEPT, HEALTHY_AGAIN
+from fournines.drills.analysis.evaluate import HEALTHY_AGAIN, NOT_KEPT
 from fournines.drills.analysis.observed import Observed
 from fournines.drills.analysis.result import Result
 from fournines.drills.checkers.fencing import QUESTION as FENCED_FIRST

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from fournines.layers.messaging.node.broker_guard import (
-    PARTITIONED_S,
     AWAY_S,
     HUNG_S,
+    PARTITIONED_S,
     Answer,
     Watch,
     has_room_again,

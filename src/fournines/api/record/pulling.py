@@ -11,7 +11,7 @@ from enum import StrEnum
 from pathlib import Path
 
 from fournines.api import signals
-from fournines.api.connection import Via, transports_of, transports_of_hosts, is_lab, leave
+from fournines.api.connection import Via, is_lab, leave, transports_of, transports_of_hosts
 from fournines.api.context import STORE_NAME, Notify, ignore, open_cluster, state_of
 from fournines.api.operations.backup.operator_files import is_below
 from fournines.api.record import applied

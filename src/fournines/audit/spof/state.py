@@ -10,7 +10,16 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from enum import StrEnum
 
-from fournines.audit.spof.model import PHYSICAL, Component, Fence, Hangs, ModelService, DependencyModel, Way, connection
+from fournines.audit.spof.model import (
+    PHYSICAL,
+    Component,
+    DependencyModel,
+    Fence,
+    Hangs,
+    ModelService,
+    Way,
+    connection,
+)
 from fournines.layers.ceph.topology import MIN_SIZE, REPLICAS
 
 

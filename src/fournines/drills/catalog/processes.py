@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 
 from fournines.cluster.timers.chains import ACTIVE_ACTIVE
 from fournines.cluster.topology import CONTROLLER
-from fournines.drills.faults.kinds import hang, kill, restart, stop, blackhole
+from fournines.drills.faults.kinds import blackhole, hang, kill, restart, stop
 from fournines.drills.model.drill import Drill, Fault, Target
 from fournines.layers.api.services import SERVICES, VARIANTS
 from fournines.layers.api.services.service import ApiService

@@ -12,7 +12,7 @@ from typing import TypeVar
 from fournines.blueprint.predicate import Judgement
 from fournines.blueprint.requests import Failed, Reply, Request, Run, UnitFacts
 from fournines.drills.faults import effects, node_requests
-from fournines.drills.faults.effects import Running, Observation
+from fournines.drills.faults.effects import Observation, Running
 from fournines.drills.faults.injection import Intervention
 from fournines.drills.model.drill import LINK_ACTS, MACHINE_ACTS, Act, Effect
 from fournines.drills.observe.environment import Machine, Place

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from itertools import groupby
 from typing import TypeAlias, TypeVar
 
-from fournines.drills.faults.effects import Running, Observation
+from fournines.drills.faults.effects import Observation, Running
 from fournines.drills.faults.injection import Intervention, undoing
 from fournines.drills.faults.node_requests import LATE_S, TIMER_PREFIX, making_s
 from fournines.drills.model.drill import FIXED_BY_PACEMAKER, Act, Drill, Effect, Fault

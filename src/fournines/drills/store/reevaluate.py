@@ -13,7 +13,7 @@ from itertools import repeat, takewhile
 from pathlib import Path
 
 from fournines.cluster.timers.waits import give_up_s
-from fournines.drills.analysis.evaluate import NOT_KEPT, HEALTHY_AGAIN, judge
+from fournines.drills.analysis.evaluate import HEALTHY_AGAIN, NOT_KEPT, judge
 from fournines.drills.analysis.evidence import Evidence
 from fournines.drills.analysis.expectation import Seen, parse
 from fournines.drills.analysis.narration import happened

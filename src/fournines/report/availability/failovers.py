@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
-from fournines.audit.spof.model import VIP, Component, ModelService, DependencyModel, Way
+from fournines.audit.spof.model import VIP, Component, DependencyModel, ModelService, Way
 from fournines.cluster.topology import Cluster
 from fournines.layers.api.services import SERVICES
 from fournines.report.availability.measurements import (

@@ -12,7 +12,7 @@ from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from fournines.api.connection import Via, transports_of, leave
+from fournines.api.connection import Via, leave, transports_of
 from fournines.api.operations.operation import Context
 from fournines.blueprint.datasets import Dataset
 from fournines.blueprint.requests import Failed, Run
