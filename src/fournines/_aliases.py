@@ -174,6 +174,11 @@ MODULES = {
 # Old "module.name": new "module.name", for a renamed or moved class, function or constant.
 # If the old module is in MODULES, either of its paths works on the left.
 NAMES = {
+    "api.rotation.has_real_hosts": "api.operations.fernet_state.has_real_hosts",
+    "api.rotation.note_keys": "api.operations.fernet_state.note_keys",
+    "inventory.variables.MAX_BYTES": "inventory.reading.MAX_BYTES",
+    "inventory.variables.read_text": "inventory.reading.read_text",
+    "inventory.variables.read_variables": "inventory.reading.read_variables",
     "drills.clients.workloads.images.DOWNLOADED": "drills.clients.workloads.stored_data.DOWNLOADED",
     "drills.clients.workloads.images.NOTHING_THERE": "drills.clients.workloads.stored_data.NOTHING_THERE",
     "drills.clients.workloads.images.SIZE": "drills.clients.workloads.stored_data.SIZE",
@@ -212,6 +217,7 @@ NAMES = {
     "cli.lab.power": "cli.lab_faults.power",
     "cli.lab.thaw": "cli.lab_faults.thaw",
     "cli.lab.throttle": "cli.lab_faults.throttle",
+    "cli.lab_faults.Cable": "cli.lab_faults.LinkAction",
     "cli.recover.TALK_WITHIN_S": "api.recovery.TALK_WITHIN_S",
     # cluster
     # distros
@@ -250,6 +256,7 @@ NAMES = {
     "drills.faults.freeze": "drills.faults.kinds.freeze",
     "drills.faults.hang": "drills.faults.kinds.hang",
     "drills.faults.kill": "drills.faults.kinds.kill",
+    "drills.faults.kinds.swallow": "drills.faults.kinds.blackhole",
     "drills.faults.lose": "drills.faults.kinds.lose",
     "drills.faults.memory_alarm": "drills.faults.kinds.memory_alarm",
     "drills.faults.misconfigure": "drills.faults.kinds.misconfigure",

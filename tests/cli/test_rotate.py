@@ -12,7 +12,8 @@ import pytest
 
 from fournines.api.connection import Via
 from fournines.api.context import Opened, open_cluster
-from fournines.api.rotation import note_keys, rotate_fernet
+from fournines.api.operations.fernet_state import note_keys
+from fournines.api.rotation import rotate_fernet
 from fournines.errors import Refused
 from fournines.lab.paths import Places
 from fournines.nodes.fake import FakeNode

@@ -87,19 +87,19 @@ def test_every_old_attribute_has_a_target():
     for module, renamed in MEMBERS.items():
         for old, new in renamed.items():
             if "(" not in old:
-                assert has_attribute(getattr(import_module(f"fournines.{module}"), old.split(".")[0]), new), old
+                kind = getattr(import_module(f"fournines.{module}"), old.partition(".")[0])
+                assert has_attribute(kind, new), old
 
 
-def test_an_old_field_is_given_read_and_replaced():
+def test_an_old_field_is_given_read_and_replaced(recwarn):
     from fournines.layers.messaging.node.broker_guard import Answer, Watch
 
-    with pytest.warns(DeprecationWarning, match="use (memory_alarm|bad_polls|restart_reason)") as warned:
-        answer, watch = Answer(swollen=True), Watch("a", ["a"])
-        watch.strikes = 7
-        assert (answer.swollen, answer.memory_alarm, watch.bad_polls) == (True, True, 7)
-        assert replace(answer, swollen=False) == Answer()
-        assert watch.wrong(answer=answer, now_s=0) == ""
-    assert [each.filename for each in warned] == [__file__] * 5
+    answer, watch = Answer(swollen=True), Watch("a", ["a"])
+    watch.strikes = 7
+    assert (answer.swollen, answer.memory_alarm, watch.bad_polls) == (True, True, 7)
+    assert replace(answer, swollen=False) == Answer()
+    assert watch.wrong(answer=answer, now_s=0) == ""
+    assert [(each.category, each.filename) for each in recwarn] == [(DeprecationWarning, __file__)] * 5
 
 
 def test_an_old_enum_member_is_the_new_one():

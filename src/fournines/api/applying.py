@@ -13,12 +13,12 @@ from fournines.api.connection import Via, connected, is_real
 from fournines.api.context import Notify, Opened, ignore
 from fournines.api.operations import roster
 from fournines.api.operations.backup.progress import refuse_half_loaded
+from fournines.api.operations.fernet_state import note_keys
 from fournines.api.operations.lab_nodes import boot_added_machines, predates_lab
 from fournines.api.planning import check_hosts, snapshot_for_plan
 from fournines.api.record import applied
 from fournines.api.record.changes import announce, pending
 from fournines.api.record.guard import locked, refuse_outdated_store
-from fournines.api.rotation import note_keys
 from fournines.cluster.secrets import SecretStore
 from fournines.engine.apply import COMES_LATE_S, ActionOutcome
 from fournines.engine.apply import apply as run_plan

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from fournines.cluster.topology import Cluster
     from fournines.layers.availability import ModelService
     from fournines.layers.departure import Departure
-    from fournines.layers.layer import Site
+    from fournines.layers.site import Site
 
 Below: TypeAlias = "Mapping[str, Sequence[ModelService]]"
 """The services of the layers that start earlier, by layer."""

@@ -78,7 +78,8 @@ def reads_back_as(result: Result) -> None:
     assert recorded.spec.machines == {"ctl1": "nspawn"}
     (injection,) = recorded.injections
     assert (injection.what, injection.undo, injection.target) == ("power off", "power on", "ctl1")
-    assert recorded.timeline.injected_s <= injection.injected_s < injection.undone_s == recorded.timeline.healed_s
+    assert recorded.timeline.injected_s <= injection.injected_s < injection.undone_s
+    assert injection.undone_s == recorded.timeline.healed_s
     (row,) = result.rows
     measured = measure(recorded.history.of(TCP), recorded.timeline, DRILL.slow_s)
     assert measured.gap is not None

@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 
+from fournines.api.operations.fernet_state import refuse_shared_lab
 from fournines.api.operations.operation import Context, Local, Operation, Stage, Steps
 from fournines.api.operations.rotation import update_scheduled_backups
 from fournines.api.operations.settled import pending_changes, require_settled
-from fournines.api.rotation import refuse_shared_lab
 from fournines.api.secret_import import keystone_password
 from fournines.cluster.needs import SecretKind, SecretNeed
 from fournines.cluster.secrets import generate

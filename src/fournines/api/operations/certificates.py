@@ -11,9 +11,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
+from fournines.api.operations.fernet_state import refuse_shared_lab
 from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage, Steps
 from fournines.api.operations.settled import pending_changes, require_settled
-from fournines.api.rotation import refuse_shared_lab
 from fournines.blueprint.files import NodeFile, digest
 from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import Run, Unit, WriteFile

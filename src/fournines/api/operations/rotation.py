@@ -11,9 +11,14 @@ from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 
 from fournines.api.operations import certificates
+from fournines.api.operations.fernet_state import (
+    promote_staged_key,
+    refuse_shared_lab,
+    require_applied,
+    too_early_s,
+)
 from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage
 from fournines.api.operations.settled import pending_changes, require_settled
-from fournines.api.rotation import promote_staged_key, refuse_shared_lab, require_applied, too_early_s
 from fournines.cluster import rotation
 from fournines.cluster.needs import TLS_AUTHORITY, SecretKind, SecretNeed
 from fournines.cluster.rotation import Accounts

@@ -65,7 +65,7 @@ class Observed:
             "before": _grouped(before, asdict), "after": _grouped(changed, asdict),
             "steps": [step.as_data() for step in self.steps],
             **({"sightings": list(map(asdict, self.sightings))} if self.sightings else {}),
-            **dict.fromkeys(("cpu_load", "processors"), [asdict(reading) for reading in self.cpu_load]),
+            **{key: list(map(asdict, self.cpu_load)) for key in ("cpu_load", "processors")},
             "actions": {node: [asdict(action) for action in done] for node, done in self.actions.items()}}
 
 

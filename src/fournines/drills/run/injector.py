@@ -74,7 +74,7 @@ class Injector:
                                                                                                float]:
         """Inject, wait, and always undo. Returns the observed effect and the time of the undo.
 
-        Each of ``node_faults`` is on a different node. Equal faults are injected concurrently. The drill's main
+        Each fault is on a different node. Equal faults are injected concurrently. The drill's main
         fault comes last, and all are undone together. With ``blocks``, the cluster's health is recorded
         during the fault.
         """
@@ -137,7 +137,8 @@ class Injector:
         for _, alike in groupby(node_faults, lambda node_fault: node_fault.fault):
             injections = []
             for node_fault in alike:
-                self.tell(f"{node_fault.injection}: {', '.join(filter(None, (node_fault.injection.target, node_fault.which)))}")
+                where = ", ".join(filter(None, (node_fault.injection.target, node_fault.which)))
+                self.tell(f"{node_fault.injection}: {where}")
                 self._note(node_fault.injection, undos)
                 injections.append(node_fault.injection)
             # Finish even if cancelled: the undo must not overtake the injection.

@@ -130,7 +130,8 @@ def _evidence(record: Record, drill: Drill, observed: Observed, said_meanwhile: 
         faults=(*drill.faults, *repeat(drill.fault, hit - 1)), role=was,
         served=None if is_holder else
         Observation(True, f"{who} {was}, {drill.baseline_s:g} s before and just before"),
-        effect=observed.effect, silences=drill.fault.effect in SILENCING, healthy_again=observed.healthy_again,
+        effect=observed.effect, silences=drill.fault.effect in SILENCING,
+        healthy_again=observed.healthy_again,
         
         
         
@@ -251,7 +252,8 @@ def _as_written(result: Result) -> Observed:
     whole = next((item for item in result.verdicts if item.question == HEALTHY_AGAIN),
                  Verdict(HEALTHY_AGAIN, None, NOT_KEPT))
     return Observed(
-        (result.target,), Observation(hit, "its stored verdict confirms the fault" if hit else effect.because),
+        (result.target,),
+        Observation(hit, "its stored verdict confirms the fault" if hit else effect.because),
         
         
         

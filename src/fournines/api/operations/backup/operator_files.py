@@ -8,14 +8,23 @@ import os
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 
 from fournines.cluster.document import read_document
 from fournines.errors import FourninesError
 
 if TYPE_CHECKING:
-    from fournines.api.context import Opened
     from fournines.cluster.needs import SecretNeed
+
+
+class ClusterPaths(Protocol):
+    """Where a cluster file and its secret store are."""
+
+    @property
+    def file(self) -> Path: ...
+
+    @property
+    def secrets_file(self) -> Path: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +47,7 @@ def is_below(written: str) -> bool:
     return bool(path.parts) and not path.is_absolute() and ".." not in path.parts
 
 
-def collect(opened: Opened, needs: Iterable[SecretNeed]) -> OperatorFiles:
+def collect(opened: ClusterPaths, needs: Iterable[SecretNeed]) -> OperatorFiles:
     """Read the files. The secret store stays encrypted. Raises ``FourninesError``."""
     file = opened.file.resolve()
     cluster_file, store = "site/cluster.yaml", f"site/{opened.secrets_file.relative_to(file.parent)}"
