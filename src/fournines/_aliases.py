@@ -174,6 +174,7 @@ MODULES = {
 # Old "module.name": new "module.name", for a renamed or moved class, function or constant.
 # If the old module is in MODULES, either of its paths works on the left.
 NAMES = {
+    "layers.api.node.host_records.TOKEN_CACHE": "layers.api.node.cloud_records.TOKEN_CACHE",
     "api.rotation.has_real_hosts": "api.operations.fernet_state.has_real_hosts",
     "api.rotation.note_keys": "api.operations.fernet_state.note_keys",
     "inventory.variables.MAX_BYTES": "inventory.reading.MAX_BYTES",
@@ -343,6 +344,7 @@ NAMES = {
 
 # Current module: {"Class.old_attribute" or "function(old_keyword=)": new name}.
 MEMBERS: dict[str, dict[str, str]] = {
+    "inventory.variables": {"Variables.expand(value=)": "written"},
     "api.connection": {
         "leave(doors=)": "transports",
     },

@@ -1,7 +1,8 @@
-"""Help texts and docs use the field's terms. Private words appear only in public names, as code."""
+"""Help texts, docs, identifiers and messages use the field's terms. Private words stay in released names."""
 
 from __future__ import annotations
 
+import ast
 import re
 from pathlib import Path
 
@@ -35,6 +36,29 @@ INSTEAD = {
     "somebody|nobody|everybody|whoever": "the name of the component",
 }
 PRIVATE = re.compile(rf"(?<![\w./-])(?:{'|'.join(INSTEAD).replace(' ', ' +')})(?![\w/-]|\.\w)", re.IGNORECASE)
+SOURCES = [path for path in (ROOT / "src").rglob("*.py") if path.name != "_aliases.py"]
+IN_NAMES = re.compile(rf"\b(?:{'|'.join(INSTEAD)}|blows?|striker|sights?|crowd|books|cables?|plant|proofs?"
+                      r"|swallow|whole again|wait whole|left alone|in the way|was lean)\b")
+# Installed paths, which nodes and their units know.
+INSTALLED = {"errands", "vip_witness"}
+# Values that released versions wrote to run folders, journals and --json, and the name of a stored step.
+STORED = ("not whole", "the cluster is whole", "no pooled connection is deaf", "never two stations answer for",
+          "the lab's computer had no processor to spare", " in force", "SELECT 'nobody', 0;")
+
+
+def identifiers(tree):
+    return {name for node in ast.walk(tree) for field in ("id", "attr", "name", "arg", "asname")
+            if isinstance(name := getattr(node, field, None), str)}
+
+
+def is_private(name):
+    return bool(IN_NAMES.search(" ".join(re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+", name)).lower()))
+
+
+def messages(tree):
+    """Every text of several words: log and error messages, and docstrings."""
+    return (node.value for node in ast.walk(tree) if isinstance(node, ast.Constant)
+            and isinstance(node.value, str) and " " in node.value and node.value not in STORED)
 
 
 def private_words(text):
@@ -59,6 +83,24 @@ def test_no_help_text_has_a_private_word():
 def test_no_page_has_a_private_word():
     assert not {str(page.relative_to(ROOT)): found for page in PAGES
                 if (found := private_words(page.read_text(encoding="utf-8")))}
+
+
+def test_no_identifier_or_message_has_a_private_word():
+    found = {}
+    for path in SOURCES:
+        tree = ast.parse(path.read_bytes())
+        words = [*filter(is_private, {path.stem, *identifiers(tree)} - INSTALLED),
+                 *(word for text in messages(tree) if PRIVATE.search(text) for word in private_words(text))]
+        if words:
+            found[str(path.relative_to(ROOT))] = words
+    assert SOURCES
+    assert not found
+
+
+def test_private_words_are_found_in_identifiers_and_log_messages():
+    tree = ast.parse("def f(in_good_order): print(f'{SshDoor.WAS_SWOLLEN} is deaf', recommended)")
+    assert {*filter(is_private, identifiers(tree))} == {"in_good_order", "SshDoor", "WAS_SWOLLEN"}
+    assert [private_words(text) for text in messages(tree)] == [["deaf (write: hung)"]]
 
 
 def test_private_words_are_found_in_prose_but_not_in_names():

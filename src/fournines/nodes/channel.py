@@ -1,4 +1,4 @@
-"""Channel, a byte pipe to a process on a node, and Door, a transport that opens channels."""
+"""Channel, a byte pipe to a process on a node, and Transport, which opens channels."""
 
 from __future__ import annotations
 

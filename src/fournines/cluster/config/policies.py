@@ -52,13 +52,13 @@ def _rules(path: Path) -> dict[str, str]:
     for name, rule in document.data.items():
         if not isinstance(rule, str) or not is_rule(rule):
             raise Wrong(f":{document.keys[name,][0]}: oslo.policy cannot parse the rule {name}, and would "
-                        "deny everybody",
+                        "deny all users",
                         "write checks such as role:admin, with and, or, not and parentheses")
     return {name: str(rule) for name, rule in document.data.items()}
 
 
 def is_rule(rule: str) -> bool:
-    """Whether the text follows the grammar of oslo_policy/_parser.py. The empty rule allows everybody."""
+    """Whether the text follows the grammar of oslo_policy/_parser.py. The empty rule allows all users."""
     depth, wants_check = 0, True
     for part in _tokens(rule):
         if wants_check and part in ("(", "not"):

@@ -239,5 +239,5 @@ def _rect(axis: Axis, kind: str, start_s: float, end_s: float) -> str:
 
 def _svg(height: int, shapes: str) -> Markup:
     """It contains only numbers and class names, so it needs no escaping."""
-    return Markup(f'<svg viewBox="0 0 {WIDTH} {height}" preserveAspectRatio="none" aria-hidden="true" '
+    return Markup(f'<svg viewBox="0 0 {WIDTH} {height}" preserveAspectRatio="none" aria-hidden="true" '  # noqa: S704
                   f'focusable="false">{shapes}</svg>')
