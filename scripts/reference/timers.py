@@ -16,7 +16,7 @@ from fournines.cluster.timers import (
     Timer,
     Timers,
     derive,
-    smallest_promise_s,
+    smallest_target_s,
     tolerated_stalls,
 )
 from fournines.cluster.timers.timer import shown
@@ -116,7 +116,7 @@ def _least_s(cluster: Cluster) -> float:
     try:
         derive(least)
     except ClusterFileError:
-        return smallest_promise_s(least)
+        return smallest_target_s(least)
     return _LEAST_S
 
 

@@ -18,7 +18,7 @@ from fournines.cluster.timers import (
     derive,
     explain,
     explain_chains,
-    smallest_promise_s,
+    smallest_target_s,
     tolerated_stalls,
 )
 from fournines.cluster.timers.formulas import FIRST_SYN_S
@@ -65,21 +65,21 @@ def test_a_5s_target_gives_the_measured_values() -> None:
     assert timers.seconds("rabbitmq.net_ticktime") == 3
 
 
-@pytest.mark.parametrize("promise", [5, 30])
+@pytest.mark.parametrize("target_verdict", [5, 30])
 def test_the_explanation_matches_the_golden_file(
-        promise: int, as_recorded: Callable[[Path, str], None]) -> None:
-    timers = derive(cluster(promise))
+        target_verdict: int, as_recorded: Callable[[Path, str], None]) -> None:
+    timers = derive(cluster(target_verdict))
     lines = [f"{row.name} = {row.value}\n    {row.formula}\n    {row.because}\n    [{row.source}]"
              for row in explain(timers)]
     lines += [f"{row.name}: {row.lower} to {row.upper}\n    {row.waits}" for row in explain_chains(timers)]
-    as_recorded(GOLDEN / f"timers-{promise}s.txt", "\n".join(lines) + "\n")
+    as_recorded(GOLDEN / f"timers-{target_verdict}s.txt", "\n".join(lines) + "\n")
 
 
 @given(PROMISES)
 @settings(max_examples=300, deadline=None)
-def test_every_single_failure_ends_within_the_target(promise: float) -> None:
-    timers = derive(cluster(promise))
-    assert {chain.name: chain.upper_s for chain in timers.chains if chain.upper_s > promise} == {}
+def test_every_single_failure_ends_within_the_target(target_verdict: float) -> None:
+    timers = derive(cluster(target_verdict))
+    assert {chain.name: chain.upper_s for chain in timers.chains if chain.upper_s > target_verdict} == {}
     assert all(chain.lower_s <= chain.upper_s for chain in timers.chains)
     assert timers.warnings == ()
 
@@ -96,10 +96,10 @@ def test_a_longer_target_never_shortens_a_timer_or_a_chain(one: float, other: fl
 
 @given(PROMISES)
 @settings(max_examples=200, deadline=None)
-def test_half_a_second_without_cpu_is_no_failure(promise: float) -> None:
+def test_half_a_second_without_cpu_is_no_failure(target_verdict: float) -> None:
     """Except for a Keepalived that stalls alone: the quorum daemon must act half an advert before the peers.
     """
-    assert [stall for stall in tolerated_stalls(derive(cluster(promise)))
+    assert [stall for stall in tolerated_stalls(derive(cluster(target_verdict)))
             if stall.seconds < (0.375 if stall.process == "keepalived alone" else 0.5)] == []
 
 
@@ -110,14 +110,14 @@ def test_a_member_of_galera_stalls_no_longer_than_its_peers_keep_their_links() -
 
 @given(PROMISES)
 @settings(max_examples=200, deadline=None)
-def test_a_lost_syn_is_retransmitted_before_the_sql_connect_times_out(promise: float) -> None:
-    assert derive(cluster(promise)).seconds("oslo.db.connect_timeout") > FIRST_SYN_S
+def test_a_lost_syn_is_retransmitted_before_the_sql_connect_times_out(target_verdict: float) -> None:
+    assert derive(cluster(target_verdict)).seconds("oslo.db.connect_timeout") > FIRST_SYN_S
 
 
 @given(PROMISES)
 @settings(max_examples=200, deadline=None)
-def test_values_have_the_granularity_of_their_components(promise: float) -> None:
-    timers = derive(cluster(promise))
+def test_values_have_the_granularity_of_their_components(target_verdict: float) -> None:
+    timers = derive(cluster(target_verdict))
     whole = ("rabbitmq.net_ticktime", "rabbitmq.heartbeat", "tcp.keepalive_time", "tcp.keepalive_interval",
              "vrrp.check_interval", "vrrp.check_timeout", "images.ping_timeout", "oslo.db.connect_timeout",
              "oslo.messaging.heartbeat_timeout", "oslo.cache.dead_retry", "oslo.cache.socket_timeout")
@@ -130,25 +130,25 @@ def test_values_have_the_granularity_of_their_components(promise: float) -> None
 
 @given(PROMISES)
 @settings(max_examples=200, deadline=None)
-def test_cache_clients_wait_until_haproxy_has_left_a_hung_memcached(promise: float) -> None:
-    timers = derive(cluster(promise))
+def test_cache_clients_wait_until_haproxy_has_left_a_hung_memcached(target_verdict: float) -> None:
+    timers = derive(cluster(target_verdict))
     assert timers.seconds("oslo.cache.socket_timeout") > marked_down(timers, "cache", "hung").upper_s
 
 
 @given(PROMISES)
 @settings(max_examples=100, deadline=None)
-def test_no_target_cuts_slow_work(promise: float) -> None:
-    timers = derive(cluster(promise))
+def test_no_target_cuts_slow_work(target_verdict: float) -> None:
+    timers = derive(cluster(target_verdict))
     waits = ("haproxy.api.client", "haproxy.api.server", "haproxy.queue", "oslo.db.read_timeout")
     assert [name for name in waits if timers.seconds(name) < 300] == []
     assert min(found_idle(timers).upper_s, given_up_by_kernel(timers).upper_s) >= 100
     assert timers.seconds("oslo.auth.http_timeout") >= 20
 
 
-@given(PROMISES.filter(lambda promise: promise >= 9))
+@given(PROMISES.filter(lambda target_verdict: target_verdict >= 9))
 @settings(max_examples=100, deadline=None)
-def test_the_broker_drops_consumers_of_a_lost_node_within_the_target(promise: float) -> None:
-    assert 3 * derive(cluster(promise)).seconds("oslo.messaging.heartbeat_timeout") <= promise
+def test_the_broker_drops_consumers_of_a_lost_node_within_the_target(target_verdict: float) -> None:
+    assert 3 * derive(cluster(target_verdict)).seconds("oslo.messaging.heartbeat_timeout") <= target_verdict
 
 
 def test_a_long_target_gives_the_vendors_defaults() -> None:
@@ -172,9 +172,9 @@ def test_an_impossible_target_names_the_limit_and_the_smallest_target() -> None:
 
 
 def test_the_smallest_target_is_met_and_depends_on_the_layers() -> None:
-    assert smallest_promise_s(cluster(0.5)) == 3.4
+    assert smallest_target_s(cluster(0.5)) == 3.4
     database = cluster(0.5, layers=("database",))
-    least = smallest_promise_s(database)
+    least = smallest_target_s(database)
     assert least < 3
     derive(replace(database, recovery=Recovery(least)))
     assert refusal(replace(database, recovery=Recovery(round(least - 0.1, 1))))
@@ -290,15 +290,16 @@ def test_less_than_the_token_is_enough_for_two_and_too_little_for_three() -> Non
     assert refused.endswith("corosync.consensus is 40ms: write at least 0.05s")
 
 
-@given(PROMISES.filter(lambda promise: promise >= 20), st.sampled_from((2, 3)))
-def test_drbd_detects_a_lost_peer_no_later_than_corosync(promise: float, controllers: int) -> None:
+@given(PROMISES.filter(lambda target_verdict: target_verdict >= 20), st.sampled_from((2, 3)))
+def test_drbd_detects_a_lost_peer_no_later_than_corosync(target_verdict: float, controllers: int) -> None:
     """DRBD refuses a promotion while it is connected to a primary. It pings after one to two intervals of
     whole seconds. Below a 30 s target two may be too long, but by less than fencing takes."""
-    timers = derive(cluster(promise, controllers=controllers, layers=("host", "membership", "storage")))
+    timers = derive(cluster(target_verdict, controllers=controllers,
+                            layers=("host", "membership", "storage")))
     interval_s, answer_s = timers.seconds("drbd.ping_interval"), timers.seconds("drbd.ping_timeout")
     corosync_s = timers.seconds("corosync.token") + timers.seconds("corosync.consensus")
     assert interval_s + answer_s <= corosync_s
-    assert 2 * interval_s + answer_s <= corosync_s + (1 if promise < 30 else 0)
+    assert 2 * interval_s + answer_s <= corosync_s + (1 if target_verdict < 30 else 0)
 
 
 def arbitrated(recover_within_s: float, **overrides: str) -> Cluster:
@@ -308,10 +309,10 @@ def arbitrated(recover_within_s: float, **overrides: str) -> Cluster:
     return replace(pair, nodes=(*pair.nodes, alone))
 
 
-@given(PROMISES.filter(lambda promise: promise >= 15))
-def test_an_arbitrator_is_never_waited_for(promise: float) -> None:
+@given(PROMISES.filter(lambda target_verdict: target_verdict >= 15))
+def test_an_arbitrator_is_never_waited_for(target_verdict: float) -> None:
     """It drops a silent member no later than the others, and its heartbeat is at least its minimum of 1 s."""
-    timers = derive(arbitrated(promise))
+    timers = derive(arbitrated(target_verdict))
     timeout = timers.seconds("corosync.device_timeout")
     assert 1.2 * timeout <= timers.seconds("corosync.token") + timers.seconds("corosync.consensus")
     assert 0.8 * timeout >= 1

@@ -16,7 +16,7 @@ from fournines.drills.faults.effects import Observation
 from fournines.drills.model.operation import History
 from fournines.drills.model.settings import IMAGES, PERIOD_S, in_time_s
 
-PROMISE_S, PERIOD = 5.0, PERIOD_S[IMAGES]
+TARGET_S, PERIOD = 5.0, PERIOD_S[IMAGES]
 SHOWN = Observation(True, "it was off")
 
 
@@ -27,7 +27,7 @@ def row_of_uploads(bad: Collection[int], latency_s: float = 0.3) -> Row:
         samples={}, views={}, views_apart_s=3.0, rows={}, bank={}, traces_before={}, traces_after={},
         faults=(), role="was hit", served=SHOWN, effect=SHOWN, silences=False, healthy_again=True,
         convergence="", finished=True)
-    _, (found,), _ = judge(evidence, recover_within_s=PROMISE_S, slow_s=1.0, predicted={})
+    _, (found,), _ = judge(evidence, recover_within_s=TARGET_S, slow_s=1.0, predicted={})
     return found
 
 

@@ -40,9 +40,9 @@ def test_the_lowest_priority_checks_every_higher_one(site: Site) -> None:
 
 def test_a_partition_must_last_for_the_recovery_target(site: Site) -> None:
     """By then every controller has detected a dead one."""
-    for promise_s in (2.0, 5.0, 30.0, 120.0):
-        timers = derive(replace(site.cluster, recovery=Recovery(promise_s)))
-        assert timers.count("haproxy.apart.fall") * timers.seconds("haproxy.apart.inter") >= promise_s
+    for target_s in (2.0, 5.0, 30.0, 120.0):
+        timers = derive(replace(site.cluster, recovery=Recovery(target_s)))
+        assert timers.count("haproxy.apart.fall") * timers.seconds("haproxy.apart.inter") >= target_s
 
 
 def test_two_controllers_have_no_partition_check(site: Site) -> None:

@@ -8,7 +8,7 @@ timers.
 from __future__ import annotations
 
 from fournines.cluster.timers.chain import Branch, Chain, Term
-from fournines.cluster.timers.derive import BY_NAME, derive, smallest_promise_s
+from fournines.cluster.timers.derive import BY_NAME, derive, smallest_target_s
 from fournines.cluster.timers.explain import ChainRow, Row, explain, explain_chains
 from fournines.cluster.timers.stalls import Stall, tolerated_stalls
 from fournines.cluster.timers.timer import RECOVER_WITHIN, Timer, Timers, Unit

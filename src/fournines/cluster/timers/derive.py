@@ -98,13 +98,13 @@ def _out_of_reach(cluster: Cluster, chain: Chain) -> Finding:
         Severity.ERROR,
         f"recover_within is {shown(target_s)}, but recovery after {chain.name} may take "
         f"{shown(chain.upper_s)}",
-        f"write at least {smallest_promise_s(cluster):g}s",
+        f"write at least {smallest_target_s(cluster):g}s",
         detail=f"{limit.component} is the limit: {limit.what}, {shown(limit.upper_s)}"
                + (f" ({', '.join(limit.timers)})" if limit.timers else ""),
         where="recovery.recover_within")
 
 
-def smallest_promise_s(cluster: Cluster) -> float:
+def smallest_target_s(cluster: Cluster) -> float:
     """The smallest recover_within that this cluster can meet, rounded up to a tenth of a second."""
     tenths = int(cluster.recovery.recover_within_s * 10)
     while True:

@@ -8,7 +8,7 @@ from rich.text import Text
 
 from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line
 from fournines.report.drill.comparison import Cell, Comparison, Group
-from fournines.report.drill.formatting import PROMISE, at_most, outcome, shows, tallies
+from fournines.report.drill.formatting import TARGET_VERDICT, at_most, outcome, shows, tallies
 
 _STYLES = {True: GOOD, False: BAD, None: DOUBTFUL}
 
@@ -16,7 +16,7 @@ _STYLES = {True: GOOD, False: BAD, None: DOUBTFUL}
 def show_comparison(console: Console, comparison: Comparison) -> None:
     """For each drill: its runs, then each path's statistics."""
     for group in comparison.groups:
-        kept = ", ".join(f"{PROMISE[truth]} {group.kept(truth)}" for truth in (True, False, None))
+        kept = ", ".join(f"{TARGET_VERDICT[truth]} {group.kept(truth)}" for truth in (True, False, None))
         console.print(line((group.drill, STRONG), f"  {count(group.count, 'run')}: {kept}"))
         for tally in tallies([run.truths for run in group.runs]):
             console.print(f"  {tally}")
@@ -24,7 +24,7 @@ def show_comparison(console: Console, comparison: Comparison) -> None:
             console.print(_runs(group))
         for run in group.runs:
             if run.truth is not True:
-                console.print(line((f"{PROMISE[run.truth]}: ", _STYLES[run.truth]),
+                console.print(line((f"{TARGET_VERDICT[run.truth]}: ", _STYLES[run.truth]),
                                    f"{run.when}: {run.because}"))
         for because in group.without_result:
             console.print(line(("no result: ", DOUBTFUL), because))

@@ -15,7 +15,7 @@ from fournines.report.drill.comparison import Group
 
 LATE_S = 1.0   # during an injection, a path may still be served for a moment
 
-PROMISE: Mapping[bool | None, str] = {True: "kept", False: "broken", None: "unknown"}
+TARGET_VERDICT: Mapping[bool | None, str] = {True: "kept", False: "broken", None: "unknown"}
 ANSWER: Mapping[bool | None, str] = {True: "yes", False: "no", None: "unknown"}
 STYLE: Mapping[bool | None, str] = {True: "good", False: "bad", None: "doubtful"}
 HEADLINE: Mapping[bool | None, str] = {
@@ -32,8 +32,8 @@ SERIES_HEADLINE: Mapping[bool | None, str] = {
 def outcome(truth: bool | None, truths: Sequence[bool | None]) -> str:
     """``kept``, or ``fault kept, return unknown`` if the two results differ."""
     if len(set(truths)) < len(RESULTS):
-        return PROMISE[truth]
-    return ", ".join(f"{name} {PROMISE[each]}" for name, each in zip(RESULTS, truths, strict=True))
+        return TARGET_VERDICT[truth]
+    return ", ".join(f"{name} {TARGET_VERDICT[each]}" for name, each in zip(RESULTS, truths, strict=True))
 
 
 def tallies(runs: Sequence[Sequence[bool | None]]) -> list[str]:

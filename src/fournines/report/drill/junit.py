@@ -12,7 +12,7 @@ from xml.etree import ElementTree as Xml
 
 from fournines.drills.model.verdict import Verdict
 from fournines.drills.run.series import Series
-from fournines.report.drill.formatting import PROMISE
+from fournines.report.drill.formatting import TARGET_VERDICT
 from fournines.report.drill.run_view import RunView
 
 
@@ -29,7 +29,7 @@ def junit(views: Sequence[RunView], series: Sequence[Series] = ()) -> str:
         properties = Xml.SubElement(suite, "properties")
         for name, value in (("drill", view.drill), ("target", view.target),
                             ("recover_within_s", f"{view.recover_within_s:g}"),
-                            *((name, PROMISE[each.truth]) for name, each in view.results.items())):
+                            *((name, TARGET_VERDICT[each.truth]) for name, each in view.results.items())):
             Xml.SubElement(properties, "property", name=name, value=value)
         for verdict in _examined(view):
             _case(suite, view.drill, verdict)

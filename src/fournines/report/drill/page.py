@@ -52,7 +52,7 @@ def _environment() -> Environment:
     style = resources.files("fournines.report.drill").joinpath("assets/style.css").read_text(encoding="utf-8")
     found.globals.update(
         style=Markup(style), version=__version__, allowed_s=ALLOWED_S,  # noqa: S704 - our own file
-        promise=formatting.PROMISE, answer=formatting.ANSWER, kind=formatting.STYLE,
+        target_verdict=formatting.TARGET_VERDICT, answer=formatting.ANSWER, kind=formatting.STYLE,
         headline=formatting.headline, count=count, outcome=formatting.outcome, tallies=formatting.tallies,
         series_headline=formatting.SERIES_HEADLINE, shows=formatting.shows,
         served_again=formatting.served_again, late_gaps=formatting.late_gaps, redundant=formatting.redundant,

@@ -11,7 +11,7 @@ from fournines.drills.analysis.result import Result, Row
 from fournines.drills.model.verdict import word
 from fournines.findings import Finding
 from fournines.report.console import BAD, DOUBTFUL, GOOD, STRONG, line
-from fournines.report.drill.formatting import ANSWER, PROMISE, bounds
+from fournines.report.drill.formatting import ANSWER, TARGET_VERDICT, bounds
 
 _STYLES = {True: GOOD, False: BAD, None: DOUBTFUL}
 _UNASKED, _UNNOTICED = "not checked", "not reported"
@@ -87,11 +87,11 @@ def _of_findings(then: Sequence[Finding], now: Sequence[Finding]) -> Iterator[Ch
 def show_judged_again(console: Console, found: JudgedAgain) -> None:
     """The old and the new verdict, then the differences."""
     truth = found.now.verdict.truth
-    was = "no verdict" if found.then is None else PROMISE[found.then.verdict.truth]
+    was = "no verdict" if found.then is None else TARGET_VERDICT[found.then.verdict.truth]
     console.print(line((found.now.folder.resolve().name, STRONG), f": was {was}, is ",
-                       (PROMISE[truth], _STYLES[truth])))
+                       (TARGET_VERDICT[truth], _STYLES[truth])))
     if truth is not True and found.now.results:
-        console.print("  " + "; ".join(f"{name}: {PROMISE[each.truth]}"
+        console.print("  " + "; ".join(f"{name}: {TARGET_VERDICT[each.truth]}"
                                        for name, each in found.now.results.items()))
     for change in found.changes:
         because = f": {change.because}" if change.because else ""

@@ -26,7 +26,7 @@ from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, 
 from fournines.report.drill.summary import summary
 
 Cell: TypeAlias = str | Text
-_PROMISE = {True: ("kept", GOOD), False: ("broken", BAD), None: ("unknown", DOUBTFUL)}
+_TARGET_VERDICT = {True: ("kept", GOOD), False: ("broken", BAD), None: ("unknown", DOUBTFUL)}
 _WIDTH = 80   # columns
 _UNLIMITED = 1000
 _MOST_REASONS = 4   # of each result
@@ -81,7 +81,7 @@ def show_result(console: Console, result: Result) -> None:
     remarks = {FAULT: f"the recovery target is {shown_duration(result.recover_within_s)}",
                RETURN: _healthy_again(result)}
     for name, verdict in (result.results or {"verdict": result.verdict}).items():
-        word, style = _PROMISE[verdict.truth]
+        word, style = _TARGET_VERDICT[verdict.truth]
         remark = remarks.get(name, remarks[FAULT])
         console.print(line((f"{name}: ", STRONG), (word, style), (f" ({remark})" if remark else "", QUIET)))
         for reason in _reasons([item for item in result.verdicts if item.on_return is (name == RETURN)]):
@@ -106,7 +106,7 @@ def _healthy_again(result: Result) -> str:
 
 def _reasons(verdicts: Sequence[Verdict]) -> list[str]:
     """The checks that did not pass, failures first. Then the passed ones that the table does not show."""
-    missed = [f"{_PROMISE[truth][0]}: {item.question}: {item.because}"
+    missed = [f"{_TARGET_VERDICT[truth][0]}: {item.question}: {item.because}"
               for truth in (False, None) for item in verdicts if item.truth is truth]
     if len(missed) > _MOST_REASONS:
         missed[_MOST_REASONS - 1:] = [f"the report has {len(missed) - _MOST_REASONS + 1} more"]
@@ -146,7 +146,7 @@ def _paths(result: Result) -> Table:
 
 def _cells(row: Row) -> tuple[Cell, ...]:
     """A request with an unknown outcome counts as failed here."""
-    *of_fault, last = (Text(*_PROMISE[truth]) for truth in row.truths or (row.truth,))
+    *of_fault, last = (Text(*_TARGET_VERDICT[truth]) for truth in row.truths or (row.truth,))
     lost = "-" if row.acknowledged is None else "?" if row.lost is None else str(row.lost)
     return (row.path, _gap(row.gap_upper_s), *of_fault, _gap(row.return_upper_s), last,
             str(row.failed + row.unknown), Text(lost, style=BAD if row.lost else ""))

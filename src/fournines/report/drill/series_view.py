@@ -19,7 +19,7 @@ from fournines.drills.store.writer import REPORT
 from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, line
 from fournines.report.drill.comparison import Comparison, compare
 from fournines.report.drill.comparison_view import show_comparison
-from fournines.report.drill.formatting import PROMISE, at_most, lost, outcome, tallies
+from fournines.report.drill.formatting import TARGET_VERDICT, at_most, lost, outcome, tallies
 from fournines.report.drill.run_view import RunView, run_view, without_infinity
 
 _STYLES = {True: GOOD, False: BAD, None: DOUBTFUL}
@@ -121,7 +121,7 @@ def show_series(console: Console, view: SeriesView) -> None:
     for item in view.attempts:
         attempt = item.attempt
         if attempt.truth is not True:
-            console.print(line((f"{PROMISE[attempt.truth]}: ", _STYLES[attempt.truth]),
+            console.print(line((f"{TARGET_VERDICT[attempt.truth]}: ", _STYLES[attempt.truth]),
                                f"{attempt.number}. {attempt.drill}: {attempt.because}",
                                (f"; meanwhile {OVERLOADED}" if item.overloaded else "", QUIET)))
     if view.runs:
@@ -132,9 +132,9 @@ def show_series(console: Console, view: SeriesView) -> None:
     for tally in tallies([item.truths for item in view.attempts]):
         console.print(tally)
     truth = view.verdict.truth
-    counts = ", ".join(f"{PROMISE[each]} {view.kept(each)}" for each in (True, False, None))
+    counts = ", ".join(f"{TARGET_VERDICT[each]} {view.kept(each)}" for each in (True, False, None))
     console.print(line((view.series.title, STRONG), f": {counts}; verdict: ",
-                       (PROMISE[truth], _STYLES[truth])))
+                       (TARGET_VERDICT[truth], _STYLES[truth])))
 
 
 def _table(attempts: Sequence[AttemptView]) -> Table:
