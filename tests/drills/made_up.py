@@ -78,7 +78,7 @@ class MadeUpMachine:
     """Cuts the service when it loses power; another node takes the address over at once."""
 
     node: Namespace
-    heir: Namespace
+    successor: Namespace
     service: Service
     done: list[str] = field(default_factory=list)
     pulled: set[str] = field(default_factory=set)
@@ -96,7 +96,7 @@ class MadeUpMachine:
     def power_off(self) -> None:
         self.done.append("power_off")
         if self.splits:
-            self.heir.take()
+            self.successor.take()
         if not self.works:
             return
         self.service.refuse(0.8)
@@ -104,7 +104,7 @@ class MadeUpMachine:
         self.node.end_processes()
         self.node.drop()
         if not self.splits:
-            self.heir.take()
+            self.successor.take()
 
     def power_on(self) -> None:
         self.done.append("power_on")
@@ -238,7 +238,7 @@ class Unit:
 
     service: Service
     state: str = "S"
-    deaf: bool = False              # true: signals have no effect
+    unresponsive: bool = False              # true: signals have no effect
     late: int = 0                   # polls until a signal takes effect
     said: list[str] = field(default_factory=list)
     timers: set[str] = field(default_factory=set)
@@ -267,7 +267,7 @@ class Unit:
             self.timers.discard(argv[2])
         else:
             self.said.append(argv[2])
-            if not self.deaf:
+            if not self.unresponsive:
                 self.state = {"--signal=STOP": "T", "--signal=CONT": "S"}[argv[2]]
             if self.state == "T":
                 self.service.refuse(0.8)

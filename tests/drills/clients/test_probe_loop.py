@@ -140,8 +140,8 @@ async def test_a_pool_tells_closed_connections_from_hung_ones(sql_server: Server
     await relay.mend()
     pool = Pool(settings)
     works, ended = await asyncio.to_thread(connect, settings), await asyncio.to_thread(connect, settings)
-    deaf = await asyncio.to_thread(connect, replace(settings, port=relay.port))
-    for connection in (works, ended, deaf):
+    unresponsive = await asyncio.to_thread(connect, replace(settings, port=relay.port))
+    for connection in (works, ended, unresponsive):
         pool.give_back(connection)
     with works.cursor() as cursor:
         cursor.execute(f"KILL {ended.thread_id()}")

@@ -6,11 +6,11 @@ import pytest
 from drills.servers import PASSWORD, Server
 from fournines.blueprint.requests import Failed, HttpGet, Reply, Request, Run
 from fournines.blueprint.snapshot import Probe
-from fournines.drills.checkers.stalled import no_deaf_connection
+from fournines.drills.checkers.stalled import no_stalled_connection
 from fournines.drills.clients.workloads.sql import connect
 from fournines.drills.model.operation import Pooled
 from fournines.drills.model.settings import SqlSettings
-from fournines.drills.observe.liveness import Work, deaf, unheard_of, working
+from fournines.drills.observe.liveness import Work, unresponsive, unheard_of, working
 from fournines.engine.compile import Blueprint
 from fournines.layers.database.health import STATE
 from fournines.layers.messaging.health import BROKER
@@ -20,7 +20,7 @@ BEFORE = Work({"drills run": 1, "/ notifications.info": 3}, {"ctl1": 9})
 
 
 def test_an_unchanged_cluster_passes() -> None:
-    assert deaf(BEFORE, BEFORE, ["ctl1"]) == ()
+    assert unresponsive(BEFORE, BEFORE, ["ctl1"]) == ()
 
 
 @pytest.mark.parametrize(("now", "said"), [
@@ -32,19 +32,21 @@ def test_an_unchanged_cluster_passes() -> None:
      "1 session is still with the database of ctl2, which is not the writer"),
 ])
 def test_stalled_services_are_reported(now: Work, said: str) -> None:
-    assert deaf(BEFORE, now, ["ctl1"]) == (said,)
+    assert unresponsive(BEFORE, now, ["ctl1"]) == (said,)
 
 
 def test_harmless_changes_are_ignored() -> None:
-    assert deaf(BEFORE, Work({"drills run": 2}, {"ctl1": 30}), ["ctl1"]) == ()   # a queue of replies is gone
-    assert deaf(BEFORE, Work({}, {"ctl1": 1, "ctl2": 1}), []) == ()   # no writer: an invariant reports that
-    assert deaf(Work({}, {}), Work(None, {}), []) == ()
+    assert unresponsive(BEFORE, Work({"drills run": 2}, {"ctl1": 30}),
+                        ["ctl1"]) == ()   # a queue of replies is gone
+    assert unresponsive(BEFORE, Work({}, {"ctl1": 1, "ctl2": 1}),
+                        []) == ()   # no writer: an invariant reports that
+    assert unresponsive(Work({}, {}), Work(None, {}), []) == ()
 
 
 @pytest.mark.parametrize(("pooled", "truth"), [
     (Pooled(3, 1, 0), True), (Pooled(3, 0, 1), False), (Pooled(0, 0, 0), None), (None, None)])
 def test_a_silent_connection_is_a_failure(pooled: Pooled | None, truth: bool | None) -> None:
-    assert no_deaf_connection("SQL", pooled).truth is truth
+    assert no_stalled_connection("SQL", pooled).truth is truth
 
 
 async def test_one_broker_and_every_database_is_queried() -> None:

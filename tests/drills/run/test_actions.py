@@ -40,7 +40,7 @@ class FencedWhileItBoots(MadeUpMachine):
 
 @pytest.fixture
 def fenced(machine: MadeUpMachine) -> FencedWhileItBoots:
-    return FencedWhileItBoots(machine.node, machine.heir, machine.service)
+    return FencedWhileItBoots(machine.node, machine.successor, machine.service)
 
 
 @pytest.mark.root

@@ -65,7 +65,7 @@ async def test_a_fault_may_take_a_moment_to_be_seen(place: Place, unit: Unit, tm
 
 @pytest.mark.usefixtures("impatient")
 async def test_signals_without_effect_prove_nothing(place: Place, unit: Unit, tmp_path: Path) -> None:
-    unit.deaf = True
+    unit.unresponsive = True
     result = await run(HANG, place, tmp_path)
     assert result.verdict.truth is None
     assert "0 of 2 processes" in result.verdicts[0].because
@@ -202,7 +202,7 @@ async def test_expectations_are_checked(place: Place, unit: Unit, tmp_path: Path
 @pytest.mark.usefixtures("impatient")
 async def test_expectations_are_unknown_without_a_confirmed_fault(place: Place, unit: Unit,
                                                                   tmp_path: Path) -> None:
-    unit.deaf = True
+    unit.unresponsive = True
     result = await run(HANG, place, tmp_path, expect=[parse("within 1m every path is served again")])
     assert result.verdicts[-1].truth is None
 

@@ -97,7 +97,7 @@ async def test_a_node_may_be_back_during_the_second_fault(place: Place, unit: Un
 @pytest.mark.usefixtures("impatient")
 async def test_a_cascade_whose_second_fault_is_not_seen_proves_nothing(place: Place, unit: Unit,
                                                                        tmp_path: Path) -> None:
-    unit.deaf = True
+    unit.unresponsive = True
     result = await run(replace(CUT, then=HANG.fault), place, tmp_path)
     assert result.verdict.truth is None
 

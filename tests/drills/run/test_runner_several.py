@@ -62,7 +62,7 @@ async def test_every_node_gets_the_fault_and_its_undo(place: Place, unit: Unit, 
 @pytest.mark.usefixtures("impatient")
 async def test_one_unconfirmed_target_makes_it_unknown(place: Place, unit: Unit, other_unit: Unit,
                                                        tmp_path: Path) -> None:
-    other_unit.deaf = True
+    other_unit.unresponsive = True
     result = await run(HANG, place, tmp_path, named="all")
     assert result.verdicts[0].truth is None
     assert "ctl2: 0 of 2 processes" in result.verdicts[0].because

@@ -96,7 +96,7 @@ def test_vip_holders_are_drawn_and_described(pictures: Chart) -> None:
 
 
 def test_a_node_without_samples_is_drawn_as_unseen(run: Recorded) -> None:
-    deaf = replace(run, samples={"ctl1": run.samples["ctl1"]})
-    panel = chart(deaf, run_view(deaf)).holders[ADDRESS][1]
+    unresponsive = replace(run, samples={"ctl1": run.samples["ctl1"]})
+    panel = chart(unresponsive, run_view(unresponsive)).holders[ADDRESS][1]
     assert 'class="unseen"' in panel.svg
     assert "it sent no samples of" in panel.words

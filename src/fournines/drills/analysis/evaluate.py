@@ -24,7 +24,7 @@ from fournines.drills.checkers.instances import moved_after_fencing, runs_once
 from fournines.drills.checkers.majorities import APART_S, View, one_majority
 from fournines.drills.checkers.owners import SILENCE_S, one_answers, one_owner, was_held
 from fournines.drills.checkers.register import register
-from fournines.drills.checkers.stalled import no_deaf_connection
+from fournines.drills.checkers.stalled import no_stalled_connection
 from fournines.drills.checkers.tenant import completed, stayed_open
 from fournines.drills.checkers.writers import MOST_CHANGES, one_writer
 from fournines.drills.checkers.writes import Writes, compare, kept
@@ -134,7 +134,8 @@ def judge(evidence: Evidence, *, recover_within_s: float, slow_s: float,
     units = [fault.unit.partition("*")[0] for fault in evidence.faults if fault.unit]
     verdicts.append(_if_kept(evidence, nothing_broke(evidence.traces_before, evidence.traces_after, units)))
     verdicts += _placed_in_time(evidence)
-    verdicts += [saturation.of_timeouts(no_deaf_connection(path, evidence.history.pooled.get(path)), evidence)
+    verdicts += [saturation.of_timeouts(no_stalled_connection(path, evidence.history.pooled.get(path)),
+                                        evidence)
                  for path in evidence.history.paths if path in POOLED]
     verdicts += filter(None, [in_order(evidence.actions, evidence.orders)])
     if evidence.blocks:

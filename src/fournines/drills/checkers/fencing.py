@@ -24,7 +24,7 @@ class Takeover:
     """A mount or a Primary role."""
     loser: str
     """The previous owner."""
-    heir: str
+    successor: str
     """The new owner."""
     at_s: float
     """The latest time at which it took over."""
@@ -32,11 +32,11 @@ class Takeover:
 
 def takeovers(what: str, samples: Mapping[str, Sequence[Sample]]) -> Iterator[Takeover]:
     """The takeovers from nodes whose last sample still showed the volume."""
-    for heir, said in samples.items():
+    for successor, said in samples.items():
         for at_s in (later.hi_s for earlier, later in pairwise(said) if later.holds and not earlier.holds):
             for loser, of_loser in samples.items():
-                if loser != heir and _kept_until(of_loser, at_s):
-                    yield Takeover(what, loser, heir, at_s)
+                if loser != successor and _kept_until(of_loser, at_s):
+                    yield Takeover(what, loser, successor, at_s)
 
 
 def _kept_until(said: Sequence[Sample], at_s: float) -> bool:
@@ -61,11 +61,13 @@ def fenced_first(volumes: Mapping[str, Mapping[str, Sequence[Sample]]],
     margins_s = {each: each.at_s - off_s[each.loser] for each in found if each.loser in off_s}
     first = min(margins_s, key=lambda each: margins_s[each], default=None)
     if first is not None and margins_s[first] < 0:
-        return Verdict(QUESTION, False, f"{first.heir} took {first.what} {-margins_s[first]:.2f} s before "
+        return Verdict(QUESTION, False,
+                       f"{first.successor} took {first.what} {-margins_s[first]:.2f} s before "
                                         f"{first.loser} was fenced")
     if first is None or unfenced:
         each = unfenced[0]
-        return Verdict(QUESTION, None, f"{each.heir} took {each.what} from {each.loser}, and no readable "
+        return Verdict(QUESTION, None,
+                       f"{each.successor} took {each.what} from {each.loser}, and no readable "
                                        "journal shows that it was fenced")
-    return Verdict(QUESTION, True, f"{first.heir} took {first.what} {margins_s[first]:.2f} s after "
+    return Verdict(QUESTION, True, f"{first.successor} took {first.what} {margins_s[first]:.2f} s after "
                                    f"{first.loser} was fenced")

@@ -10,7 +10,7 @@ from fournines.drills.model.operation import Pooled
 from fournines.drills.model.verdict import Verdict
 
 
-def no_deaf_connection(path: str, pooled: Pooled | None) -> Verdict:
+def no_stalled_connection(path: str, pooled: Pooled | None) -> Verdict:
     """``pooled`` is None if the clients did not get to test their connections."""
     question = f"{path}: no pooled connection hangs"
     if pooled is None:

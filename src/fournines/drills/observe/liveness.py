@@ -117,7 +117,7 @@ def _ages(text: str) -> Mapping[str, int]:
     return {agent: int(ago_s) for agent, ago_s in found}
 
 
-def deaf(before: Work, now: Work, writer: Collection[str]) -> tuple[str, ...]:
+def unresponsive(before: Work, now: Work, writer: Collection[str]) -> tuple[str, ...]:
     """One sentence for each service that has stopped working since ``before``.
 
     ``writer`` is the node that should have all sessions. Queues that no longer exist are ignored, because

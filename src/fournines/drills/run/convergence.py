@@ -18,7 +18,7 @@ from fournines.drills.model.redundancy import Redundancy
 from fournines.drills.model.schedule import Timeline
 from fournines.drills.model.settings import ClientSettings
 from fournines.drills.observe.environment import Health, Place
-from fournines.drills.observe.liveness import Work, deaf, unheard_of
+from fournines.drills.observe.liveness import Work, unresponsive, unheard_of
 from fournines.drills.run.preflight import Progress, wait_until_healthy
 from fournines.drills.store.writer import RunFolder
 from fournines.errors import GateTimeout
@@ -127,7 +127,7 @@ async def _stalled(place: Place, settings: ClientSettings, before: Work, healed_
         writer = await place.find(Target.DATABASE_WRITER, settings)
     healed_s_ago = time.monotonic() - healed_s
     now = await place.work()
-    if said := next(iter(deaf(before, now, writer)), ""):
+    if said := next(iter(unresponsive(before, now, writer)), ""):
         return said, now.consumers is not None
     return unheard_of(before, now, healed_s_ago)
 

@@ -78,10 +78,10 @@ class Stance:
             self.aside = ""
 
     def _as_holder(self, voters: Mapping[str, float], now_s: float) -> str:
-        deaf = [peer for peer in voters if self.vouched.get(peer, NEVER) <= now_s]
-        self.confirmed = self.confirmed or len(deaf) < len(voters)
-        if self.confirmed and self._no_majority_without(deaf):
-            return f"{' and '.join(deaf)} do not confirm its adverts"
+        unresponsive = [peer for peer in voters if self.vouched.get(peer, NEVER) <= now_s]
+        self.confirmed = self.confirmed or len(unresponsive) < len(voters)
+        if self.confirmed and self._no_majority_without(unresponsive):
+            return f"{' and '.join(unresponsive)} do not confirm its adverts"
         return ""
 
     def _as_backup(self, voters: Mapping[str, float], now_s: float) -> str:
