@@ -29,7 +29,7 @@ from pathlib import Path
 
 from fournines.api.connection import Via, connected
 from fournines.api.context import Opened, open_cluster
-from fournines.api.drill_environment import place_of
+from fournines.api.drill_environment import environment_of
 from fournines.blueprint.requests import Failed, JsonValue, Request, Run, UnixAsk
 from fournines.drills.clients.history import HistoryWriter, read
 from fournines.drills.clients.process import client_process
@@ -154,15 +154,15 @@ async def _saturate(opened: Opened, nodes: Mapping[str, Node], busy_s: float, bu
     requests = [Run(burn, check=False, timeout_s=busy_s + 30)] * busy
     with tempfile.TemporaryDirectory() as folder:
         record = Path(folder, "history.jsonl")
-        async with place_of(opened, Via.LAB, None) as place:
+        async with environment_of(opened, Via.LAB, None) as env:
             periods_s = {path: period_s / often for path, period_s in PERIOD_S.items()}
             # Here the clients are load. With a higher priority than the nodes they would take one of two
             # cores.
-            settings = replace(place.clients(f"busy_{time.monotonic_ns():x}"), periods_s=periods_s,
+            settings = replace(env.clients(f"busy_{time.monotonic_ns():x}"), periods_s=periods_s,
                                ahead=False)
             with HistoryWriter(record) as written:
                 log = Path(folder, "clients.log")
-                async with client_process(place.client_prefix, settings, written, log) as clients:
+                async with client_process(env.client_prefix, settings, written, log) as clients:
                     await clients.ready()
                     await asyncio.gather(asyncio.sleep(busy_s), *(
                         node.ask(requests, together=True, timeout_s=busy_s + 60) for node in nodes.values()))

@@ -25,7 +25,7 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.cluster.topology import Cluster, Network, Node, Recovery, Vip
 from fournines.drills.model.drill import Capability
 from fournines.drills.model.settings import TCP, ClientSettings
-from fournines.drills.observe.environment import Health, Place
+from fournines.drills.observe.environment import Health, Environment
 from fournines.nodes.fake import FakeNode
 
 
@@ -87,7 +87,7 @@ def machine(namespaces: dict[str, Namespace], service: Service) -> MadeUpMachine
 
 
 @pytest.fixture
-def place(namespaces: dict[str, Namespace], machine: MadeUpMachine, service: Service) -> Place:
+def env(namespaces: dict[str, Namespace], machine: MadeUpMachine, service: Service) -> Environment:
     network = Network("management", IPv4Network("192.0.2.0/24"))
     nodes = tuple(Node(name, {"management": IPv4Address(f"192.0.2.{number}")})
                   for number, name in enumerate(namespaces, 1))
@@ -100,12 +100,12 @@ def place(namespaces: dict[str, Namespace], machine: MadeUpMachine, service: Ser
     fakes = {name: FakeNode(name) for name in namespaces}
     for fake in fakes.values():
         fake.script(lambda request: isinstance(request, Run) and looks_for_traces(request.argv), NO_TRACES)
-    return Place(cluster, {name: node.transport() for name, node in namespaces.items()}, fakes, healthy,
-                 lambda run: ClientSettings("127.0.0.1", tcp_port=service.port, periods_s={TCP: 0.05}),
-                 machines={"ctl1": machine}, can=frozenset(Capability),
-                 timers={"vrrp.advert_int": "0.2s"})
+    return Environment(cluster, {name: node.transport() for name, node in namespaces.items()}, fakes, healthy,
+                       lambda run: ClientSettings("127.0.0.1", tcp_port=service.port, periods_s={TCP: 0.05}),
+                       machines={"ctl1": machine}, can=frozenset(Capability),
+                       timers={"vrrp.advert_int": "0.2s"})
 
 
 @pytest.fixture
-def unit(place: Place, service: Service) -> Unit:
-    return unit_on("ctl1", place, service)
+def unit(env: Environment, service: Service) -> Unit:
+    return unit_on("ctl1", env, service)

@@ -22,7 +22,7 @@ from drills.servers import stop_listening
 from fournines.blueprint.requests import Reply, Request, Run, UnitFacts, UnitProcesses
 from fournines.drills.catalog import DRILLS
 from fournines.drills.model.drill import Drill
-from fournines.drills.observe.environment import Place
+from fournines.drills.observe.environment import Environment
 from fournines.drills.run.runner import run
 from fournines.nodes.fake import FakeNode
 from fournines.nodes.transport import CommandTransport
@@ -193,7 +193,7 @@ class Service:
         await asyncio.sleep(0)
 
 
-async def interrupted(place: Place, runs: Path, at: str, drill: Drill) -> None:
+async def interrupted(env: Environment, runs: Path, at: str, drill: Drill) -> None:
     """Cancel the drill when a progress message contains ``at``."""
     told = asyncio.Event()
 
@@ -201,7 +201,7 @@ async def interrupted(place: Place, runs: Path, at: str, drill: Drill) -> None:
         if at in message:
             told.set()
 
-    running = asyncio.create_task(run(drill, place, runs, tell))
+    running = asyncio.create_task(run(drill, env, runs, tell))
     await asyncio.wait_for(told.wait(), 30)
     running.cancel()
     with pytest.raises(asyncio.CancelledError):
@@ -274,9 +274,9 @@ class Unit:
         return {"rc": 0, "stdout": "", "stderr": ""}
 
 
-def unit_on(name: str, place: Place, service: Service) -> Unit:
+def unit_on(name: str, env: Environment, service: Service) -> Unit:
     made = Unit(service)
-    node = place.nodes[name]
+    node = env.nodes[name]
     assert isinstance(node, FakeNode)
     node.script(lambda request: isinstance(request, Run | UnitFacts | UnitProcesses), made.answer)
     return made

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from fournines.drills.model.drill import Capability
     from fournines.drills.model.settings import KeystoneSettings
     from fournines.drills.model.tenant import TenantOptions
-    from fournines.drills.observe.environment import Place
+    from fournines.drills.observe.environment import Environment
     from fournines.drills.run.series import Planned
 
 
@@ -66,8 +66,10 @@ def check_firewall(opened: Opened, via: Via, on_notice: Notify) -> None:
 
 
 @asynccontextmanager
-async def place_of(opened: Opened, via: Via, ssh_config: Path | None, tenant: TenantOptions | None = None,
-                   on_notice: Notify = ignore, *, planned_work: bool = False) -> AsyncIterator[Place]:
+async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
+                         tenant: TenantOptions | None = None,
+                         on_notice: Notify = ignore, *,
+                         planned_work: bool = False) -> AsyncIterator[Environment]:
     """Nodes are connected on first use and disconnected at the end.
 
     A lab allows every fault that it supports, and real hosts those in the cluster file. With
@@ -78,7 +80,7 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None, tenant: Te
     from fournines.cluster.timers.waits import give_up_s
     from fournines.drills.clients.endpoints import clients_of
     from fournines.drills.model.tenant import TenantOptions, TenantPath
-    from fournines.drills.observe.environment import Place, health_of, mounts_of, recheck_of, resources_of
+    from fournines.drills.observe.environment import Environment, health_of, mounts_of, recheck_of, resources_of
     from fournines.drills.observe.leftovers import configuration_of
     from fournines.drills.observe.liveness import working
     from fournines.drills.observe.quorum_groups import majorities_of
@@ -100,7 +102,7 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None, tenant: Te
     nodes = {node: PipeNode(transport) for node, transport in transports.items()}
     resources = resources_of(opened.cluster, opened.timers)
     try:
-        yield Place(
+        yield Environment(
             opened.cluster, transports, nodes, health_of(blueprint, nodes, paced=cloud_lab),
             clients_of(opened.cluster, opened.timers, secrets, arp=lab is not None, low_rates=cloud_lab,
                        planned_work=planned_work and lab is not None),
@@ -115,8 +117,8 @@ async def place_of(opened: Opened, via: Via, ssh_config: Path | None, tenant: Te
             made_of={name: driver.value for name, driver in lab.drivers.items()} if lab else {},
             mounts=mounts_of(resources), orders=precedences(resources), recheck=recheck_of(blueprint, nodes),
             resume=partial(return_to_service, opened, nodes),
-            reopen=lambda: place_of(open_cluster(opened.file), via, ssh_config, tenant,
-                                    planned_work=planned_work))
+            reopen=lambda: environment_of(open_cluster(opened.file), via, ssh_config, tenant,
+                                          planned_work=planned_work))
     finally:
         await leave(nodes, transports)
 

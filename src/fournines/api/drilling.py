@@ -16,7 +16,7 @@ from fournines.api.context import Notify, Opened, ignore
 from fournines.api.drill_environment import (
     check_firewall,
     may_here,
-    place_of,
+    environment_of,
     refuse_if_nothing_is_allowed,
     remove_tenant,
 )
@@ -186,11 +186,11 @@ async def _run(planned: Planned, opened: Opened, runs: Path, via: Via, ssh_confi
     from fournines.drills.run import preflight, runner
     from fournines.engine.lock import only_one
 
-    async with place_of(opened, via, ssh_config, tenant, on_notice,
-                        planned_work=not planned.drill.injects) as place:
+    async with environment_of(opened, via, ssh_config, tenant, on_notice,
+                              planned_work=not planned.drill.injects) as env:
         with only_one(opened.state, f"drill {planned.name}"):
-            await preflight.heal_left_behind(place, runs, on_notice)
-            run = partial(runner.run, planned.drill, place, runs, on_notice, named=planned.named,
+            await preflight.heal_left_behind(env, runs, on_notice)
+            run = partial(runner.run, planned.drill, env, runs, on_notice, named=planned.named,
                           seed=planned.seed, expect=planned.expect)
             if planned.drill.injects:
                 return await run()
@@ -202,8 +202,8 @@ async def _run_series(selection: Selection, opened: Opened, runs: Path, via: Via
     from fournines.drills.run import preflight, series_runner
     from fournines.engine.lock import only_one
 
-    async with place_of(opened, via, ssh_config, tenant, on_notice) as place:
+    async with environment_of(opened, via, ssh_config, tenant, on_notice) as env:
         with only_one(opened.state, selection.title):
-            await preflight.heal_left_behind(place, runs, on_notice)
-            return await series_runner.run_series(selection.title, selection.planned, place, runs, on_notice,
+            await preflight.heal_left_behind(env, runs, on_notice)
+            return await series_runner.run_series(selection.title, selection.planned, env, runs, on_notice,
                                                   name=selection.folder)

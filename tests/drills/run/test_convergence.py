@@ -13,7 +13,7 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.drills.model.redundancy import Redundancy, redundancy_from_data
 from fournines.drills.model.schedule import Timeline
 from fournines.drills.model.settings import ClientSettings
-from fournines.drills.observe.environment import Health, Place
+from fournines.drills.observe.environment import Health, Environment
 from fournines.drills.observe.liveness import Work
 from fournines.drills.run import convergence
 from fournines.drills.run.convergence import Convergence, confirm, converge
@@ -27,18 +27,18 @@ ILL = Health((Finding(Severity.ERROR, "no quorum", "start the others", detail="1
 WELL = Health((), Snapshot({}, {}))
 
 
-def place(healths: Iterator[Health], works: Iterator[Work]) -> Place:
+def env(healths: Iterator[Health], works: Iterator[Work]) -> Environment:
     async def health(*, gently: bool = True) -> Health:
         return next(healths)
 
     async def work() -> Work:
         return next(works)
 
-    return Place(small_cluster(), {}, {}, health, lambda run: ClientSettings("192.0.2.1"), work=work)
+    return Environment(small_cluster(), {}, {}, health, lambda run: ClientSettings("192.0.2.1"), work=work)
 
 
 async def converged(healths: list[Health], works: list[Work], within_s: float = 60.0) -> Convergence:
-    return await converge(place(iter(healths), iter(works)), ClientSettings("192.0.2.1"), Work({"q": 1}, {}),
+    return await converge(env(iter(healths), iter(works)), ClientSettings("192.0.2.1"), Work({"q": 1}, {}),
                           0.0 if not within_s else 1e9, within_s)
 
 
@@ -78,7 +78,7 @@ async def test_a_late_agent_report_is_awaited() -> None:
     """Its last report is from before the undo, although its API lists it as up."""
     before, healed_s = Work({}, {}, {"an agent": 4}), time.monotonic() - 20.0
     works = iter([Work({}, {}, {"an agent": 24}), Work({}, {}, {"an agent": 1})])
-    here = place(iter([WELL, WELL]), works)
+    here = env(iter([WELL, WELL]), works)
     found = await converge(here, ClientSettings("192.0.2.1"), before, healed_s, 60.0)
     assert (found.truth, found.missing_s) == (True, None)
     assert found.last == "an agent has not reported since the undo"
@@ -88,7 +88,7 @@ async def test_a_late_agent_report_is_awaited() -> None:
 @pytest.mark.parametrize(("reports", "truth"), [({"an agent": 70}, None), ({}, False)])
 async def test_an_agent_is_missing_once_its_api_lists_it_as_down(reports: dict[str, int],
                                                                  truth: bool | None) -> None:
-    here, before = place(iter([WELL]), iter([Work({}, {}, reports)])), Work({}, {}, {"an agent": 4})
+    here, before = env(iter([WELL]), iter([Work({}, {}, reports)])), Work({}, {}, {"an agent": 4})
     found = await converge(here, ClientSettings("192.0.2.1"), before, time.monotonic() - 60.0, 0.0)
     assert found.truth is truth
     assert "an agent" in found.because
@@ -119,7 +119,7 @@ SEEN_WHOLE = Convergence("healthy again 4.0 s after the undo", None, 34.0)
 
 async def confirmed(found: Convergence, healths: list[Health], tmp_path: Path,
                     within_s: float = 60.0, progress: Progress = silently) -> Convergence:
-    return await confirm(place(iter(healths), iter(())), found, RunFolder(tmp_path), time.monotonic() - 1,
+    return await confirm(env(iter(healths), iter(())), found, RunFolder(tmp_path), time.monotonic() - 1,
                          within_s, progress)
 
 

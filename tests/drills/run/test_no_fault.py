@@ -17,7 +17,7 @@ from fournines.api.reporting import write_report
 from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Snapshot
 from fournines.drills.catalog.no_fault import no_fault
-from fournines.drills.observe.environment import Health, Place
+from fournines.drills.observe.environment import Health, Environment
 from fournines.drills.observe.liveness import Work
 from fournines.drills.run.runner import run
 from fournines.drills.store.reader import read_run
@@ -30,12 +30,12 @@ pytestmark = pytest.mark.skipif(os.getuid() != 0, reason="makes network namespac
 
 
 async def test_a_node_that_the_operation_takes_away_is_excused_and_its_failed_requests_count(
-        place: Place, machine: MadeUpMachine, tmp_path: Path) -> None:
+        env: Environment, machine: MadeUpMachine, tmp_path: Path) -> None:
     def tell(message: str) -> None:
         if message.startswith("running: "):
             asyncio.get_running_loop().call_soon(machine.power_off)
 
-    result = await run(replace(no_fault("sleep 3"), baseline_s=3.0), place, tmp_path, tell)
+    result = await run(replace(no_fault("sleep 3"), baseline_s=3.0), env, tmp_path, tell)
 
     assert machine.done == ["power_off"]
     assert result.rows[0].failed >= 5
@@ -49,7 +49,8 @@ async def test_a_node_that_the_operation_takes_away_is_excused_and_its_failed_re
     assert "The same failure elsewhere" not in page
 
 
-async def test_the_last_checks_are_of_the_nodes_that_the_file_has_then(place: Place, tmp_path: Path) -> None:
+async def test_the_last_checks_are_of_the_nodes_that_the_file_has_then(env: Environment,
+                                                                       tmp_path: Path) -> None:
     added = FakeNode("ctl3")
     added.script(lambda request: isinstance(request, Run) and looks_for_traces(request.argv), NO_TRACES)
     checked = []
@@ -62,11 +63,11 @@ async def test_the_last_checks_are_of_the_nodes_that_the_file_has_then(place: Pl
         return Work({}, {}, {"cinder-volume on ctl2": 1})
 
     @asynccontextmanager
-    async def reopen() -> AsyncIterator[Place]:
-        yield replace(place, nodes={"ctl1": place.nodes["ctl1"], "ctl3": added}, health=health)
+    async def reopen() -> AsyncIterator[Environment]:
+        yield replace(env, nodes={"ctl1": env.nodes["ctl1"], "ctl3": added}, health=health)
 
     result = await run(replace(no_fault("true"), baseline_s=0.1, converge_s=5.0),
-                       replace(place, reopen=reopen, work=with_an_agent), tmp_path)
+                       replace(env, reopen=reopen, work=with_an_agent), tmp_path)
 
     assert checked == [True, False]
     assert {each.question: each.truth for each in result.verdicts}["the cluster becomes healthy again"]
@@ -74,7 +75,7 @@ async def test_the_last_checks_are_of_the_nodes_that_the_file_has_then(place: Pl
 
 
 async def test_a_failed_command_breaks_the_verdict_without_the_long_wait(
-        place: Place, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        env: Environment, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("fournines.drills.run.runner.FAILED_COMMAND_S", 0.1)
     ran = tmp_path / "ran"
 
@@ -82,7 +83,7 @@ async def test_a_failed_command_breaks_the_verdict_without_the_long_wait(
         return Health((Finding(Severity.ERROR, "half done"),) if ran.exists() else (), Snapshot({}, {}), True)
 
     result = await run(replace(no_fault(f"touch {ran}; exit 3"), baseline_s=0.1),
-                       replace(place, health=health), tmp_path / "runs")
+                       replace(env, health=health), tmp_path / "runs")
 
     broken = [each.because for each in result.verdicts if each.truth is False]
     assert broken[0].startswith("not within 0.1 s")

@@ -14,7 +14,7 @@ from fournines.blueprint.requests import Run
 from fournines.cluster.topology import COMPUTE, Node
 from fournines.drills.checkers.instances import MOVES, RUNS_ONCE
 from fournines.drills.model.tenant import TenantSettings
-from fournines.drills.observe.environment import Place
+from fournines.drills.observe.environment import Environment
 from fournines.drills.run.runner import run
 from fournines.errors import Refused
 from fournines.layers.instances.spec import InstancesSpec
@@ -53,7 +53,7 @@ class Compute:
     power_on = power_off = freeze = thaw = throttle = unused
 
 
-def with_computes(place: Place, compute: Compute, resumed: list[str]) -> Place:
+def with_computes(env: Environment, compute: Compute, resumed: list[str]) -> Environment:
     computes = tuple(Node(f"cmp{n}", {"management": IPv4Address(f"192.0.2.2{n}")}, roles=(COMPUTE,))
                      for n in (1, 2))
     fakes = {node.name: FakeNode(node.name) for node in computes}
@@ -68,18 +68,18 @@ def with_computes(place: Place, compute: Compute, resumed: list[str]) -> Place:
         resumed.append(node)
         return True
 
-    cluster = replace(place.cluster, nodes=(*place.cluster.nodes, *computes),
+    cluster = replace(env.cluster, nodes=(*env.cluster.nodes, *computes),
                       layers={"instances": InstancesSpec(recover=True)})
-    return replace(place, cluster=cluster, nodes={**place.nodes, **fakes}, machines={"cmp2": compute},
+    return replace(env, cluster=cluster, nodes={**env.nodes, **fakes}, machines={"cmp2": compute},
                    tenant=tenant, resume=resume)
 
 
 @pytest.mark.parametrize("is_fenced", [True, False])
 async def test_it_hits_the_instances_host_and_finds_a_second_copy(
-        place: Place, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_fenced: bool) -> None:
+        env: Environment, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_fenced: bool) -> None:
     monkeypatch.setattr("fournines.drills.observe.instance_hosts.PERIOD_S", 0.05)
     resumed: list[str] = []
-    result = await run(DRILL, with_computes(place, Compute({"cmp2"}, is_fenced), resumed), tmp_path)
+    result = await run(DRILL, with_computes(env, Compute({"cmp2"}, is_fenced), resumed), tmp_path)
     truths = {each.question: each.truth for each in result.verdicts}
     assert (result.target, resumed) == ("cmp2", ["cmp2"])
     assert truths["cmp2 ran the drill's instance and was hit"] is True
@@ -87,8 +87,9 @@ async def test_it_hits_the_instances_host_and_finds_a_second_copy(
     assert truths[MOVES] is None   # there is no journal of Pacemaker
 
 
-async def test_it_is_refused_without_an_instance_or_with_another_target(place: Place, tmp_path: Path) -> None:
-    cloud = with_computes(place, Compute({"cmp2"}, True), [])
+async def test_it_is_refused_without_an_instance_or_with_another_target(env: Environment,
+                                                                        tmp_path: Path) -> None:
+    cloud = with_computes(env, Compute({"cmp2"}, True), [])
     with pytest.raises(Refused, match="needs an instance"):
         await run(DRILL, replace(cloud, tenant=None), tmp_path)
     with pytest.raises(Refused, match="cannot be redirected"):

@@ -17,7 +17,7 @@ from fournines.drills.analysis.result import Result
 from fournines.drills.faults.kinds import detach, fill
 from fournines.drills.model.drill import Capability, Target
 from fournines.drills.model.schedule import Injection
-from fournines.drills.observe.environment import Health, Place
+from fournines.drills.observe.environment import Health, Environment
 from fournines.drills.observe.roles import draw
 from fournines.drills.run.runner import run
 from fournines.drills.store.reader import read_run
@@ -29,11 +29,11 @@ from fournines.nodes.fake import FakeNode
 pytestmark = pytest.mark.skipif(os.getuid() != 0, reason="makes network namespaces")
 
 
-async def test_a_second_fault_comes_during_the_recovery(place: Place, unit: Unit, machine: MadeUpMachine,
+async def test_a_second_fault_comes_during_the_recovery(env: Environment, unit: Unit, machine: MadeUpMachine,
                                                         tmp_path: Path) -> None:
     """A link cut, then a hang. Each has its own undo, and both must be confirmed."""
     told: list[str] = []
-    result = await run(replace(CUT, then=HANG.fault), place, tmp_path, told.append)
+    result = await run(replace(CUT, then=HANG.fault), env, tmp_path, told.append)
     assert machine.done == ["cut management", "heal management"]
     assert unit.said == ["arm", "--signal=STOP", "--signal=CONT", "disarm"]
     second = told.index(f"hang {UNIT}: ctl1, during the first recovery")
@@ -54,14 +54,14 @@ def injections(result: Result) -> tuple[Injection, ...]:
 
 
 @pytest.fixture
-def other_unit(place: Place, service: Service) -> Unit:
-    return unit_on("ctl2", place, service)
+def other_unit(env: Environment, service: Service) -> Unit:
+    return unit_on("ctl2", env, service)
 
 
-async def test_every_controller_has_its_turn(place: Place, unit: Unit, other_unit: Unit,
+async def test_every_controller_has_its_turn(env: Environment, unit: Unit, other_unit: Unit,
                                              tmp_path: Path) -> None:
     told: list[str] = []
-    result = await run(replace(HANG, rolling=True), place, tmp_path, told.append)
+    result = await run(replace(HANG, rolling=True), env, tmp_path, told.append)
     whole = ["arm", "--signal=STOP", "--signal=CONT", "disarm"]
     assert (unit.said, other_unit.said) == (whole, whole)
     assert told.index(f"hang {UNIT}: ctl2, in its turn") > told.index(f"continue {UNIT}: ctl1")
@@ -73,44 +73,124 @@ async def test_every_controller_has_its_turn(place: Place, unit: Unit, other_uni
 
 
 @pytest.mark.usefixtures("impatient")
-async def test_no_turn_begins_while_the_cluster_is_unhealthy(place: Place, unit: Unit, other_unit: Unit,
+async def test_no_turn_begins_while_the_cluster_is_unhealthy(env: Environment, unit: Unit, other_unit: Unit,
                                                              tmp_path: Path) -> None:
     async def health(*, gently: bool = True) -> Health:
         lost = Finding(Severity.ERROR, "a member is missing")
         return Health((lost,) if "--signal=CONT" in unit.said else (), Snapshot({}, {}))
 
-    result = await run(replace(HANG, rolling=True, converge_s=1.0), replace(place, health=health), tmp_path)
+    result = await run(replace(HANG, rolling=True, converge_s=1.0), replace(env, health=health), tmp_path)
     assert other_unit.said == []
     assert result.verdicts[0].truth is None
     assert "ctl2 was skipped: not within 1 s: " in result.verdicts[0].because
 
 
-async def test_a_node_may_be_back_during_the_second_fault(place: Place, unit: Unit, machine: MadeUpMachine,
+async def test_a_node_may_be_back_during_the_second_fault(env: Environment, unit: Unit, machine: MadeUpMachine,
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
+                                                          
                                                           tmp_path: Path) -> None:
-    controllers = [node.name for node in place.cluster.controllers]
+    controllers = [node.name for node in env.cluster.controllers]
     seed = next(each for each in range(99) if draw(controllers, each) == ("ctl1",))
     off = replace(watched(brief("power-off-vip-holder")), then=replace(HANG.fault, target=Target.ONE))
-    result = await run(off, place, tmp_path, named="ctl1", seed=seed)
+    result = await run(off, env, tmp_path, named="ctl1", seed=seed)
     assert result.verdicts[0].truth is True, result.verdicts[0].because
 
 
 @pytest.mark.usefixtures("impatient")
-async def test_a_cascade_whose_second_fault_is_not_seen_proves_nothing(place: Place, unit: Unit,
+async def test_a_cascade_whose_second_fault_is_not_seen_proves_nothing(env: Environment, unit: Unit,
                                                                        tmp_path: Path) -> None:
     unit.unresponsive = True
-    result = await run(replace(CUT, then=HANG.fault), place, tmp_path)
+    result = await run(replace(CUT, then=HANG.fault), env, tmp_path)
     assert result.verdict.truth is None
 
 
-async def test_an_interrupted_cascade_undoes_both(place: Place, unit: Unit, machine: MadeUpMachine,
+async def test_an_interrupted_cascade_undoes_both(env: Environment, unit: Unit, machine: MadeUpMachine,
                                                   tmp_path: Path) -> None:
-    await interrupted(place, tmp_path, "during the first recovery", replace(CUT, then=HANG.fault))
+    await interrupted(env, tmp_path, "during the first recovery", replace(CUT, then=HANG.fault))
     assert (unit.state, unit.timers, machine.pulled) == ("S", set(), set())
     assert armed(tmp_path) == {}
 
 
-async def test_a_second_fault_needs_its_capabilities_too(place: Place, tmp_path: Path) -> None:
-    only_links = replace(place, can=frozenset({Capability.LINKS}))
+async def test_a_second_fault_needs_its_capabilities_too(env: Environment, tmp_path: Path) -> None:
+    only_links = replace(env, can=frozenset({Capability.LINKS}))
     with pytest.raises(Refused, match="not allowed: processes"):
         await run(replace(CUT, then=HANG.fault), only_links, tmp_path)
 
@@ -137,10 +217,10 @@ class Side:
         return {"rc": 0, "stdout": text, "stderr": ""}
 
 
-async def test_a_simultaneous_fault_comes_first_and_is_undone_with_it(place: Place, machine: MadeUpMachine,
+async def test_a_simultaneous_fault_comes_first_and_is_undone_with_it(env: Environment, machine: MadeUpMachine,
                                                                       tmp_path: Path) -> None:
     side, order = Side(), []
-    node = place.nodes["ctl2"]
+    node = env.nodes["ctl2"]
     assert isinstance(node, FakeNode)
     node.script(lambda request: isinstance(request, Run | UnitFacts), side.answer)
 
@@ -150,7 +230,7 @@ async def test_a_simultaneous_fault_comes_first_and_is_undone_with_it(place: Pla
             order.append((message[:6], [each["act"] for each in json.loads(written.read_text())]))
 
     both = replace(watched(CUT), beside=detach(Target.OTHER), blocks=True, observe_s=5.0)
-    result = await run(both, place, tmp_path, tell)
+    result = await run(both, env, tmp_path, tell)
     assert order == [(begins, ["attach", "plug_in"]) for begins in ("detach", "cut ma", "watchi")]
     assert side.said == ["arm", "detach", "adjust"]
     assert machine.done == ["cut management", "heal management"]
@@ -169,17 +249,17 @@ async def test_a_simultaneous_fault_comes_first_and_is_undone_with_it(place: Pla
     assert truths["TCP connect recovers within 20 s of the undo"] is not False
 
 
-async def test_the_simultaneous_fault_avoids_the_named_node(place: Place, other_unit: Unit,
+async def test_the_simultaneous_fault_avoids_the_named_node(env: Environment, other_unit: Unit,
                                                             machine: MadeUpMachine, tmp_path: Path) -> None:
     """Though it holds the service address."""
     both = replace(HANG, beside=replace(CUT.fault, target=Target.OTHER))
-    result = await run(both, place, tmp_path, named="ctl2")
+    result = await run(both, env, tmp_path, named="ctl2")
     assert machine.done == ["cut management", "heal management"]
     assert other_unit.said == ["arm", "--signal=STOP", "--signal=CONT", "disarm"]
     assert result.target == "ctl2"
 
 
-async def test_a_filler_is_removed_wherever_the_volume_moved(place: Place, tmp_path: Path) -> None:
+async def test_a_filler_is_removed_wherever_the_volume_moved(env: Environment, tmp_path: Path) -> None:
     emptied: list[str] = []
 
     def answering(name: str) -> Callable[[Request], Reply]:
@@ -192,10 +272,10 @@ async def test_a_filler_is_removed_wherever_the_volume_moved(place: Place, tmp_p
             return {"rc": 0, "stdout": "100%" if request.argv[0] == "df" else "", "stderr": ""}
         return answer
 
-    for name, node in place.nodes.items():
+    for name, node in env.nodes.items():
         assert isinstance(node, FakeNode)
         node.script(lambda request: isinstance(request, Run | UnitFacts), answering(name))
-    moves = replace(place, cluster=replace(place.cluster, layers={"membership": {}}))
+    moves = replace(env, cluster=replace(env.cluster, layers={"membership": {}}))
     await run(replace(CUT, fault=fill(Target.VIP_HOLDER, "/var/lib/data")), moves, tmp_path)
     filler = "/var/lib/data/.fournines-drill-filler"
     assert sorted(emptied) == [f"ctl1: {filler}", f"ctl2: {filler}"]

@@ -24,7 +24,7 @@ from drills.made_up import (
 from fournines.cluster.topology import Recovery
 from fournines.drills.faults.injection import Intervention
 from fournines.drills.model.drill import Act, Target
-from fournines.drills.observe.environment import Place
+from fournines.drills.observe.environment import Environment
 from fournines.drills.run.preflight import heal_left_behind
 from fournines.drills.run.runner import run
 from fournines.drills.store.reader import read_run
@@ -36,14 +36,14 @@ WHOLE = ["arm", "--signal=STOP", "--signal=CONT", "disarm"]
 
 
 @pytest.fixture
-def other_unit(place: Place, service: Service) -> Unit:
-    return unit_on("ctl2", place, service)
+def other_unit(env: Environment, service: Service) -> Unit:
+    return unit_on("ctl2", env, service)
 
 
-async def test_every_node_gets_the_fault_and_its_undo(place: Place, unit: Unit, other_unit: Unit,
+async def test_every_node_gets_the_fault_and_its_undo(env: Environment, unit: Unit, other_unit: Unit,
                                                       tmp_path: Path) -> None:
     """Any gap that ends is allowed, because the target applies to single failures."""
-    hasty, told = replace(place, cluster=replace(place.cluster, recovery=Recovery(0.1))), list[str]()
+    hasty, told = replace(env, cluster=replace(env.cluster, recovery=Recovery(0.1))), list[str]()
     result = await run(watched(HANG), hasty, tmp_path, told.append, named="all")
     assert (unit.said, other_unit.said) == (WHOLE, WHOLE)
     assert (result.drill, result.target) == ("hang-haproxy-on-vip-holder-on-all", "ctl1, ctl2")
@@ -60,18 +60,18 @@ async def test_every_node_gets_the_fault_and_its_undo(place: Place, unit: Unit, 
 
 
 @pytest.mark.usefixtures("impatient")
-async def test_one_unconfirmed_target_makes_it_unknown(place: Place, unit: Unit, other_unit: Unit,
+async def test_one_unconfirmed_target_makes_it_unknown(env: Environment, unit: Unit, other_unit: Unit,
                                                        tmp_path: Path) -> None:
     other_unit.unresponsive = True
-    result = await run(HANG, place, tmp_path, named="all")
+    result = await run(HANG, env, tmp_path, named="all")
     assert result.verdicts[0].truth is None
     assert "ctl2: 0 of 2 processes" in result.verdicts[0].because
 
 
 @pytest.mark.parametrize("at", ["hang haproxy", "watching the clients"])
-async def test_an_interruption_undoes_all(place: Place, unit: Unit, other_unit: Unit, tmp_path: Path,
+async def test_an_interruption_undoes_all(env: Environment, unit: Unit, other_unit: Unit, tmp_path: Path,
                                           at: str) -> None:
-    await interrupted(place, tmp_path, at, replace(HANG, fault=replace(HANG.fault, target=Target.ALL)))
+    await interrupted(env, tmp_path, at, replace(HANG, fault=replace(HANG.fault, target=Target.ALL)))
     assert [(each.state, each.timers) for each in (unit, other_unit)] == [("S", set()), ("S", set())]
     assert armed(tmp_path) == {}
 
@@ -86,11 +86,11 @@ class Stays(MadeUpMachine):
         self.node.end_processes()
 
 
-async def test_without_a_majority_nothing_may_be_served(place: Place, namespaces: dict[str, Namespace],
+async def test_without_a_majority_nothing_may_be_served(env: Environment, namespaces: dict[str, Namespace],
                                                         service: Service, tmp_path: Path) -> None:
     machines = {name: Stays(node, node, service) for name, node in namespaces.items()}
     long = replace(watched(brief("power-off-all")), observe_s=4.0)   # responses in flight may arrive for 2 s
-    result = await run(long, replace(place, machines=machines), tmp_path)
+    result = await run(long, replace(env, machines=machines), tmp_path)
     assert [machine.done for machine in machines.values()] == [["power_off", "power_on", "wait_up"]] * 2
     hit = result.verdicts[0]
     assert (hit.question, hit.truth) == ("ctl1, ctl2 were hit, each of which was a node", True)
@@ -101,7 +101,7 @@ async def test_without_a_majority_nothing_may_be_served(place: Place, namespaces
     assert judged(result.folder) == result
 
 
-async def test_leftover_faults_are_undone_concurrently(place: Place, namespaces: dict[str, Namespace],
+async def test_leftover_faults_are_undone_concurrently(env: Environment, namespaces: dict[str, Namespace],
                                                        service: Service, tmp_path: Path) -> None:
     """Machines that need each other to start would otherwise wait forever."""
     @dataclass
@@ -115,4 +115,4 @@ async def test_leftover_faults_are_undone_concurrently(place: Place, namespaces:
     on = threading.Event()
     machines = {name: Waits(node, node, service) for name, node in namespaces.items()}
     RunFolder.create(tmp_path, "x").arm([Intervention(Act.POWER_ON, name) for name in machines])
-    assert await heal_left_behind(replace(place, machines=machines), tmp_path) == ("ctl1", "ctl2")
+    assert await heal_left_behind(replace(env, machines=machines), tmp_path) == ("ctl1", "ctl2")

@@ -15,7 +15,7 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.drills.catalog import DRILLS
 from fournines.drills.faults.injection import Act, Intervention
 from fournines.drills.model.drill import Capability
-from fournines.drills.observe.environment import Health, Place
+from fournines.drills.observe.environment import Health, Environment
 from fournines.drills.run.series import SERIES, Planned, is_series, read_series, times
 from fournines.drills.run.series_runner import become_healthy, run_series
 from fournines.drills.store.writer import UNDO, RunFolder, armed
@@ -29,9 +29,9 @@ ILL = Health((Finding(Severity.ERROR, "the database has no quorum"),), Snapshot(
 WELL = Health((), Snapshot({}, {}))
 
 
-async def test_a_drill_twice(place: Place, machine: MadeUpMachine, tmp_path: Path) -> None:
+async def test_a_drill_twice(env: Environment, machine: MadeUpMachine, tmp_path: Path) -> None:
     told: list[str] = []
-    series = await run_series("cut, 2 times", times(CUT, 2, 7), place, tmp_path, told.append, name="cut-x2")
+    series = await run_series("cut, 2 times", times(CUT, 2, 7), env, tmp_path, told.append, name="cut-x2")
     assert machine.done.count("cut management") == 2
     assert [(item.number, item.seed, item.target) for item in series.attempts] == [(1, 7, "ctl1"),
                                                                                   (2, 8, "ctl1")]
@@ -47,7 +47,7 @@ async def test_a_drill_twice(place: Place, machine: MadeUpMachine, tmp_path: Pat
     assert "29956 passes in a row" in page
 
 
-async def test_an_interrupted_series_undoes_and_summarizes(place: Place, machine: MadeUpMachine,
+async def test_an_interrupted_series_undoes_and_summarizes(env: Environment, machine: MadeUpMachine,
                                                            tmp_path: Path) -> None:
     told: list[str] = []
     breaking = asyncio.Event()
@@ -57,7 +57,7 @@ async def test_an_interrupted_series_undoes_and_summarizes(place: Place, machine
         if "watching the clients" in message and f"run 2 of 3: {CUT.name}" in told:
             breaking.set()
 
-    running = asyncio.create_task(run_series("cut, 3 times", times(CUT, 3, 0), place, tmp_path, tell,
+    running = asyncio.create_task(run_series("cut, 3 times", times(CUT, 3, 0), env, tmp_path, tell,
                                              name="cut-x3"))
     await asyncio.wait_for(breaking.wait(), 60)
     assert machine.pulled == {"management"}
@@ -71,10 +71,10 @@ async def test_an_interrupted_series_undoes_and_summarizes(place: Place, machine
     assert "interrupted" in series.stopped
 
 
-async def test_a_drill_that_cannot_be_done_here_does_not_end_a_suite(place: Place, machine: MadeUpMachine,
+async def test_a_drill_that_cannot_be_done_here_does_not_end_a_suite(env: Environment, machine: MadeUpMachine,
                                                                      tmp_path: Path) -> None:
     planned = (Planned(DRILLS["kill-memcached-in-use"]), Planned(CUT))
-    series = await run_series("suite x", planned, place, tmp_path, name="suite-x")
+    series = await run_series("suite x", planned, env, tmp_path, name="suite-x")
     first, second = series.attempts
     assert (first.truth, first.folder) == (None, "")
     assert "the layer cache, which the cluster does not have" in first.because
@@ -85,32 +85,32 @@ async def test_a_drill_that_cannot_be_done_here_does_not_end_a_suite(place: Plac
     assert "A run has no result" in series_page(view)
 
 
-async def test_a_series_without_a_possible_drill_does_not_start(place: Place, tmp_path: Path) -> None:
+async def test_a_series_without_a_possible_drill_does_not_start(env: Environment, tmp_path: Path) -> None:
     with pytest.raises(Refused, match="not allowed: cables"):
-        await run_series("x", times(CUT, 2, 0), replace(place, can=frozenset({Capability.POWER})), tmp_path,
+        await run_series("x", times(CUT, 2, 0), replace(env, can=frozenset({Capability.POWER})), tmp_path,
                          name="x")
     assert os.listdir(tmp_path) == []
 
 
-async def test_an_unhealthy_cluster_stops_the_series(place: Place, machine: MadeUpMachine,
+async def test_an_unhealthy_cluster_stops_the_series(env: Environment, machine: MadeUpMachine,
                                                      tmp_path: Path) -> None:
     async def health(*, gently: bool = True) -> Health:
         return ILL if machine.done else WELL
 
-    series = await run_series("x", times(replace(CUT, converge_s=0.1), 3, 0), replace(place, health=health),
+    series = await run_series("x", times(replace(CUT, converge_s=0.1), 3, 0), replace(env, health=health),
                               tmp_path, name="x", healthy_within_s=0.1)
     assert len(series.attempts) == 1
     assert "did not recover: not healthy within 0.1 s: the database has no quorum" in series.stopped
     assert json.loads((series.folder / SERIES).read_text())["asked"] == 3
 
 
-async def test_leftovers_are_undone_before_the_next_drill(place: Place, machine: MadeUpMachine,
+async def test_leftovers_are_undone_before_the_next_drill(env: Environment, machine: MadeUpMachine,
                                                           namespaces: dict[str, Namespace],
                                                           tmp_path: Path) -> None:
     machine.power_off()
     machine.pulled.add("management")
     run = RunFolder.create(RunFolder.create(tmp_path, "x3").path, "x")
     run.arm([Intervention(Act.PLUG_IN, "ctl1", networks=("management",))])
-    await become_healthy(place, tmp_path, lambda message: None, 10.0)
+    await become_healthy(env, tmp_path, lambda message: None, 10.0)
     assert (machine.power, machine.pulled) == ("on", set())
     assert not (run.path / UNDO).exists()

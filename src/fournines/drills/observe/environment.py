@@ -118,7 +118,7 @@ async def nobody(target: Target, settings: ClientSettings) -> tuple[str, ...]:
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class Environment:
     """Where a drill runs."""
 
     cluster: Cluster
@@ -161,7 +161,7 @@ class Place:
     """None if there are no tenant paths."""
     rpc: RpcSettings | None = None
     """None if there is no RPC path."""
-    reopen: Callable[[], AbstractAsyncContextManager[Place]] | None = None
+    reopen: Callable[[], AbstractAsyncContextManager[Environment]] | None = None
     """Reads the cluster file again, after a command that may have changed it or replaced nodes."""
     resume: Callable[[str], Awaitable[bool]] | None = None
     """Returns a compute to service that may have been fenced, and whether that succeeded."""

@@ -15,7 +15,7 @@ from fournines.drills.faults import effects, node_requests
 from fournines.drills.faults.effects import Observation, Running
 from fournines.drills.faults.injection import Intervention
 from fournines.drills.model.drill import LINK_ACTS, MACHINE_ACTS, Act, Effect
-from fournines.drills.observe.environment import Machine, Place
+from fournines.drills.observe.environment import Machine, Environment
 from fournines.engine.wait import wait_until
 from fournines.errors import DrillError, GateTimeout, LabError, Unreachable
 from fournines.layers.membership.units import PACEMAKER_UNIT
@@ -42,33 +42,33 @@ async def at_once(works: Iterable[Awaitable[Done]]) -> list[Done]:
     return done
 
 
-async def inject(place: Place, injection: Intervention) -> None:
+async def inject(env: Environment, injection: Intervention) -> None:
     """Raises ``DrillError`` if a request fails on the node."""
     if is_outside(injection.act):
-        await asyncio.to_thread(_to_machine, place.machines[injection.target], injection)
+        await asyncio.to_thread(_to_machine, env.machines[injection.target], injection)
     else:
-        await _request(place, injection.target, node_requests.requests(injection), str(injection))
+        await _request(env, injection.target, node_requests.requests(injection), str(injection))
 
 
-async def arm(place: Place, undo: Intervention, after_s: float) -> None:
+async def arm(env: Environment, undo: Intervention, after_s: float) -> None:
     """Start the node's timer that undoes the fault after ``after_s``. The driver's faults have none."""
     if undo.timer:
-        await _request(place, undo.target, (node_requests.arm(undo, after_s),), f"arm the timer to {undo}")
+        await _request(env, undo.target, (node_requests.arm(undo, after_s),), f"arm the timer to {undo}")
 
 
-async def heal(place: Place, undo: Intervention) -> None:
+async def heal(env: Environment, undo: Intervention) -> None:
     """Undo the fault, then stop its timer. Idempotent."""
     if is_outside(undo.act):
-        machine = place.machines[undo.target]
+        machine = env.machines[undo.target]
         await asyncio.to_thread(_to_machine, machine, undo)
         if undo.act in MACHINE_ACTS:
-            await _come_up(machine, may_be_fenced=place.has_pacemaker)
+            await _come_up(machine, may_be_fenced=env.has_pacemaker)
         return
-    if place.has_pacemaker:
-        await _answers_again(place, undo.target)
-    await _request(place, undo.target, node_requests.requests(undo), str(undo))
+    if env.has_pacemaker:
+        await _answers_again(env, undo.target)
+    await _request(env, undo.target, node_requests.requests(undo), str(undo))
     if undo.timer:
-        replies = await _request(place, undo.target, node_requests.disarm(undo),
+        replies = await _request(env, undo.target, node_requests.disarm(undo),
                                  f"stop the timer {undo.timer}")
         facts = replies[-1]
         state = facts.get(f"{undo.timer}.timer") if isinstance(facts, dict) else None
@@ -95,14 +95,14 @@ async def _come_up(machine: Machine, *, may_be_fenced: bool) -> None:
                          max(1.0, end_s - time.monotonic()))
 
 
-async def _answers_again(place: Place, node: str) -> None:
+async def _answers_again(env: Environment, node: str) -> None:
     """Wait for a node that the fault may have got fenced or reset.
 
     If it stays down, the next request reports that.
     """
     async def answers() -> Judgement:
         try:
-            (reply,) = await place.nodes[node].ask([UnitFacts((PACEMAKER_UNIT,))])
+            (reply,) = await env.nodes[node].ask([UnitFacts((PACEMAKER_UNIT,))])
         except Unreachable as problem:
             return Judgement(False, problem.message)
         if isinstance(reply, Failed):   # systemd is not up yet
@@ -113,63 +113,64 @@ async def _answers_again(place: Place, node: str) -> None:
         await wait_until(answers, f"{node} is back", UP_TIMEOUT_S)
 
 
-async def resolve_unit(place: Place, node: str, pattern: str) -> str:
+async def resolve_unit(env: Environment, node: str, pattern: str) -> str:
     """The first active unit on the node that matches a name such as ``ceph-osd@*.service``."""
     if "*" not in pattern:
         return pattern
     listing = Run(("systemctl", "list-units", "--plain", "--no-legend", "--state=active", "--", pattern))
-    (reply,) = await _request(place, node, (listing,), f"list the units {pattern}")
+    (reply,) = await _request(env, node, (listing,), f"list the units {pattern}")
     if not (names := str(reply["stdout"]).split() if isinstance(reply, dict) else []):
         raise DrillError(f"{node}: no unit {pattern} is active", hint="choose another node with --on")
     return names[0]
 
 
-async def unit_now(place: Place, node: str, unit: str, program: str) -> Running | str:
+async def unit_now(env: Environment, node: str, unit: str, program: str) -> Running | str:
     """The state of the unit or of that program in it, or the reason why it is unknown."""
     injection = Intervention(Act.HANG, node, unit)
     try:
-        replies = await place.nodes[node].ask(node_requests.look(Effect.PROCESSES_STOPPED, injection))
+        replies = await env.nodes[node].ask(node_requests.look(Effect.PROCESSES_STOPPED, injection))
     except Unreachable as problem:
         return problem.message
     return effects.running(unit, replies, program)
 
 
-async def look(place: Place, effect: Effect, injection: Intervention, before: Running | None) -> Observation:
+async def look(env: Environment, effect: Effect, injection: Intervention,
+               before: Running | None) -> Observation:
     """Whether the fault is present now. ``before`` is the earlier state of its unit, if it has one."""
     if injection.act in MACHINE_ACTS:
-        machine = place.machines[injection.target]
+        machine = env.machines[injection.target]
         if effect is Effect.IS_SLOW:
             return effects.of_share(await asyncio.to_thread(lambda: machine.throttled))
         return effects.of_machine(effect, await asyncio.to_thread(lambda: machine.power))
     if injection.act in LINK_ACTS:
-        machine = place.machines[injection.target]
+        machine = env.machines[injection.target]
         return effects.of_links({network: await asyncio.to_thread(machine.has_link, network)
                                  for network in injection.networks})
     if effect in effects.TOLD_BY_A_TEXT:
         try:
-            reply = (await place.nodes[injection.target].ask(node_requests.look(effect, injection)))[0]
+            reply = (await env.nodes[injection.target].ask(node_requests.look(effect, injection)))[0]
         except Unreachable as problem:
             return Observation(False, problem.message)
         told = effects.of_text(effect, reply, injection, time.time())
         if effect not in _AFTER_A_RESTART or before is None or not told.shown:
             return told
         # The drop-in counts only for a process that was started with it.
-        return told.then(await _of_unit(place, Effect.PROCESSES_GONE, injection, before))
+        return told.then(await _of_unit(env, Effect.PROCESSES_GONE, injection, before))
     if before is not None:
-        return await _of_unit(place, effect, injection, before)
+        return await _of_unit(env, effect, injection, before)
     try:
-        return effects.of_packets((await place.nodes[injection.target].ask(node_requests.look(effect,
-                                                                                              injection)))[0])
+        return effects.of_packets((await env.nodes[injection.target].ask(node_requests.look(effect,
+                                                                                            injection)))[0])
     except Unreachable as problem:
         return Observation(False, problem.message)
 
 
-async def _of_unit(place: Place, effect: Effect, injection: Intervention, before: Running) -> Observation:
-    now = await unit_now(place, injection.target, injection.unit, injection.program)
+async def _of_unit(env: Environment, effect: Effect, injection: Intervention, before: Running) -> Observation:
+    now = await unit_now(env, injection.target, injection.unit, injection.program)
     return Observation(False, now) if isinstance(now, str) else effects.of_unit(effect, before, now)
 
 
-async def await_effect(place: Place, effect: Effect, injection: Intervention,
+async def await_effect(env: Environment, effect: Effect, injection: Intervention,
                        before: Running | None) -> Observation:
     """Poll until the fault is present. After the timeout, return the last observation."""
     within_s = STOP_TIMEOUT_S if effect in _AFTER_A_RESTART else EFFECT_TIMEOUT_S
@@ -177,7 +178,7 @@ async def await_effect(place: Place, effect: Effect, injection: Intervention,
 
     async def once() -> Judgement:
         nonlocal last
-        last = await look(place, effect, injection, before)
+        last = await look(env, effect, injection, before)
         return Judgement(last.shown, last.because)
 
     with contextlib.suppress(GateTimeout):
@@ -185,16 +186,16 @@ async def await_effect(place: Place, effect: Effect, injection: Intervention,
     return last
 
 
-async def forgive(place: Place) -> str:
+async def forgive(env: Environment) -> str:
     """Clear Pacemaker's fail counts, or a series of drills would get a service banned from its node (three
     failures in ten minutes).
 
     Returns an error instead of raising it, for example while a resource is starting, so that the result is
     not lost.
     """
-    for name in (node.name for node in place.cluster.controllers):
+    for name in (node.name for node in env.cluster.controllers):
         try:
-            await _request(place, name, (node_requests.FORGIVE,), node_requests.FORGIVE.describe())
+            await _request(env, name, (node_requests.FORGIVE,), node_requests.FORGIVE.describe())
         except Unreachable:
             continue
         except DrillError as problem:
@@ -219,9 +220,9 @@ def _to_machine(machine: Machine, injection: Intervention) -> None:
             machine.heal(network)
 
 
-async def _request(place: Place, node: str, requests: Sequence[Request], what: str) -> list[Reply]:
+async def _request(env: Environment, node: str, requests: Sequence[Request], what: str) -> list[Reply]:
     """``what`` describes the requests in error messages, because many are long scripts."""
-    replies = await place.nodes[node].ask(requests)
+    replies = await env.nodes[node].ask(requests)
     for reply in replies:
         if isinstance(reply, Failed):
             raise DrillError(f"{node}: {what}: {reply.reason}",

@@ -17,7 +17,7 @@ from fournines.drills.model.drill import Target
 from fournines.drills.model.redundancy import Redundancy
 from fournines.drills.model.schedule import Timeline
 from fournines.drills.model.settings import ClientSettings
-from fournines.drills.observe.environment import Health, Place
+from fournines.drills.observe.environment import Health, Environment
 from fournines.drills.observe.liveness import Work, unresponsive, unheard_of
 from fournines.drills.run.preflight import Progress, wait_until_healthy
 from fournines.drills.store.writer import RunFolder
@@ -57,7 +57,7 @@ class Convergence:
                           self.last)
 
 
-async def converge(place: Place, settings: ClientSettings, before: Work, healed_s: float,
+async def converge(env: Environment, settings: ClientSettings, before: Work, healed_s: float,
                    within_s: float) -> Convergence:
     """Poll until the cluster is healthy, or until ``within_s`` after ``healed_s``.
 
@@ -68,13 +68,13 @@ async def converge(place: Place, settings: ClientSettings, before: Work, healed_
     while True:
         asked_s = time.monotonic()
         is_last = asked_s - healed_s > within_s
-        health = None if is_last else await place.recheck(wanting)
+        health = None if is_last else await env.recheck(wanting)
         if health is None:
-            health = await place.health()
+            health = await env.health()
         wanting = health.wanting
         missing, certain = _first(health), health.certain
         if not missing:
-            missing, certain = await _stalled(place, settings, before, healed_s)
+            missing, certain = await _stalled(env, settings, before, healed_s)
         seen_s = time.monotonic()
         if not missing:
             return _recovered(healed_s, missing_s, seen_s, last)
@@ -84,7 +84,7 @@ async def converge(place: Place, settings: ClientSettings, before: Work, healed_
         await asyncio.sleep(LOOK_AGAIN_S)
 
 
-async def confirm(place: Place, found: Convergence, folder: RunFolder, healed_s: float, within_s: float,
+async def confirm(env: Environment, found: Convergence, folder: RunFolder, healed_s: float, within_s: float,
                   progress: Progress) -> Convergence:
     """After the clients have stopped, run all checks including the costly ones, and record them.
 
@@ -99,11 +99,11 @@ async def confirm(place: Place, found: Convergence, folder: RunFolder, healed_s:
         polls.append(health)
         folder.write_health("after.json", health)
 
-    keep(await place.health(gently=False))
+    keep(await env.health(gently=False))
     if found.whole_s is None or not polls[0].broken:
         return found
     try:
-        await wait_until_healthy(place, max(0.0, healed_s + within_s - time.monotonic()), progress, keep)
+        await wait_until_healthy(env, max(0.0, healed_s + within_s - time.monotonic()), progress, keep)
     except GateTimeout:
         never = _never(within_s, missing_s, _first(polls[-1]), certain=polls[-1].certain)
         return replace(never, timed_out=polls[-1].timed_out)
@@ -120,13 +120,14 @@ def _never(within_s: float, missing_s: float | None, missing: str, *, certain: b
     return Convergence(f"not within {within_s:g} s: {missing}", missing_s, None, missing, certain)
 
 
-async def _stalled(place: Place, settings: ClientSettings, before: Work, healed_s: float) -> tuple[str, bool]:
+async def _stalled(env: Environment, settings: ClientSettings, before: Work, healed_s: float) -> tuple[str,
+                                                                                                       bool]:
     """A service that has stopped working, or an empty text, and whether that is certain."""
     writer: Collection[str] = ()
-    if "database" in place.cluster.layers:
-        writer = await place.find(Target.DATABASE_WRITER, settings)
+    if "database" in env.cluster.layers:
+        writer = await env.find(Target.DATABASE_WRITER, settings)
     healed_s_ago = time.monotonic() - healed_s
-    now = await place.work()
+    now = await env.work()
     if said := next(iter(unresponsive(before, now, writer)), ""):
         return said, now.consumers is not None
     return unheard_of(before, now, healed_s_ago)

@@ -15,13 +15,13 @@ from fournines.drills.faults.injection import Intervention, undoing
 from fournines.drills.faults.node_requests import LATE_S, TIMER_PREFIX, making_s
 from fournines.drills.model.drill import FIXED_BY_PACEMAKER, Act, Drill, Effect, Fault
 from fournines.drills.model.schedule import Injection
-from fournines.drills.observe.environment import Place
+from fournines.drills.observe.environment import Environment
 from fournines.drills.run import actions, command
 from fournines.drills.store.writer import DURING, RunFolder
 from fournines.errors import Unreachable
 
 Done = TypeVar("Done")
-Look: TypeAlias = Callable[[Place, Effect, Intervention, Running | None], Awaitable[Observation]]
+Look: TypeAlias = Callable[[Environment, Effect, Intervention, Running | None], Awaitable[Observation]]
 
 
 async def to_its_end(work: Awaitable[Done]) -> Done:
@@ -58,7 +58,7 @@ class NodeFault:
 class Injector:
     """Injects the faults of one run."""
 
-    place: Place
+    env: Environment
     drill: Drill
     folder: RunFolder
     tell: Callable[[str], None]
@@ -91,8 +91,8 @@ class Injector:
                 self.during_status = await command.run_command(self.drill.during)
             await asyncio.sleep(end_s - time.monotonic())
             if blocks:
-                self.folder.write_health(DURING, await self.place.health())
-            self_healed = self.drill.self_heals or (self.place.has_pacemaker
+                self.folder.write_health(DURING, await self.env.health())
+            self_healed = self.drill.self_heals or (self.env.has_pacemaker
                                                     and fault.effect in FIXED_BY_PACEMAKER)
             if effect.shown and not self_healed:
                 effect = await self._observation(actions.look, node_faults)
@@ -112,7 +112,7 @@ class Injector:
         await asyncio.sleep(began_s + self.drill.observe_s - time.monotonic())
         ended_s = time.monotonic()
         self.injections.append(Injection(f"run {during}" if during else "watch", "end",
-                                         self.place.cluster.name,
+                                         self.env.cluster.name,
                                          began_s, ended_s))
         return ended_s
 
@@ -122,8 +122,8 @@ class Injector:
         """
         hit = {undo.target for undo in undos}
         return tuple(dict.fromkeys(replace(undo, target=node.name) for undo in undos
-                                   if undo.act is Act.EMPTY and self.place.has_pacemaker
-                                   for node in self.place.cluster.controllers if node.name not in hit))
+                                   if undo.act is Act.EMPTY and self.env.has_pacemaker
+                                   for node in self.env.cluster.controllers if node.name not in hit))
 
     def _timer(self, injection: Intervention) -> str:
         return "" if actions.is_outside(injection.act) else f"{TIMER_PREFIX}{self.stamp}"
@@ -133,7 +133,7 @@ class Injector:
         lasts_s = max(self.drill.observe_s, command.LIMIT_S if self.drill.during else 0.0) + LATE_S + max(
             0.0 if actions.is_outside(node_fault.injection.act) else making_s(node_fault.injection)
             for node_fault in node_faults)
-        await to_its_end(actions.at_once(actions.arm(self.place, undo, lasts_s) for undo in undos))
+        await to_its_end(actions.at_once(actions.arm(self.env, undo, lasts_s) for undo in undos))
         for _, alike in groupby(node_faults, lambda node_fault: node_fault.fault):
             injections = []
             for node_fault in alike:
@@ -142,7 +142,7 @@ class Injector:
                 self._note(node_fault.injection, undos)
                 injections.append(node_fault.injection)
             # Finish even if cancelled: the undo must not overtake the injection.
-            await to_its_end(actions.at_once(actions.inject(self.place, injection)
+            await to_its_end(actions.at_once(actions.inject(self.env, injection)
                                              for injection in injections))
         return await self._observation(actions.await_effect, node_faults)
 
@@ -153,7 +153,7 @@ class Injector:
 
     async def _observation(self, look: Look, node_faults: Sequence[NodeFault]) -> Observation:
         """Confirmed only if every fault shows its effect."""
-        observations = await actions.at_once(look(self.place, node_fault.fault.effect, node_fault.injection,
+        observations = await actions.at_once(look(self.env, node_fault.fault.effect, node_fault.injection,
                                                   node_fault.before)
                                       for node_fault in node_faults)
         told = [f"{node_fault.injection.target}: {observation.because}" if len(node_faults) > 1
@@ -165,7 +165,7 @@ class Injector:
         """Undo all at once, because machines may need each other to start."""
         for undo in undos:
             self.tell(f"{undo}: {undo.target}")
-        healed = await asyncio.gather(*(actions.heal(self.place, undo) for undo in undos),
+        healed = await asyncio.gather(*(actions.heal(self.env, undo) for undo in undos),
                                       return_exceptions=True)
         for undo, outcome in zip(undos, healed, strict=True):
             if isinstance(outcome, Unreachable) and undo.timer:

@@ -11,7 +11,7 @@ from fournines.drills.catalog.cloud import BUILT_IN_CEPH
 from fournines.drills.catalog.instances import RECOVERY
 from fournines.drills.clients.endpoints import is_one
 from fournines.drills.model.drill import Drill
-from fournines.drills.observe.environment import Health, Place
+from fournines.drills.observe.environment import Health, Environment
 from fournines.drills.run import actions
 from fournines.drills.run.retarget import refuse_what_makes_no_sense
 from fournines.drills.store.writer import RunFolder, armed, broken_by
@@ -28,7 +28,7 @@ def silently(message: str) -> None:
     """Discard a progress message."""
 
 
-async def wait_until_healthy(place: Place, within_s: float, progress: Progress,
+async def wait_until_healthy(env: Environment, within_s: float, progress: Progress,
                              seen: Callable[[Health], None] = lambda health: None) -> Health:
     """Poll until the cluster is healthy, with all checks.
 
@@ -37,7 +37,7 @@ async def wait_until_healthy(place: Place, within_s: float, progress: Progress,
     polls: list[Health] = []
 
     async def look() -> Judgement:
-        health = await place.health(gently=False)
+        health = await env.health(gently=False)
         polls.append(health)
         seen(health)
         return Judgement(not health.broken, str(next(iter(health.broken), "nothing is wrong")))
@@ -79,22 +79,22 @@ def _services(cluster: Cluster) -> set[str]:
             *(("vip-witness",) if len(cluster.controllers) > 2 else ())}
 
 
-def refuse_what_cannot_be(drill: Drill, place: Place, named: str = "") -> None:
+def refuse_what_cannot_be(drill: Drill, env: Environment, named: str = "") -> None:
     """Raises ``Refused`` if the drill can never run here. ``named`` is the value of ``--on``."""
-    lacking = drill.needs - place.can
+    lacking = drill.needs - env.can
     if lacking:
         raise Refused(f"{drill.name} needs a capability that is missing or not allowed: "
                       f"{', '.join(sorted(lacking))}",
                       hint="containers share the lab host's clock: fournines lab down, then up with "
-                           "--own-kernel" if place.made_of else
+                           "--own-kernel" if env.made_of else
                            "run it in a lab of the same file (fournines lab up), or list it under drills: "
                            "allow: in the cluster file")
-    if why_not := why_not_of(drill, place.cluster):
+    if why_not := why_not_of(drill, env.cluster):
         raise Refused(f"{drill.name} {why_not}", hint="see 'fournines drill list' for others")
-    refuse_what_makes_no_sense(drill, named, place.cluster)
+    refuse_what_makes_no_sense(drill, named, env.cluster)
 
 
-async def heal_left_behind(place: Place, runs: Path, progress: Progress = silently) -> tuple[str, ...]:
+async def heal_left_behind(env: Environment, runs: Path, progress: Progress = silently) -> tuple[str, ...]:
     """Undo the faults of killed runs below ``runs``, and return the affected nodes.
 
     Faults of another cluster are only reported. A cluster's lab and its real hosts count as different
@@ -103,19 +103,19 @@ async def heal_left_behind(place: Place, runs: Path, progress: Progress = silent
     healed = []
     for path, undos in armed(runs).items():
         broken = broken_by(path)
-        if broken is not None and broken != (place.cluster.name, bool(place.made_of)):
+        if broken is not None and broken != (env.cluster.name, bool(env.made_of)):
             name, in_lab = broken
             progress(f"{path.name} was killed, and may have left {'the lab of ' if in_lab else ''}cluster "
                      f"{name} broken")
             continue
         for undo in undos:
-            reached = place.machines if actions.is_outside(undo.act) else place.nodes
+            reached = env.machines if actions.is_outside(undo.act) else env.nodes
             if undo.target not in reached:
                 raise Refused(f"{path.name} left a fault on {undo.target}, which cannot be undone from here",
                               hint=f"do '{undo}' there yourself, then remove {path / 'undo.json'}")
             progress(f"{undo}: {undo.target}, left behind by {path.name}")
             healed.append(undo.target)
         # Undo all at once, because members may need each other to start.
-        await actions.at_once(actions.heal(place, undo) for undo in undos)
+        await actions.at_once(actions.heal(env, undo) for undo in undos)
         RunFolder(path).disarm()
     return tuple(healed)

@@ -25,7 +25,7 @@ from fournines.drills.model.groups import DATABASE
 from fournines.drills.model.schedule import Timeline, Window
 from fournines.drills.model.settings import SERVER, TRANSFER
 from fournines.drills.observe import instance_hosts
-from fournines.drills.observe.environment import Health, Place
+from fournines.drills.observe.environment import Health, Environment
 from fournines.drills.observe.host_cpu import (
     OVERLOADED,
     REMEDY,
@@ -61,7 +61,7 @@ FAILED_COMMAND_S = 15.0     # for recovery without a fault, if the command faile
 SETTLE_S = 5.0              # clients continue after the undo and the last failed check, to end gaps
 
 
-async def run(drill: Drill, place: Place, runs: Path, progress: Progress = silently, *, named: str = "",
+async def run(drill: Drill, env: Environment, runs: Path, progress: Progress = silently, *, named: str = "",
               seed: int = 0, whole: Health | None = None, expect: Sequence[Expectation] = ()) -> Result:
     """Run the drill and return its result, which is also stored in a new folder below ``runs``.
 
@@ -72,19 +72,19 @@ async def run(drill: Drill, place: Place, runs: Path, progress: Progress = silen
     Raises ``Refused`` before any fault if the drill is unsafe or cannot run here, and ``DrillError`` if it
     ends without a result. Cancellation (Ctrl-C) and SIGTERM undo the fault first.
     """
-    refuse_what_cannot_be(drill, place, named)
+    refuse_what_cannot_be(drill, env, named)
     node = "" if target_of(drill, named) else named
-    drill = redirected(drill, named, place.cluster)
+    drill = redirected(drill, named, env.cluster)
     folder = RunFolder.create(runs, drill.name)
     folder.write(SPEC, {
         "drill": {**asdict(drill), "mended": drill.self_heals},
-        "cluster": place.cluster, "timers": place.timers, "named": node,
-        "seed": seed, "machines": place.made_of, "expect": [item.text for item in expect],
-        "predicted": predicted(place.chains, drill.chain, lower_holds=drill.lower_holds and not node),
-        "views_apart_s": place.views_apart_s if DATABASE in place.majorities else None,
-        "majorities": list(place.majorities), "orders": [asdict(order) for order in place.orders]})
+        "cluster": env.cluster, "timers": env.timers, "named": node,
+        "seed": seed, "machines": env.made_of, "expect": [item.text for item in expect],
+        "predicted": predicted(env.chains, drill.chain, lower_holds=drill.lower_holds and not node),
+        "views_apart_s": env.views_apart_s if DATABASE in env.majorities else None,
+        "majorities": list(env.majorities), "orders": [asdict(order) for order in env.orders]})
     with terminated_is_cancelled():
-        return await _Run(drill, place, folder, progress, node, seed).run(whole)
+        return await _Run(drill, env, folder, progress, node, seed).run(whole)
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,27 +99,27 @@ class _Baseline:
 class _Run:
     """The state of one run."""
 
-    def __init__(self, drill: Drill, place: Place, folder: RunFolder, progress: Progress, named: str,
+    def __init__(self, drill: Drill, env: Environment, folder: RunFolder, progress: Progress, named: str,
                  seed: int) -> None:
-        self._drill, self._place, self._folder, self._tell = drill, place, folder, progress
+        self._drill, self._env, self._folder, self._tell = drill, env, folder, progress
         self._fault, self._named, self._seed = drill.fault, named, seed
-        self._addresses = [str(vip.address) for vip in place.cluster.vips.values()]
+        self._addresses = [str(vip.address) for vip in env.cluster.vips.values()]
         self._stamp = folder.name.split("-")[0].lower()
-        self._injector = Injector(place, drill, folder, progress, self._stamp)
-        self._settings = place.clients(f"run_{self._stamp}_{time.monotonic_ns():x}")
+        self._injector = Injector(env, drill, folder, progress, self._stamp)
+        self._settings = env.clients(f"run_{self._stamp}_{time.monotonic_ns():x}")
         self._violated = False
         self._sightings: list[Sighting] = []
-        self._patience = CLOUD_PATIENCE if is_cloud(place.cluster) else 1
+        self._patience = CLOUD_PATIENCE if is_cloud(env.cluster) else 1
 
     async def run(self, whole: Health | None) -> Result:
-        with watching_cpus(is_lab=bool(self._place.made_of)) as cpu_load:
+        with watching_cpus(is_lab=bool(self._env.made_of)) as cpu_load:
             if whole is None:
                 with self._unknown_if_starved(cpu_load):
                     await self._await_health()
             else:
                 self._folder.write_health(BEFORE, whole)
-            if self._place.tenant is not None:
-                self._settings = replace(self._settings, tenant=await self._place.tenant(self._tell))
+            if self._env.tenant is not None:
+                self._settings = replace(self._settings, tenant=await self._env.tenant(self._tell))
             with self._unknown_if_starved(cpu_load):
                 began_s = await (self._restart_instance if self._fault.target is Target.INSTANCE_HOST
                                  else self._experiment)(cpu_load)
@@ -127,7 +127,7 @@ class _Run:
         self._folder.write(VERDICT, result.as_data())
         if result.verdict.truth is not True:
             self._tell("saving the nodes' journals")
-            await keep_journals(self._place.nodes, self._folder, time.monotonic() - began_s)
+            await keep_journals(self._env.nodes, self._folder, time.monotonic() - began_s)
         return result
 
     @contextmanager
@@ -149,7 +149,7 @@ class _Run:
             self._folder.write_health(BEFORE, health)
 
         try:
-            await wait_until_healthy(self._place, PATIENCE_S * self._patience, self._tell, keep)
+            await wait_until_healthy(self._env, PATIENCE_S * self._patience, self._tell, keep)
         except GateTimeout as timeout:
             raise Refused(
                 f"the cluster is not healthy: {timeout.last_seen}",
@@ -164,31 +164,31 @@ class _Run:
                           hint="keep the path floating-ip or volume; on real hosts, give --image or --server")
         self._settings = replace(self._settings, glance_url="", swift_url="", listings={}, dashboard="",
                                  tenant=replace(tenant, restarts=True, transfer=False))
-        self._place = replace(self._place, rpc=None)
-        async with instance_hosts.watching(computes(self._place), tenant.server_id, self._sightings):
+        self._env = replace(self._env, rpc=None)
+        async with instance_hosts.watching(computes(self._env), tenant.server_id, self._sightings):
             return await self._experiment(cpu_load)
 
     async def _resume(self, compute: str) -> None:
         """A fenced compute stays out of service until it is resumed."""
-        if self._place.resume is not None:
+        if self._env.resume is not None:
             self._tell(f"returning {compute} to service")
-            if not await self._place.resume(compute):
+            if not await self._env.resume(compute):
                 self._tell(f"that failed; 'fournines node resume {compute}' shows why")
 
     async def _experiment(self, cpu_load: Sequence[Reading]) -> float:
         """Record everything in the run's folder. Returns the start of the baseline."""
         # Other nodes hold no VIP and belong to no quorum, and there may be hundreds of them.
-        voters = {node.name: self._place.transports[node.name] for node in self._place.cluster.voters}
+        voters = {node.name: self._env.transports[node.name] for node in self._env.cluster.voters}
         with HistoryWriter(self._folder.history) as asked, HistoryWriter(self._folder.samples) as seen:
             async with sampling(voters, self._addresses, seen,
-                                self._place.majorities, self._place.mounts) as samples:
+                                self._env.majorities, self._env.mounts) as samples:
                 silent = await samples.first_of_each(START_TIMEOUT_S)
                 if silent:
                     raise DrillError(f"no samples from {', '.join(silent)}",
                                      hint="a drill must be able to sample every controller")
-                async with (client_process(self._place.client_prefix, self._settings, asked,
+                async with (client_process(self._env.client_prefix, self._settings, asked,
                                            self._folder.clients_log) as clients,
-                            rpc_calls(self._place, clients)):
+                            rpc_calls(self._env, clients)):
                     if self._drill.injects:
                         return await self._inject_and_recover(samples, clients, cpu_load)
                     return await self._watch_and_recover(samples, clients, cpu_load)
@@ -204,16 +204,16 @@ class _Run:
         if self._injector.during_status:   # the verdict is settled, and a half-done operation does not heal
             self._drill = replace(self._drill, converge_s=FAILED_COMMAND_S)
         async with AsyncExitStack() as stack:
-            nodes = set(self._place.nodes)
-            if self._place.reopen is not None:
-                self._place = await stack.enter_async_context(self._place.reopen())
-            if not nodes <= set(self._place.nodes):   # their consumers and agents are gone too
+            nodes = set(self._env.nodes)
+            if self._env.reopen is not None:
+                self._env = await stack.enter_async_context(self._env.reopen())
+            if not nodes <= set(self._env.nodes):   # their consumers and agents are gone too
                 before = replace(before, work=await no_work())
-            return await self._recover(samples, clients, cpu_load, before, (self._place.cluster.name,),
+            return await self._recover(samples, clients, cpu_load, before, (self._env.cluster.name,),
                                        Observation(True, "no fault was injected"), injected_s, healed_s)
 
     async def _baseline(self, clients: ClientProcess) -> _Baseline:
-        before = _Baseline(await self._place.work(), await self._traces(0.0), time.monotonic())
+        before = _Baseline(await self._env.work(), await self._traces(0.0), time.monotonic())
         self._tell(f"measuring a baseline for {self._drill.baseline_s:g} s")
         lead_s = min(TRANSFER_LEAD_S, self._drill.baseline_s)
         await asyncio.sleep(self._drill.baseline_s - lead_s)
@@ -225,13 +225,13 @@ class _Run:
                                   cpu_load: Sequence[Reading]) -> float:
         self._tell("waiting until every client path is served")
         await clients.ready()
-        finder = Targets(self._drill, self._place, self._settings, samples, self._named, self._seed)
+        finder = Targets(self._drill, self._env, self._settings, samples, self._named, self._seed)
         at_first = await finder.find()
         before = await self._baseline(clients)
         targets = finder.checked(await finder.find(), at_first, self._fault)
         node_faults = [await finder.node_fault(name, self._fault, finder.role.which) for name in targets]
         beside = await finder.beside(targets[0])
-        extent = Extent(self._drill, len(targets), len(self._place.cluster.controllers))
+        extent = Extent(self._drill, len(targets), len(self._env.cluster.controllers))
         injected_s = time.monotonic()
         with self._creating_a_server(clients, extent):
             effect, healed_s = await self._injector.inject([*beside, *node_faults], blocks=extent.blocks)
@@ -240,7 +240,7 @@ class _Run:
         if self._drill.then is not None:
             second, healed_s = await self._inject_again(self._drill.then, finder)
             effect = effect.then(second)
-        turns = [node.name for node in self._place.cluster.controllers
+        turns = [node.name for node in self._env.cluster.controllers
                  if self._drill.rolling and node.name not in targets]
         for name in turns:
             second, healed_s = await self._inject_in_turn(name, finder, before.work, healed_s)
@@ -253,7 +253,7 @@ class _Run:
                        healed_s: float) -> float:
         began_s = before.began_s
         self._tell(f"waiting up to {self._drill.converge_s:g} s until the cluster is healthy again")
-        converged = await converge(self._place, self._settings, before.work, healed_s, self._drill.converge_s)
+        converged = await converge(self._env, self._settings, before.work, healed_s, self._drill.converge_s)
         if self._settings.tenant is not None and converged.truth:   # instances may still be booting
             self._start_task(clients, SERVER)
             await clients.settled(self._drill.converge_s, self._tell)
@@ -261,19 +261,19 @@ class _Run:
         timeline = Timeline(began_s, injected_s, healed_s, time.monotonic())
         self._tell("stopping the clients and reading back their writes")
         finished = await clients.stop()
-        converged = await confirm(self._place, converged, self._folder, healed_s, self._drill.converge_s,
+        converged = await confirm(self._env, converged, self._folder, healed_s, self._drill.converge_s,
                                   self._tell)
         if converged.timed_out and is_saturated(cpu_load, Window(healed_s, time.monotonic())):
             converged = replace(converged, certain=False, because=f"{converged.because}, but {OVERLOADED}")
         rows, bank = await self._read_back()
         traces_after = await self._traces(time.monotonic() - began_s)
         told = Told()
-        if self._place.has_pacemaker:
-            told = await told_by_pacemaker(self._place.nodes, samples, timeline)
-            if self._drill.injects and (not_forgiven := await actions.forgive(self._place)):
+        if self._env.has_pacemaker:
+            told = await told_by_pacemaker(self._env.nodes, samples, timeline)
+            if self._drill.injects and (not_forgiven := await actions.forgive(self._env)):
                 self._tell(not_forgiven)
         for name in targets:
-            await keep_console(self._place.machines.get(name), self._folder, name)
+            await keep_console(self._env.machines.get(name), self._folder, name)
         self._folder.write(TIMELINE, {**asdict(timeline), "clocks": samples.clocks(),
                                       **dict.fromkeys(("injections", "deeds"), self._injector.injections)})
         self._folder.write(OBSERVED, Observed(
@@ -294,7 +294,7 @@ class _Run:
         Nova does not resume a build whose controller fails, so a build during a failover proves nothing.
         """
         drill = self._drill
-        timer = asyncio.get_running_loop().call_later(self._place.cluster.recovery.recover_within_s,
+        timer = asyncio.get_running_loop().call_later(self._env.cluster.recovery.recover_within_s,
                                                       self._start_task, clients, SERVER)
         if (extent.is_beyond or extent.blocks or drill.then is not None or drill.rolling
                 or drill.instance_within_s):
@@ -305,7 +305,7 @@ class _Run:
             timer.cancel()
 
     async def _traces(self, since_s: float) -> dict[str, Traces | None]:
-        return await traces(self._place.nodes, self._place.configuration, since_s)
+        return await traces(self._env.nodes, self._env.configuration, since_s)
 
     async def _inject_again(self, fault: Fault, finder: Targets) -> tuple[Observation, float]:
         """The second fault of a cascade. Its target is resolved only now."""
@@ -318,7 +318,7 @@ class _Run:
                               healed_s: float) -> tuple[Observation, float]:
         """The same fault on the next controller, once the cluster has recovered from the previous one."""
         self._tell("waiting until the cluster is healthy before the next node")
-        converged = await converge(self._place, self._settings, work, healed_s,
+        converged = await converge(self._env, self._settings, work, healed_s,
                                    TURN_TIMEOUT_S * self._patience)
         if not converged.truth:
             return Observation(False, f"{name} was skipped: {converged.because}"), healed_s
@@ -326,14 +326,14 @@ class _Run:
 
     async def _database_nodes(self) -> tuple[str, ...]:
         """All database members, or the active one of an active-passive database."""
-        if is_one(self._place.cluster, "database"):
-            return await self._place.find(Target.DATABASE_WRITER, self._settings)
-        return tuple(node.name for node in self._place.cluster.controllers)
+        if is_one(self._env.cluster, "database"):
+            return await self._env.find(Target.DATABASE_WRITER, self._settings)
+        return tuple(node.name for node in self._env.cluster.controllers)
 
     async def _read_back(self) -> tuple[dict[str, list[str] | None], dict[str, BankState | None]]:
         if self._settings.sql is None:
             return {}, {}
-        members = {name: self._place.nodes[name] for name in await self._database_nodes()}
+        members = {name: self._env.nodes[name] for name in await self._database_nodes()}
         if not members:
             return {"": None}, {"": None}   # no node to read from, so the result is unknown
         rows = await rows_everywhere(members, self._settings.sql)

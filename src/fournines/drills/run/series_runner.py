@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from fournines.drills.analysis.result import Result
-from fournines.drills.observe.environment import Health, Machine, Place
+from fournines.drills.observe.environment import Health, Machine, Environment
 from fournines.drills.run.preflight import (
     Progress,
     heal_left_behind,
@@ -27,14 +27,14 @@ HEALTHY_WITHIN_S = 300.0
 UP_TIMEOUT_S = 120.0
 
 
-async def run_series(title: str, planned: Sequence[Planned], place: Place, runs: Path,
+async def run_series(title: str, planned: Sequence[Planned], env: Environment, runs: Path,
                      progress: Progress = silently, *, name: str,
                      healthy_within_s: float = HEALTHY_WITHIN_S) -> Series:
     """Run each drill in its own folder, below a new folder in ``runs`` that is named after ``name``.
 
     Cancellation ends the series without raising. Raises ``Refused`` if none of the drills can run here.
     """
-    _refuse_if_none_can_be(planned, place)
+    _refuse_if_none_can_be(planned, env)
     series = Series(title, RunFolder.create(runs, name).path, len(planned))
     series.write()
     task = asyncio.current_task()
@@ -42,9 +42,9 @@ async def run_series(title: str, planned: Sequence[Planned], place: Place, runs:
         whole = None
         for number, item in enumerate(planned, 1):
             if number > 1:
-                whole = await become_healthy(place, series.folder, progress, healthy_within_s)
+                whole = await become_healthy(env, series.folder, progress, healthy_within_s)
             progress(f"run {number} of {len(planned)}: {item.name}")
-            attempt = await _attempt(number, item, place, series.folder, progress, whole)
+            attempt = await _attempt(number, item, env, series.folder, progress, whole)
             if task is not None and task.cancelling():   # it was cancelled, and then the undo failed
                 raise asyncio.CancelledError
             series = series.with_attempt(attempt)
@@ -60,21 +60,21 @@ async def run_series(title: str, planned: Sequence[Planned], place: Place, runs:
     return series
 
 
-def _refuse_if_none_can_be(planned: Sequence[Planned], place: Place) -> None:
+def _refuse_if_none_can_be(planned: Sequence[Planned], env: Environment) -> None:
     refusals = []
     for item in planned:
         try:
-            refuse_what_cannot_be(item.drill, place, item.named)
+            refuse_what_cannot_be(item.drill, env, item.named)
         except Refused as refusal:
             refusals.append(refusal)
     if refusals and len(refusals) == len(planned):
         raise refusals[0]
 
 
-async def _attempt(number: int, item: Planned, place: Place, folder: Path, progress: Progress,
+async def _attempt(number: int, item: Planned, env: Environment, folder: Path, progress: Progress,
                    whole: Health | None) -> Attempt:
     try:
-        result = await run(item.drill, place, folder, progress, named=item.named, seed=item.seed,
+        result = await run(item.drill, env, folder, progress, named=item.named, seed=item.seed,
                            whole=whole, expect=item.expect)
     except FourninesError as problem:
         progress(f"run {number} has no result: {problem}")
@@ -96,16 +96,16 @@ def _stopped(series: Series, because: str, *, interrupted: bool = False) -> Seri
     return Series(series.title, series.folder, series.asked, series.attempts, because, interrupted)
 
 
-async def become_healthy(place: Place, runs: Path, progress: Progress, within_s: float) -> Health:
+async def become_healthy(env: Environment, runs: Path, progress: Progress, within_s: float) -> Health:
     """Undo recorded faults, start and thaw machines, restore links, and wait until the cluster is healthy.
 
     Raises ``Refused`` if it stays unhealthy.
     """
-    await heal_left_behind(place, runs, progress)
-    await asyncio.gather(*(asyncio.to_thread(_start, machine, tuple(place.cluster.node(name).addresses))
-                           for name, machine in place.machines.items()))
+    await heal_left_behind(env, runs, progress)
+    await asyncio.gather(*(asyncio.to_thread(_start, machine, tuple(env.cluster.node(name).addresses))
+                           for name, machine in env.machines.items()))
     try:
-        return await wait_until_healthy(place, within_s, progress)
+        return await wait_until_healthy(env, within_s, progress)
     except GateTimeout as timeout:
         raise Refused(f"not healthy within {within_s:g} s: {timeout.last_seen}",
                       hint="see 'fournines verify'") from None

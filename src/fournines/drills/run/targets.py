@@ -13,7 +13,7 @@ from fournines.drills.faults.injection import injection
 from fournines.drills.model.drill import Drill, Fault, Target
 from fournines.drills.model.settings import ClientSettings
 from fournines.drills.observe import instance_hosts
-from fournines.drills.observe.environment import Place
+from fournines.drills.observe.environment import Environment
 from fournines.drills.observe.roles import draw, role
 from fournines.drills.observe.sampling import Sampling
 from fournines.drills.run import actions
@@ -25,20 +25,100 @@ ATTEMPTS = 15
 FRESH_S = 1.0   # the greatest age of a sample that identifies the VIP holder
 
 
-def computes(place: Place) -> dict[str, Node]:
+def computes(env: Environment) -> dict[str, Node]:
     """The computes that Pacemaker would fence."""
-    return {node.name: place.nodes[node.name] for node in place.cluster.remote_nodes}
+    return {node.name: env.nodes[node.name] for node in env.cluster.remote_nodes}
 
 
 class Targets:
     """The targets of one run. ``named`` replaces that of the main fault, and ``seed`` chooses among
     equals."""
 
-    def __init__(self, drill: Drill, place: Place, settings: ClientSettings, samples: Sampling, named: str,
+    def __init__(self, drill: Drill, env: Environment, settings: ClientSettings, samples: Sampling, named: str,
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
+                 
                  seed: int) -> None:
-        self._drill, self._place, self._settings, self._samples = drill, place, settings, samples
+        self._drill, self._env, self._settings, self._samples = drill, env, settings, samples
         self._fault, self._named, self._seed = drill.fault, named, seed
-        self._address = str(place.cluster.service_vip.address)
+        self._address = str(env.cluster.service_vip.address)
         self.role = role(drill.fault.target, self._address, drill.fault.unit, named=bool(named),
                          node_role=drill.fault.role)
 
@@ -54,27 +134,27 @@ class Targets:
     async def _find(self, fault: Fault | None = None, *, hit: str = "") -> tuple[str, ...]:
         """The current targets of ``fault``, or of the main fault. ``hit`` is a node to exclude."""
         holders = self._samples.holders(self._address, time.monotonic() - FRESH_S)
-        candidates = [name for name in (fault or self._fault).candidates(self._place.cluster) if name != hit]
+        candidates = [name for name in (fault or self._fault).candidates(self._env.cluster) if name != hit]
         others = tuple(name for name in candidates if hit or name not in holders)
         match (fault or self._fault).target:
             case _ if self._named and fault is None:
                 return (self._named,)
             case Target.VIP_HOLDER:
                 return holders
-            case Target.API if is_one(self._place.cluster, "api"):
-                return await self._place.find(Target.API, self._settings)
+            case Target.API if is_one(self._env.cluster, "api"):
+                return await self._env.find(Target.API, self._settings)
             case Target.ONE | Target.API:
                 return draw(candidates, self._seed)
             case Target.INSTANCE_HOST if self._settings.tenant is not None:
-                return await instance_hosts.hosts(computes(self._place), self._settings.tenant.server_id)
+                return await instance_hosts.hosts(computes(self._env), self._settings.tenant.server_id)
             case Target.ARBITRATOR:
-                return tuple(node.name for node in self._place.cluster.arbitrators)
+                return tuple(node.name for node in self._env.cluster.arbitrators)
             case Target.OTHER:
                 return draw(others, self._seed)
             case Target.MINORITY | Target.MAJORITY | Target.ALL as several:
                 return draw(candidates, self._seed, several.how_many(len(candidates)))
             case target:
-                return await self._place.find(target, self._settings)
+                return await self._env.find(target, self._settings)
 
     def checked(self, found: tuple[str, ...], at_first: Sequence[str], fault: Fault) -> tuple[str, ...]:
         """The targets, if their number is right and they did not change during the baseline."""
@@ -85,7 +165,7 @@ class Targets:
             raise DrillError(f"{self.role.thing} moved from {' and '.join(at_first) or 'no node'} to "
                              f"{found[0]} before the fault", hint="see 'fournines status'")
         if missing := [name for name in found
-                       if actions.is_outside(fault.inject) and name not in self._place.machines]:
+                       if actions.is_outside(fault.inject) and name not in self._env.machines]:
             raise Refused(f"{missing[0]}, {self.role.which}: its power and links cannot be controlled")
         return found
 
@@ -102,15 +182,15 @@ class Targets:
 
     async def node_fault(self, node: str, fault: Fault, which: str = "") -> NodeFault:
         """The fault on that node. Raises ``DrillError`` if its unit is not running there."""
-        resolved = replace(fault, unit=await actions.resolve_unit(self._place, node, fault.unit))
-        intervention = injection(resolved, self._place.cluster, node)
+        resolved = replace(fault, unit=await actions.resolve_unit(self._env, node, fault.unit))
+        intervention = injection(resolved, self._env.cluster, node)
         return NodeFault(fault, intervention, await self._serving_unit(resolved, node), which)
 
     async def _serving_unit(self, fault: Fault, target: str) -> Running | None:
         """The current state of the fault's unit. It must be running, or the effect could not be confirmed."""
         if not fault.unit:
             return None
-        seen = await actions.unit_now(self._place, target, fault.unit, fault.program)
+        seen = await actions.unit_now(self._env, target, fault.unit, fault.program)
         if isinstance(seen, str) or not seen.serves:
             state = seen if isinstance(seen, str) else f"{seen.active}, {len(seen.stopped)} processes stopped"
             raise DrillError(f"{target}: {fault.unit} is not running ({state})",

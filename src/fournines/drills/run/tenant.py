@@ -17,7 +17,7 @@ from fournines.drills.model.drill import Drill, Target
 from fournines.drills.model.schedule import Grid
 from fournines.drills.model.settings import PERIOD_S, RPC, KeystoneSettings
 from fournines.drills.model.tenant import FixtureRequest, TenantOptions, TenantPath, TenantSettings
-from fournines.drills.observe.environment import Place, PrepareTenant
+from fournines.drills.observe.environment import Environment, PrepareTenant
 from fournines.drills.observe.rpc import RpcSettings, RpcWorkload
 from fournines.drills.run.preflight import Progress
 from fournines.durable import write_durably
@@ -137,13 +137,13 @@ def rpc_settings(secrets: Mapping[str, str]) -> RpcSettings:
 
 
 @asynccontextmanager
-async def rpc_calls(place: Place, clients: ClientProcess) -> AsyncIterator[None]:
+async def rpc_calls(env: Environment, clients: ClientProcess) -> AsyncIterator[None]:
     """Send RPC calls from the last compute node, and record them with the other clients' requests."""
-    if place.rpc is None:
+    if env.rpc is None:
         yield
         return
-    node = place.cluster.with_role(COMPUTE)[-1].name
-    workload, stop = RpcWorkload(place.transports[node], place.rpc, RPC, PERIOD_S[RPC]), asyncio.Event()
+    node = env.cluster.with_role(COMPUTE)[-1].name
+    workload, stop = RpcWorkload(env.transports[node], env.rpc, RPC, PERIOD_S[RPC]), asyncio.Event()
 
     async def call() -> None:
         await start(workload, clients.hear)
