@@ -49,7 +49,7 @@ def broker(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
     """Short timeouts for a fault without an effect and for a cluster that stays unhealthy."""
     monkeypatch.setattr("fournines.drills.run.actions.EFFECT_TIMEOUT_S", 0.5)
-    monkeypatch.setattr("fournines.drills.run.convergence.LOOK_AGAIN_S", 0.3)
+    monkeypatch.setattr("fournines.drills.run.convergence.POLL_S", 0.3)
     monkeypatch.setattr("fournines.drills.run.runner.TURN_TIMEOUT_S", 1.0)
 
 

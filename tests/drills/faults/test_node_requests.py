@@ -198,11 +198,11 @@ def test_a_disk_is_filled_and_emptied(directory: str, mounted: str) -> None:
     injection = Intervention(Act.FILL, "ctl1", setting=directory)
     fill = run(node_requests.requests(injection)[0]).argv
     empty = node_requests.by_itself(replace(injection, act=Act.EMPTY))
-    look = run(node_requests.look(Effect.IS_FULL, injection)[0]).argv
+    probe = run(node_requests.probe(Effect.IS_FULL, injection)[0]).argv
     said = in_a_mount_namespace(
         f"mount -t tmpfs none /var; mkdir -p {mounted}; mount -t tmpfs -o size=1m none {mounted}; "
-        f"mkdir -p {directory}; {shlex.join(fill)}; {shlex.join(look)}; "
-        f"{shlex.join(empty)}; {shlex.join(empty)}; {shlex.join(look)}; ls -A {directory}")
+        f"mkdir -p {directory}; {shlex.join(fill)}; {shlex.join(probe)}; "
+        f"{shlex.join(empty)}; {shlex.join(empty)}; {shlex.join(probe)}; ls -A {directory}")
     assert re.findall(r"(\d+)%", said) == ["100", "0"]
     assert node_requests.FILLER not in said
 
@@ -227,11 +227,11 @@ def test_a_volume_takes_no_writes_until_it_is_resumed(tmp_path: Path) -> None:
     injection = Intervention(Act.SUSPEND, "ctl1", setting=str(volume))
     suspend = run(node_requests.requests(injection)[0]).argv
     resume = node_requests.by_itself(replace(injection, act=Act.RESUME))
-    look = shlex.join(run(node_requests.look(Effect.IS_SUSPENDED, injection)[0]).argv)
+    probe = shlex.join(run(node_requests.probe(Effect.IS_SUSPENDED, injection)[0]).argv)
     said = in_a_mount_namespace(
         f"truncate -s 8M {image}; mkfs.ext4 -q {image}; mount -o loop {image} {volume}; "
         f"trap 'fsfreeze --unfreeze {volume} 2> /dev/null || true' EXIT; "
-        f"{look}; {shlex.join(suspend)}; echo then; {look}; {shlex.join(resume)}; echo then; {look}; "
+        f"{probe}; {shlex.join(suspend)}; echo then; {probe}; {shlex.join(resume)}; echo then; {probe}; "
         f"ls -A {volume}")
     assert said.split() == ["then", "suspended", "then", "lost+found"]
 

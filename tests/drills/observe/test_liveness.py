@@ -132,13 +132,13 @@ async def test_heartbeats_are_read_from_the_service_tables(sql_server: Server) -
     nodes = {name: FakeNode(name) for name in page}
     nodes["ctl1"].unreachable = "off"
     nodes["ctl2"].script(lambda request: isinstance(request, Run), answer)
-    look = working(blueprint, nodes)
-    assert (await look()).reports is None
+    probe = working(blueprint, nodes)
+    assert (await probe()).reports is None
     assert not isinstance(client(TABLES), Failed)
     try:
-        found = (await look()).reports
+        found = (await probe()).reports
         client("DELETE FROM neutron.agents; DELETE FROM cinder.services")
-        assert (await look()).reports == {}
+        assert (await probe()).reports == {}
     finally:
         client("DROP DATABASE neutron; DROP DATABASE cinder")
     assert found is not None

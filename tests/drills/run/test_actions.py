@@ -106,9 +106,9 @@ async def test_a_drop_in_counts_only_after_a_restart(env: Environment, pid: str,
     injection = Intervention(Act.MISCONFIGURE, "ctl1", "x.service", setting="ReadOnlyPaths=/var/lib/x")
     node = env.nodes["ctl1"]
     assert isinstance(node, FakeNode)
-    node.script(node_requests.look(Effect.IS_MISCONFIGURED, injection)[0],
+    node.script(node_requests.probe(Effect.IS_MISCONFIGURED, injection)[0],
                 {"rc": 0, "stdout": node_requests.drop_in("x.service"), "stderr": ""})
     node.script(UnitFacts, {"x.service": {"active": "active"}})
     node.script(UnitProcesses, {pid: {"state": "S", "started": 100}})
     before = Running("x.service", "active", {("10", 100): "S"})
-    assert (await actions.look(env, Effect.IS_MISCONFIGURED, injection, before)).shown is shown
+    assert (await actions.probe(env, Effect.IS_MISCONFIGURED, injection, before)).shown is shown

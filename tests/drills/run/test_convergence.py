@@ -44,7 +44,7 @@ async def converged(healths: list[Health], works: list[Work], within_s: float = 
 
 @pytest.fixture(autouse=True)
 def at_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(convergence, "LOOK_AGAIN_S", 0.0)
+    monkeypatch.setattr(convergence, "POLL_S", 0.0)
 
 
 async def test_a_healthy_first_poll_has_no_lower_bound() -> None:

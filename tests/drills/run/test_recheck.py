@@ -24,7 +24,7 @@ READY, HAS_ACCOUNT = "every store member is ready", "one node has the account"
 @pytest.fixture
 async def env(world: World, monkeypatch: pytest.MonkeyPatch) -> Environment:
     """Built, and then one member has fallen asleep."""
-    monkeypatch.setattr(convergence, "LOOK_AGAIN_S", 0.0)
+    monkeypatch.setattr(convergence, "POLL_S", 0.0)
     await apply(await world.plan(BLUEPRINT), BLUEPRINT, world.nodes, lambda event: None, mask)
     world.asleep.add("ctl2")
     return Environment(make_cluster(), {}, world.nodes, health_of(BLUEPRINT, world.nodes),
@@ -81,12 +81,12 @@ async def test_the_last_poll_is_a_full_check(env: Environment, world: World) -> 
 
 async def test_no_costly_probe_runs_during_the_measurement(env: Environment, world: World) -> None:
     probes = tuple(replace(probe, costly=probe.name == "store.account") for probe in BLUEPRINT.probes)
-    look = health_of(replace(BLUEPRINT, probes=probes), world.nodes)
+    probe = health_of(replace(BLUEPRINT, probes=probes), world.nodes)
     world.accounts.clear()
     world.changes()
-    assert [each.name for each in (await look(gently=True)).wanting] == [READY]
+    assert [each.name for each in (await probe(gently=True)).wanting] == [READY]
     assert all(ACCOUNT not in node.asked for node in world.nodes.values())
-    assert [each.name for each in (await look(gently=False)).wanting] == [READY, HAS_ACCOUNT]
+    assert [each.name for each in (await probe(gently=False)).wanting] == [READY, HAS_ACCOUNT]
 
 
 async def test_a_paced_check_finds_the_same(env: Environment, world: World) -> None:

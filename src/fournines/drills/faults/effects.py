@@ -107,7 +107,7 @@ def of_packets(reply: Reply) -> Observation:
 
 
 def of_text(effect: Effect, reply: Reply, injection: Intervention, now_s: float) -> Observation:
-    """Parse the output of the command from ``node_requests.look``. ``now_s`` is the local time of day."""
+    """Parse the output of the command from ``node_requests.probe``. ``now_s`` is the local time of day."""
     if isinstance(reply, Failed) or not isinstance(reply, dict):
         why = reply.reason if isinstance(reply, Failed) else "no answer"
         return Observation(False, f"cannot tell whether {injection.target} {effect.value}: {why}")

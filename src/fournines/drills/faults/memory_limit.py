@@ -11,7 +11,7 @@ from fournines.layers.messaging.health import asking
 RAISE = "vm_memory_monitor:set_vm_memory_high_watermark({absolute, 1000000})."
 CLEAR = ("{ok, Limit} = application:get_env(rabbit, vm_memory_high_watermark), "
          "vm_memory_monitor:set_vm_memory_high_watermark(Limit).")
-LOOK = 'io:format("~s", [lists:keymember({resource_limit, memory, node()}, 1, rabbit_alarm:get_alarms())]).'
+PROBE = 'io:format("~s", [lists:keymember({resource_limit, memory, node()}, 1, rabbit_alarm:get_alarms())]).'
 _FED = 'expressions=$1; shift; printf "%s\\n" "$expressions" | "$@"'
 
 

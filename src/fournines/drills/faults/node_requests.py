@@ -9,7 +9,7 @@ from collections.abc import Iterable
 
 from fournines.blueprint.requests import Request, Run, Unit, UnitFacts, UnitProcesses, WriteFile
 from fournines.drills.faults import memory_limit
-from fournines.drills.faults.certificate_expiry import EXPIRE, LOOK
+from fournines.drills.faults.certificate_expiry import EXPIRE, PROBE
 from fournines.drills.faults.injection import Intervention
 from fournines.drills.model.drill import Act, Direction, Effect
 
@@ -211,13 +211,13 @@ def disarm(undo: Intervention) -> tuple[Request, ...]:
     return (Run(("systemctl", "stop", timer), check=False), UnitFacts((timer,)))
 
 
-def look(effect: Effect, injection: Intervention) -> tuple[Request, ...]:
+def probe(effect: Effect, injection: Intervention) -> tuple[Request, ...]:
     """The requests whose replies ``effects.py`` evaluates."""
     match effect:
         case Effect.IS_MISCONFIGURED:
             return (Run(("systemctl", "show", "--property=DropInPaths", "--value", "--", injection.unit)),)
         case Effect.HAS_EXPIRED:
-            return (Run(("sh", "-c", LOOK, "sh", injection.unit, injection.setting)),)
+            return (Run(("sh", "-c", PROBE, "sh", injection.unit, injection.setting)),)
         case Effect.IS_THROTTLED:
             return (Run(("sh", "-c", _THROTTLED, "sh", injection.unit)),)
         case Effect.PACKETS_DELAYED:
@@ -239,7 +239,7 @@ def look(effect: Effect, injection: Intervention) -> tuple[Request, ...]:
         case Effect.WRONG_PASSWORDS:
             return (Run(("sh", "-c", _FALSIFIED, "sh", injection.setting)),)
         case Effect.HAS_ALARM:
-            return (Run(memory_limit.asked(injection.addresses[0], memory_limit.LOOK)),)
+            return (Run(memory_limit.asked(injection.addresses[0], memory_limit.PROBE)),)
     if effect is Effect.PACKETS_DROPPED:
         return (Run(("nft", "--json", "list", "counter", "inet", TABLE, COUNTER)),)
     return (UnitFacts((injection.unit,)), UnitProcesses(injection.unit))

@@ -18,7 +18,7 @@ from fournines.cluster.topology import Cluster
 from fournines.drills.model.drill import Capability, Target
 from fournines.drills.model.settings import ClientSettings
 from fournines.drills.model.tenant import TenantSettings
-from fournines.drills.observe.liveness import LookAtWork, no_work
+from fournines.drills.observe.liveness import WorkProbe, no_work
 from fournines.drills.observe.quorum_groups import Majorities
 from fournines.drills.observe.roles import Find
 from fournines.drills.observe.rpc import RpcSettings
@@ -87,7 +87,7 @@ class Health:
         return tuple(finding for finding in self.findings if finding.severity is Severity.ERROR)
 
 
-class LookAtHealth(Protocol):
+class HealthProbe(Protocol):
     """Checks the whole cluster.
 
     ``gently`` is for use during a measurement: one probe at a time, and no costly ones.
@@ -126,7 +126,7 @@ class Environment:
     """The transport to each node. It bypasses the networks that a drill may break."""
     nodes: Mapping[str, Node]
     """The agent on each node, over the same transports."""
-    health: LookAtHealth
+    health: HealthProbe
     clients: Callable[[str], ClientSettings] = field(repr=False)
     """Returns the clients' settings for a run's name."""
     machines: Mapping[str, Machine] = field(default_factory=dict)
@@ -143,7 +143,7 @@ class Environment:
     """How long Galera may take to evict a member. The default is for a recovery target of 5 s."""
     find: Find = nobody
     """Resolves a drill's target."""
-    work: LookAtWork = no_work
+    work: WorkProbe = no_work
     """Reads queue consumers, database sessions and agent heartbeats."""
     majorities: Majorities = field(default_factory=dict)
     """The quorum groups to sample."""
@@ -184,21 +184,21 @@ def mounts_of(asked: Resources) -> dict[str, str]:
             for each in asked.primitives if each.agent == FILE_SYSTEM}
 
 
-def health_of(blueprint: Blueprint, nodes: Mapping[str, Node], *, paced: bool = False) -> LookAtHealth:
-    """The checks of ``verify``, as a ``LookAtHealth``. ``paced`` selects ``observe_paced``."""
+def health_of(blueprint: Blueprint, nodes: Mapping[str, Node], *, paced: bool = False) -> HealthProbe:
+    """The checks of ``verify``, as a ``HealthProbe``. ``paced`` selects ``observe_paced``."""
     cheap = tuple(probe for probe in blueprint.probes if not probe.costly)
     left_out = {probe.name for probe in blueprint.probes if probe.costly}
     lighter = replace(blueprint, probes=cheap, invariants=tuple(
         each for each in blueprint.invariants
         if not any(probe in left_out for _, probe in consulted([each.holds], "", nodes))))
 
-    async def look(*, gently: bool = True) -> Health:
+    async def probe(*, gently: bool = True) -> Health:
         asked = lighter if gently else blueprint
         snapshot = await (observe_paced(nodes, asked.probes) if paced
                           else observe(nodes, asked.probes, gently=gently))
         return _health(verify(asked, snapshot), snapshot)
 
-    return look
+    return probe
 
 
 def recheck_of(blueprint: Blueprint, nodes: Mapping[str, Node]) -> Recheck:

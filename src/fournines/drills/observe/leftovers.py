@@ -60,14 +60,14 @@ def configuration_of(blueprint: Blueprint) -> dict[str, tuple[str, ...]]:
 async def traces(nodes: Mapping[str, Node], configuration: Mapping[str, Sequence[str]],
                  since_s: float) -> dict[str, Traces | None]:
     """Read every node's state, with the last ``since_s`` seconds of its journal."""
-    async def look(name: str) -> Traces | None:
+    async def probe(name: str) -> Traces | None:
         try:
             replies = await nodes[name].ask(_requests(configuration.get(name, ()), since_s))
         except Unreachable:
             return None
         return _read(replies)
 
-    found = await asyncio.gather(*map(look, nodes))
+    found = await asyncio.gather(*map(probe, nodes))
     return dict(zip(nodes, found, strict=True))
 
 

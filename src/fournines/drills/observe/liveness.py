@@ -56,7 +56,7 @@ class Work:
     """The heartbeat age in seconds of each agent that is up. None if no database responded."""
 
 
-LookAtWork = Callable[[], Awaitable[Work]]
+WorkProbe = Callable[[], Awaitable[Work]]
 
 
 async def no_work() -> Work:
@@ -64,7 +64,7 @@ async def no_work() -> Work:
     return Work({}, {}, {})
 
 
-def working(blueprint: Blueprint, nodes: Mapping[str, Node]) -> LookAtWork:
+def working(blueprint: Blueprint, nodes: Mapping[str, Node]) -> WorkProbe:
     """Reads the sessions from every database member, and the rest from the first node that responds."""
     brokers = _requests(blueprint, BROKER)
     databases = [node for probe in blueprint.probes if probe.name == STATE for node in probe.requests]
@@ -77,7 +77,7 @@ def working(blueprint: Blueprint, nodes: Mapping[str, Node]) -> LookAtWork:
                 return _ages(text)
         return None if apis else {}
 
-    async def look() -> Work:
+    async def probe() -> Work:
         consumers: Mapping[str, int] | None = None if brokers else {}
         for name, question in brokers.items():
             consumers = _counts(await _answer(nodes[name], replace(question, stdin=_CONSUMERS)))
@@ -87,7 +87,7 @@ def working(blueprint: Blueprint, nodes: Mapping[str, Node]) -> LookAtWork:
         return Work(consumers, {name: int(text) for name, text in said.items() if text.isdigit()},
                     await reports())
 
-    return look
+    return probe
 
 
 def _requests(blueprint: Blueprint, name: str) -> dict[str, Run]:

@@ -128,14 +128,14 @@ async def unit_now(env: Environment, node: str, unit: str, program: str) -> Runn
     """The state of the unit or of that program in it, or the reason why it is unknown."""
     injection = Intervention(Act.HANG, node, unit)
     try:
-        replies = await env.nodes[node].ask(node_requests.look(Effect.PROCESSES_STOPPED, injection))
+        replies = await env.nodes[node].ask(node_requests.probe(Effect.PROCESSES_STOPPED, injection))
     except Unreachable as problem:
         return problem.message
     return effects.running(unit, replies, program)
 
 
-async def look(env: Environment, effect: Effect, injection: Intervention,
-               before: Running | None) -> Observation:
+async def probe(env: Environment, effect: Effect, injection: Intervention,
+                before: Running | None) -> Observation:
     """Whether the fault is present now. ``before`` is the earlier state of its unit, if it has one."""
     if injection.act in MACHINE_ACTS:
         machine = env.machines[injection.target]
@@ -148,7 +148,7 @@ async def look(env: Environment, effect: Effect, injection: Intervention,
                                  for network in injection.networks})
     if effect in effects.TOLD_BY_A_TEXT:
         try:
-            reply = (await env.nodes[injection.target].ask(node_requests.look(effect, injection)))[0]
+            reply = (await env.nodes[injection.target].ask(node_requests.probe(effect, injection)))[0]
         except Unreachable as problem:
             return Observation(False, problem.message)
         told = effects.of_text(effect, reply, injection, time.time())
@@ -159,8 +159,8 @@ async def look(env: Environment, effect: Effect, injection: Intervention,
     if before is not None:
         return await _of_unit(env, effect, injection, before)
     try:
-        return effects.of_packets((await env.nodes[injection.target].ask(node_requests.look(effect,
-                                                                                            injection)))[0])
+        return effects.of_packets((await env.nodes[injection.target].ask(node_requests.probe(effect,
+                                                                                             injection)))[0])
     except Unreachable as problem:
         return Observation(False, problem.message)
 
@@ -178,7 +178,7 @@ async def await_effect(env: Environment, effect: Effect, injection: Intervention
 
     async def once() -> Judgement:
         nonlocal last
-        last = await look(env, effect, injection, before)
+        last = await probe(env, effect, injection, before)
         return Judgement(last.shown, last.because)
 
     with contextlib.suppress(GateTimeout):

@@ -23,7 +23,7 @@ from fournines.drills.run.preflight import Progress, wait_until_healthy
 from fournines.drills.store.writer import RunFolder
 from fournines.errors import GateTimeout
 
-LOOK_AGAIN_S = 2.0
+POLL_S = 2.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,7 +81,7 @@ async def converge(env: Environment, settings: ClientSettings, before: Work, hea
         missing_s, last = asked_s if certain else missing_s, missing
         if is_last:
             return replace(_never(within_s, missing_s, missing, certain=certain), timed_out=health.timed_out)
-        await asyncio.sleep(LOOK_AGAIN_S)
+        await asyncio.sleep(POLL_S)
 
 
 async def confirm(env: Environment, found: Convergence, folder: RunFolder, healed_s: float, within_s: float,

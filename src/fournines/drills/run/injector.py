@@ -21,7 +21,7 @@ from fournines.drills.store.writer import DURING, RunFolder
 from fournines.errors import Unreachable
 
 Done = TypeVar("Done")
-Look: TypeAlias = Callable[[Environment, Effect, Intervention, Running | None], Awaitable[Observation]]
+EffectProbe: TypeAlias = Callable[[Environment, Effect, Intervention, Running | None], Awaitable[Observation]]
 
 
 async def to_its_end(work: Awaitable[Done]) -> Done:
@@ -95,7 +95,7 @@ class Injector:
             self_healed = self.drill.self_heals or (self.env.has_pacemaker
                                                     and fault.effect in FIXED_BY_PACEMAKER)
             if effect.shown and not self_healed:
-                effect = await self._observation(actions.look, node_faults)
+                effect = await self._observation(actions.probe, node_faults)
         finally:
             healed_s = time.monotonic()
             self.injections = [each if math.isfinite(each.undone_s) else replace(each, undone_s=healed_s)
@@ -151,10 +151,10 @@ class Injector:
         undo = next(str(each) for each in undos if each.target == injection.target)
         self.injections.append(Injection(str(injection), undo, injection.target, time.monotonic(), math.inf))
 
-    async def _observation(self, look: Look, node_faults: Sequence[NodeFault]) -> Observation:
+    async def _observation(self, probe: EffectProbe, node_faults: Sequence[NodeFault]) -> Observation:
         """Confirmed only if every fault shows its effect."""
-        observations = await actions.at_once(look(self.env, node_fault.fault.effect, node_fault.injection,
-                                                  node_fault.before)
+        observations = await actions.at_once(probe(self.env, node_fault.fault.effect, node_fault.injection,
+                                                   node_fault.before)
                                       for node_fault in node_faults)
         told = [f"{node_fault.injection.target}: {observation.because}" if len(node_faults) > 1
                 else observation.because

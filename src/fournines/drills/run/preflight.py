@@ -36,7 +36,7 @@ async def wait_until_healthy(env: Environment, within_s: float, progress: Progre
     """
     polls: list[Health] = []
 
-    async def look() -> Judgement:
+    async def probe() -> Judgement:
         health = await env.health(gently=False)
         polls.append(health)
         seen(health)
@@ -45,7 +45,7 @@ async def wait_until_healthy(env: Environment, within_s: float, progress: Progre
     def tell(wrong: str, waited_s: float) -> None:
         progress(f"waiting up to {within_s:.0f} s until the cluster is healthy: {wrong}")
 
-    await wait_until(look, "the cluster is healthy", within_s, progress=tell)
+    await wait_until(probe, "the cluster is healthy", within_s, progress=tell)
     return polls[-1]
 
 
