@@ -17,7 +17,7 @@ document, which is None if the file could not be read."""
 
 
 @dataclass(frozen=True, slots=True)
-class Look:
+class Command:
     """A command whose output is audited as the file ``name``. Empty output is not audited.
 
     Its failure is reported only on nodes with a file that ``of`` matches, because other nodes need not have
@@ -41,17 +41,17 @@ def _databases(path: str, document: object) -> bool:
     return path.endswith(".cnf") if document is None else galera.serves(document)
 
 
-LOOKS = (
-    Look("crm_mon.xml", ("crm_mon", "--one-shot", "--output-as=xml", "--inactive", "--failcounts",
-                         "--fence-history=3"), _with("/corosync.conf")),
+COMMANDS = (
+    Command("crm_mon.xml", ("crm_mon", "--one-shot", "--output-as=xml", "--inactive", "--failcounts",
+                            "--fence-history=3"), _with("/corosync.conf")),
     # for DRBD 8.4, whose drbdsetup has no JSON output
-    Look("proc/drbd", ("cat", "/proc/drbd"), _with(".res")),
+    Command("proc/drbd", ("cat", "/proc/drbd"), _with(".res")),
     # Otherwise drbdsetup would load the kernel module.
-    Look("drbdsetup-status.json",
-         ("find", "/proc/drbd", "-maxdepth", "0", "-exec", "grep", "-q", "^version: 9", "{}", ";",
-          "-exec", "drbdsetup", "status", "--json", ";"), _nobodys),
-    Look("wsrep-status.txt", ("mariadb", "--no-defaults", "--batch", "--skip-column-names",
-                              f"--execute={_STATUS}"), _databases),
-    Look("systemd-units.txt",
-         ("systemctl", "show", "--property=Id,ActiveState,UnitFileState", "*.service"), _nobodys),
+    Command("drbdsetup-status.json",
+            ("find", "/proc/drbd", "-maxdepth", "0", "-exec", "grep", "-q", "^version: 9", "{}", ";",
+             "-exec", "drbdsetup", "status", "--json", ";"), _nobodys),
+    Command("wsrep-status.txt", ("mariadb", "--no-defaults", "--batch", "--skip-column-names",
+                                 f"--execute={_STATUS}"), _databases),
+    Command("systemd-units.txt",
+            ("systemctl", "show", "--property=Id,ActiveState,UnitFileState", "*.service"), _nobodys),
 )

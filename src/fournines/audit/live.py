@@ -13,7 +13,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 
 from fournines.audit.cloud import Cloud, File, Unread
-from fournines.audit.commands import LOOKS, Look
+from fournines.audit.commands import COMMANDS, Command
 from fournines.audit.formats import PATTERN, by_name, read
 from fournines.audit.inactive import awake
 from fournines.audit.layouts import BESIDE_ETC, GENERATED
@@ -24,13 +24,13 @@ from fournines.nodes.node import Node
 
 PATHS = ("/etc", *BESIDE_ETC, *GENERATED)
 TIMEOUT_S = 60.0
-LOOK_TIMEOUT_S = 20.0
+COMMAND_TIMEOUT_S = 20.0
 
 
 def described() -> Iterator[str]:
     """Everything that is done on a node, one line each, so that an administrator can allow exactly that."""
     yield ReadTree(PATHS, PATTERN).describe()
-    yield from (Run(look.argv).describe() for look in LOOKS)
+    yield from (Run(command.argv).describe() for command in COMMANDS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +40,7 @@ class _Answer:
     node: str
     files: tuple[File, ...] = ()
     unread: tuple[Unread, ...] = ()
-    failed: tuple[tuple[Look, str], ...] = ()
+    failed: tuple[tuple[Command, str], ...] = ()
 
 
 async def collect_live(nodes: Mapping[str, Node]) -> Cloud:
@@ -48,35 +48,36 @@ async def collect_live(nodes: Mapping[str, Node]) -> Cloud:
     answers = await asyncio.gather(*(_ask(node) for node in nodes.values()))
     files = tuple(file for answer in answers for file in answer.files)
     cloud = awake(without_unused(Cloud(files, tuple(each for answer in answers for each in answer.unread))))
-    missed = [Unread(f"{answer.node}:{look.name}", reason) for answer in answers
-              for look, reason in answer.failed if _missed(look, answer, cloud)]
+    missed = [Unread(f"{answer.node}:{command.name}", reason) for answer in answers
+              for command, reason in answer.failed if _missed(command, answer, cloud)]
     return replace(cloud, unread=(*cloud.unread, *missed))
 
 
 async def _ask(node: Node) -> _Answer:
-    requests = (ReadTree(PATHS, PATTERN), *(Run(look.argv, timeout_s=LOOK_TIMEOUT_S) for look in LOOKS))
+    requests = (ReadTree(PATHS, PATTERN),
+                *(Run(command.argv, timeout_s=COMMAND_TIMEOUT_S) for command in COMMANDS))
     try:
-        tree, *looks = await node.ask(requests, timeout_s=TIMEOUT_S)
+        tree, *commands = await node.ask(requests, timeout_s=TIMEOUT_S)
     except Unreachable as problem:
         return _Answer(node.name, unread=(Unread(node.name, problem.message),))
     files, unread = _files(node.name, tree)
-    failed: list[tuple[Look, str]] = []
-    for look, reply in zip(LOOKS, looks, strict=True):
+    failed: list[tuple[Command, str]] = []
+    for command, reply in zip(COMMANDS, commands, strict=True):
         if isinstance(reply, dict):
             told = str(reply.get("stdout", ""))
-            shown = f"{node.name}:{look.name}"
-            file = read(node.name, f"/{look.name}", shown, told.encode()) if told else None
+            shown = f"{node.name}:{command.name}"
+            file = read(node.name, f"/{command.name}", shown, told.encode()) if told else None
             files += [file] if file is not None else []
         elif isinstance(reply, Failed):
-            failed.append((look, " ".join(reply.reason.split())))
+            failed.append((command, " ".join(reply.reason.split())))
     return _Answer(node.name, tuple(files), tuple(unread), tuple(failed))
 
 
-def _missed(look: Look, answer: _Answer, cloud: Cloud) -> bool:
+def _missed(command: Command, answer: _Answer, cloud: Cloud) -> bool:
     """Whether the node has the component that the command reports on. Other nodes need not have the program.
     """
-    return (any(look.of(file.path, file.document) for file in cloud.files if file.node == answer.node)
-            or any(look.of(each.shown, None) for each in answer.unread))
+    return (any(command.of(file.path, file.document) for file in cloud.files if file.node == answer.node)
+            or any(command.of(each.shown, None) for each in answer.unread))
 
 
 def _files(node: str, reply: Reply) -> tuple[list[File], list[Unread]]:
