@@ -67,37 +67,37 @@ def knows(port: int) -> bool:
 @pytest.mark.usefixtures("own")
 def test_an_inactive_instance_is_flushed_once_after_each_write(port: int) -> None:
     guard = Guard(OWN, OTHER, port)
-    assert [guard.look(), guard.look()] == [OTHER, ""]
+    assert [guard.poll(), guard.poll()] == [OTHER, ""]
     grant(port)
-    assert guard.look() == OTHER
+    assert guard.poll() == OTHER
     assert not knows(port)
 
 
 @pytest.mark.usefixtures("own")
 def test_the_active_instance_is_not_flushed(port: int) -> None:
-    assert Guard(OWN, OWN, port).look() == ""
+    assert Guard(OWN, OWN, port).poll() == ""
     assert knows(port)
 
 
 @pytest.mark.usefixtures("own")
 def test_nothing_is_emptied_while_the_vip_does_not_answer(port: int) -> None:
     with pytest.raises(ConnectionRefusedError):
-        Guard(OWN, NOBODY, port).look()
+        Guard(OWN, NOBODY, port).poll()
     assert knows(port)
 
 
 def test_the_vip_is_not_queried_for_an_instance_that_is_being_read_unless_it_hung(
         own: subprocess.Popen[bytes], port: int) -> None:
     guard = Guard(OWN, OTHER, port)
-    guard.look()
+    guard.poll()
     grant(port)
     assert knows(port)
-    assert guard.look() == ""
+    assert guard.poll() == ""
     own.send_signal(signal.SIGSTOP)
     eventually(lambda: "T" in subprocess.check_output(["ps", "-o", "stat=", str(own.pid)], text=True),
                "it hangs")
     with pytest.raises(TimeoutError):
-        guard.look()
+        guard.poll()
     own.send_signal(signal.SIGCONT)
     assert knows(port)
-    assert guard.look() == OTHER
+    assert guard.poll() == OTHER

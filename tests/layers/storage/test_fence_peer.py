@@ -76,7 +76,7 @@ def test_a_fenced_peer_is_banned_at_once(state: str) -> None:
 def test_an_unclean_peer_is_waited_for(state: str) -> None:
     site = Site([*[cib(state)] * 20, cib(OFF)])
     assert site.fence() == FENCED
-    assert site.at_s == pytest.approx(20 * fence_peer.LOOK_AGAIN_S)
+    assert site.at_s == pytest.approx(20 * fence_peer.POLL_S)
 
 
 def test_nothing_is_assumed_of_a_peer_that_is_never_fenced() -> None:

@@ -14,7 +14,7 @@ TYPE_CHECKING = False   # importing typing would take longer than most requests
 if TYPE_CHECKING:
     from fournines.nodes.agent import Facts
 
-LOOK_EVERY_S = 0.5
+POLL_S = 0.5
 
 
 def run_in_unit(batch: Batch, unit: str, argv: list[str], env: dict[str, str], user: str,
@@ -38,7 +38,7 @@ def end_of(batch: Batch, unit: str, deadline: float) -> str:
             return state
         if time.monotonic() > deadline:
             raise Refusal(f"{unit} is not done in the time it was given, and goes on")
-        time.sleep(LOOK_EVERY_S)
+        time.sleep(POLL_S)
 
 
 def begin(batch: Batch, unit: str, argv: list[str], env: dict[str, str], user: str) -> None:

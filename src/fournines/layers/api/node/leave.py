@@ -20,7 +20,7 @@ ASKED_WITHIN_S = Path("/etc/fournines/balancers-ask-within-s")
 SOCKETS = Path("/proc/net/tcp")
 LOCAL, STATE, USER = 1, 3, 7   # its columns: the address as HEX:HEX, the state in hex, the owner's UID
 ESTABLISHED, LISTEN = "01", "0A"
-LOOK_EVERY_S = 0.1
+POLL_S = 0.1
 PATIENCE_S = 45.0   # kolla-ansible gives a container 60 s in total to stop
 
 
@@ -42,7 +42,7 @@ def main(mark: str, port: int) -> None:
         if time.monotonic() > end:
             print(f"still under way after {PATIENCE_S:g} s, and cut: {left} requests", flush=True)
             return
-        time.sleep(LOOK_EVERY_S)
+        time.sleep(POLL_S)
 
 
 if __name__ == "__main__":

@@ -43,7 +43,7 @@ class Guard:
         self._reads: str | None = None
         self._emptied_at: tuple[str, str] | None = None
 
-    def look(self) -> str:
+    def poll(self) -> str:
         """Poll once. Returns the active instance's address if this one was flushed. Raises OSError."""
         # Reset if this poll fails, because an instance that wakes from a hang serves old requests.
         reads_before, self._reads = self._reads, None
@@ -68,7 +68,7 @@ def main(arguments: list[str]) -> int:
     guard = Guard(address, vip, int(port))
     while True:
         try:
-            in_use = guard.look()
+            in_use = guard.poll()
         except OSError:
             in_use = ""
         if in_use:

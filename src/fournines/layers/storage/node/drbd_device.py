@@ -211,10 +211,10 @@ def attach(name: str, facts: dict[str, object]) -> None:
     tool("drbdadm", "attach", name)
 
 
-def once_connected(look: Callable[[], dict[str, object]], within_s: float = 30.0) -> dict[str, object]:
+def once_connected(poll: Callable[[], dict[str, object]], within_s: float = 30.0) -> dict[str, object]:
     """The facts once the replicas are connected, or at the timeout. Busy nodes disconnect briefly."""
     deadline = time.monotonic() + within_s
-    while (facts := look())["connection"] in _CONNECTING and time.monotonic() < deadline:
+    while (facts := poll())["connection"] in _CONNECTING and time.monotonic() < deadline:
         time.sleep(0.2)
     return facts
 
@@ -299,10 +299,10 @@ def main(arguments: Sequence[str]) -> None:
                          + ", ".join(devices))
     name, device = arguments[1], devices[arguments[1]]
 
-    def look() -> dict[str, object]:
+    def poll() -> dict[str, object]:
         return facts_of(name, device["minor"], device["disk"], kernel_state())
 
-    facts = once_connected(look) if arguments[0] in ("equal", "first") else look()
+    facts = once_connected(poll) if arguments[0] in ("equal", "first") else poll()
     try:
         match arguments[0]:
             case "create":

@@ -30,7 +30,7 @@ SETTINGS = Path("/etc/fournines/storage.json")
 STATE = Path("/proc/drbd")
 UNKNOWN, BARRED, TOO_OLD, FENCED = 1, 4, 5, 7
 GIVE_UP_S = 86400.0   # blocked writes are safe, and an operator will have noticed by then
-LOOK_AGAIN_S, TELL_AGAIN_S, TOOL_S = 1.0, 30.0, 5.0
+POLL_S, TELL_AGAIN_S, TOOL_S = 1.0, 30.0, 5.0
 _STATE = re.compile(r"^ *(\d+): cs:\S+ ro:\S+ ds:([^/ ]+)/(\S+)", re.MULTILINE)
 
 
@@ -70,7 +70,7 @@ def fence(world: World, volume: str, clone: str, peer: str, here: str) -> int:
             return answer
         if allowed == here or world.place(constraint(name, volume, clone, here)):
             return placed(world, name, peer, state)
-        world.sleep(LOOK_AGAIN_S)   # the peer was faster, or a DC is being elected
+        world.sleep(POLL_S)   # the peer was faster, or a DC is being elected
     world.tell(f"{peer} is not known to be off: writes stay blocked until it returns")
     return UNKNOWN
 
@@ -111,7 +111,7 @@ def settled(world: World, peer: str, end: float) -> tuple[int, Element] | None:
             told = world.now()
             world.tell(f"waiting until {peer} is known to be off, or responds: "
                        f"{said_of(configuration, peer)}")
-        world.sleep(LOOK_AGAIN_S)
+        world.sleep(POLL_S)
 
 
 def state_of(configuration: Element, peer: str) -> int:
