@@ -29,7 +29,7 @@ def name_of(lookup: Callable[[int], Any], number: int) -> str:
         return str(number)
 
 
-def look(path: str) -> tuple[os.stat_result, Facts] | None:
+def stat_facts(path: str) -> tuple[os.stat_result, Facts] | None:
     """Return (stat, {"mode", "owner", "group"}), following links, or None if the path is missing."""
     try:
         seen = os.stat(path)
@@ -50,7 +50,7 @@ def sha256_of(path: str) -> str:
 def file_facts(batch: Batch, paths: list[str]) -> dict[str, Facts | None]:
     facts: dict[str, Facts | None] = {}
     for path in paths:
-        found = look(path)
+        found = stat_facts(path)
         if found is None:
             facts[path] = None
             continue
@@ -61,7 +61,7 @@ def file_facts(batch: Batch, paths: list[str]) -> dict[str, Facts | None]:
 
 
 def read_file(batch: Batch, path: str, max_bytes: int) -> Facts | None:
-    found = look(path)
+    found = stat_facts(path)
     if found is None:
         return None
     seen, facts = found

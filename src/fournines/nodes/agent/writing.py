@@ -11,7 +11,7 @@ import stat
 import threading
 
 from fournines.nodes.agent import Refusal
-from fournines.nodes.agent.reading import look
+from fournines.nodes.agent.reading import stat_facts
 
 TYPE_CHECKING = False   # importing typing would take longer than most requests
 if TYPE_CHECKING:
@@ -60,7 +60,7 @@ def absolute(path: str) -> None:
 
 def same(path: str, content: bytes, mode: int, uid: int, gid: int) -> bool:
     """Whether the file already has this content, mode and owner."""
-    found = look(path)
+    found = stat_facts(path)
     if found is None or not stat.S_ISREG(found[0].st_mode):
         return False
     seen = found[0]
@@ -148,7 +148,7 @@ def replace(path: str, temporary: str, content: bytes, mode: int, uid: int, gid:
 def make_directory(batch: Batch, path: str, mode: int, owner: str, group: str) -> Facts:
     absolute(path)
     uid, gid = ids(owner, group)
-    found = look(path)
+    found = stat_facts(path)
     if found is not None and not stat.S_ISDIR(found[0].st_mode):
         raise Refusal(f"{path} is there and is not a directory")
     if found is not None and (found[1]["mode"], found[0].st_uid, found[0].st_gid) == (mode, uid, gid):
