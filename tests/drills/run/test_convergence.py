@@ -64,8 +64,8 @@ async def test_a_stalled_service_is_not_recovered() -> None:
     assert found.truth is True
     assert "last to recover: the queue q has 0 of its 1 consumers" in found.because
     assert found.missing_s is not None
-    assert found.whole_s is not None
-    assert found.missing_s <= found.whole_s
+    assert found.healthy_s is not None
+    assert found.missing_s <= found.healthy_s
 
 
 async def test_a_service_that_stays_stalled_is_named() -> None:
@@ -103,9 +103,9 @@ async def test_an_unknown_invariant_is_not_a_failure(health: Health, work: Work,
 
 
 def test_redundancy_counts_from_the_fault() -> None:
-    found = Convergence("whole again", missing_s=35.0, whole_s=38.0, last="x").redundancy(TIMELINE)
+    found = Convergence("whole again", missing_s=35.0, healthy_s=38.0, last="x").redundancy(TIMELINE)
     assert found == Redundancy(25.0, 28.0, 8.0, "x")
-    never = Convergence("not within 30 s", missing_s=60.0, whole_s=None, last="x").redundancy(TIMELINE)
+    never = Convergence("not within 30 s", missing_s=60.0, healthy_s=None, last="x").redundancy(TIMELINE)
     assert (never.lower_s, never.upper_s) == (50.0, math.inf)
     for each in (found, never):
         assert redundancy_from_data(json.loads(json.dumps(each.as_data(), allow_nan=False))) == each
@@ -139,8 +139,8 @@ async def test_a_failing_costly_check_delays_full_redundancy(tmp_path: Path) -> 
                             progress=told.append)
     assert ["no quorum" in line for line in told] == [True]
     assert found.missing_s is not None
-    assert found.whole_s is not None
-    assert began_s <= found.missing_s <= found.whole_s
+    assert found.healthy_s is not None
+    assert began_s <= found.missing_s <= found.healthy_s
     assert found.because.endswith("last to recover: no quorum (1 of 3)")
 
 

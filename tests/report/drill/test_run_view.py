@@ -30,7 +30,7 @@ def view() -> RunView:
 
 def test_times_count_from_the_fault(view: RunView) -> None:
     assert (view.moments.began_s, view.moments.healed_s) == pytest.approx((-10.0, 20.0), abs=0.1)
-    assert view.moments.whole_s == pytest.approx(41.1, abs=0.1)
+    assert view.moments.healthy_s == pytest.approx(41.1, abs=0.1)
 
 
 def test_the_address_moves_from_one_holder_to_the_next(view: RunView) -> None:
@@ -99,7 +99,7 @@ def test_an_unrecovered_cluster_has_no_recovery_time() -> None:
     run = kept_run()
     verdicts = tuple(replace(item, truth=None) if item.question.endswith("healthy again") else item
                      for item in run.result.verdicts)
-    assert run_view(replace(run, result=replace(run.result, verdicts=verdicts))).moments.whole_s is None
+    assert run_view(replace(run, result=replace(run.result, verdicts=verdicts))).moments.healthy_s is None
 
 
 def test_it_converts_to_json(view: RunView) -> None:

@@ -64,7 +64,7 @@ def test_every_fault_has_its_mark_and_its_window() -> None:
 
 def test_an_unrecovered_cluster_is_not_marked_healthy(run: Recorded) -> None:
     view = run_view(run)
-    broken = replace(view, moments=replace(view.moments, whole_s=None))
+    broken = replace(view, moments=replace(view.moments, healthy_s=None))
     assert chart(run, broken).events[-1].text.endswith("did not become healthy")
 
 

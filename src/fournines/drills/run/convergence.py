@@ -34,7 +34,7 @@ class Convergence:
     """A sentence for the verdict."""
     missing_s: float | None
     """When a check last failed. None if none did."""
-    whole_s: float | None
+    healthy_s: float | None
     """When all checks passed. None if they did not in time."""
     last: str = ""
     """The check that failed last."""
@@ -46,14 +46,14 @@ class Convergence:
     @property
     def truth(self) -> bool | None:
         """Whether the cluster became healthy again."""
-        return True if self.whole_s is not None else False if self.certain else None
+        return True if self.healthy_s is not None else False if self.certain else None
 
     def redundancy(self, timeline: Timeline) -> Redundancy:
         """Counted from the fault."""
         lower_s = max(0.0, self.missing_s - timeline.injected_s) if self.missing_s is not None else 0.0
-        if self.whole_s is None:
+        if self.healthy_s is None:
             return Redundancy(lower_s, math.inf, math.inf, self.last)
-        return Redundancy(lower_s, self.whole_s - timeline.injected_s, self.whole_s - timeline.healed_s,
+        return Redundancy(lower_s, self.healthy_s - timeline.injected_s, self.healthy_s - timeline.healed_s,
                           self.last)
 
 
@@ -100,7 +100,7 @@ async def confirm(env: Environment, found: Convergence, folder: RunFolder, heale
         folder.write_health("after.json", health)
 
     keep(await env.health(gently=False))
-    if found.whole_s is None or not polls[0].broken:
+    if found.healthy_s is None or not polls[0].broken:
         return found
     try:
         await wait_until_healthy(env, max(0.0, healed_s + within_s - time.monotonic()), progress, keep)

@@ -84,7 +84,7 @@ class Moments:
     began_s: float
     healed_s: float
     ended_s: float
-    whole_s: float | None
+    healthy_s: float | None
     """When the cluster was healthy again. None if it was not."""
 
 
@@ -162,7 +162,7 @@ def run_view(run: Recorded) -> RunView:
     zero_s = run.timeline.injected_s
     whole = any(item.question == HEALTHY_AGAIN and item.truth is True for item in run.result.verdicts)
     ended_s = run.timeline.ended_s - zero_s
-    whole_s = run.result.redundancy.upper_s if run.result.redundancy else ended_s   # clients run longer
+    healthy_s = run.result.redundancy.upper_s if run.result.redundancy else ended_s   # clients run longer
     return RunView(
         name=run.name, drill=run.result.drill, summary=run.spec.summary,
         injections=tuple(replace(injection, injected_s=injection.injected_s - zero_s,
@@ -173,7 +173,7 @@ def run_view(run: Recorded) -> RunView:
         recover_within_s=run.result.recover_within_s, verdict=run.result.verdict,
         verdicts=run.result.verdicts,
         moments=Moments(run.timeline.began_s - zero_s, run.timeline.healed_s - zero_s, ended_s,
-                        whole_s if whole else None),
+                        healthy_s if whole else None),
         paths=tuple(_path(run, row, predicted.get(row.path)) for row in run.result.rows),
         seats=seats(run),
         timers=_timers(run, derivation), no_derivation=derivation.because,

@@ -106,7 +106,7 @@ def chart(run: Recorded, view: RunView) -> Chart:
 def _events(axis: Axis, view: RunView) -> tuple[Mark, ...]:
     """Events that would overlap share a number."""
     moments = view.moments
-    end = ((moments.whole_s, "the cluster is healthy again") if moments.whole_s is not None
+    end = ((moments.healthy_s, "the cluster is healthy again") if moments.healthy_s is not None
            else (moments.ended_s, "the drill stops waiting; the cluster did not become healthy"))
     found: list[Mark] = []
     happened = [*((injection.injected_s, f"{injection.what}, {injection.target}")
@@ -131,7 +131,7 @@ def _windows(axis: Axis, view: RunView) -> str:
         if injection.undone_s > healed_s:
             shapes += _rect(axis, "fault", max(injection.injected_s, healed_s), injection.undone_s)
             healed_s = injection.undone_s
-    return shapes + _rect(axis, "healing", healed_s, view.moments.whole_s or view.moments.ended_s)
+    return shapes + _rect(axis, "healing", healed_s, view.moments.healthy_s or view.moments.ended_s)
 
 
 def _path_panel(run: Recorded, view: RunView, number: int, axis: Axis, top_s: float, windows: str) -> Panel:
