@@ -25,7 +25,7 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.cluster.topology import Cluster, Network, Node, Recovery, Vip
 from fournines.drills.model.drill import Capability
 from fournines.drills.model.settings import TCP, ClientSettings
-from fournines.drills.observe.environment import Health, Environment
+from fournines.drills.observe.environment import Environment, Health
 from fournines.nodes.fake import FakeNode
 
 

@@ -80,7 +80,13 @@ async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
     from fournines.cluster.timers.waits import give_up_s
     from fournines.drills.clients.endpoints import clients_of
     from fournines.drills.model.tenant import TenantOptions, TenantPath
-    from fournines.drills.observe.environment import Environment, health_of, mounts_of, recheck_of, resources_of
+    from fournines.drills.observe.environment import (
+        Environment,
+        health_of,
+        mounts_of,
+        recheck_of,
+        resources_of,
+    )
     from fournines.drills.observe.leftovers import configuration_of
     from fournines.drills.observe.liveness import working
     from fournines.drills.observe.quorum_groups import majorities_of

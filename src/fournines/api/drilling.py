@@ -15,8 +15,8 @@ from fournines.api.connection import Via, is_lab
 from fournines.api.context import Notify, Opened, ignore
 from fournines.api.drill_environment import (
     check_firewall,
-    may_here,
     environment_of,
+    may_here,
     refuse_if_nothing_is_allowed,
     remove_tenant,
 )

@@ -13,7 +13,7 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.drills.model.redundancy import Redundancy, redundancy_from_data
 from fournines.drills.model.schedule import Timeline
 from fournines.drills.model.settings import ClientSettings
-from fournines.drills.observe.environment import Health, Environment
+from fournines.drills.observe.environment import Environment, Health
 from fournines.drills.observe.liveness import Work
 from fournines.drills.run import convergence
 from fournines.drills.run.convergence import Convergence, confirm, converge

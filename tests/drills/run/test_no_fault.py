@@ -17,7 +17,7 @@ from fournines.api.reporting import write_report
 from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Snapshot
 from fournines.drills.catalog.no_fault import no_fault
-from fournines.drills.observe.environment import Health, Environment
+from fournines.drills.observe.environment import Environment, Health
 from fournines.drills.observe.liveness import Work
 from fournines.drills.run.runner import run
 from fournines.drills.store.reader import read_run

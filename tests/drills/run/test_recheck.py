@@ -10,7 +10,7 @@ import pytest
 
 from fournines.blueprint.contribution import Invariant
 from fournines.drills.model.settings import ClientSettings
-from fournines.drills.observe.environment import Health, Environment, health_of, recheck_of
+from fournines.drills.observe.environment import Environment, Health, health_of, recheck_of
 from fournines.drills.observe.liveness import Work
 from fournines.drills.run import convergence
 from fournines.drills.run.convergence import converge

@@ -27,7 +27,7 @@ from fournines.drills.model.drill import Act
 from fournines.drills.model.schedule import Window
 from fournines.drills.model.settings import TCP
 from fournines.drills.observe import host_cpu
-from fournines.drills.observe.environment import Health, Environment
+from fournines.drills.observe.environment import Environment, Health
 from fournines.drills.run.preflight import heal_left_behind
 from fournines.drills.run.runner import run
 from fournines.drills.store.reader import read_run

@@ -17,7 +17,7 @@ from fournines.drills.analysis.result import Result
 from fournines.drills.faults.kinds import detach, fill
 from fournines.drills.model.drill import Capability, Target
 from fournines.drills.model.schedule import Injection
-from fournines.drills.observe.environment import Health, Environment
+from fournines.drills.observe.environment import Environment, Health
 from fournines.drills.observe.roles import draw
 from fournines.drills.run.runner import run
 from fournines.drills.store.reader import read_run

@@ -15,7 +15,7 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.drills.catalog import DRILLS
 from fournines.drills.faults.injection import Act, Intervention
 from fournines.drills.model.drill import Capability
-from fournines.drills.observe.environment import Health, Environment
+from fournines.drills.observe.environment import Environment, Health
 from fournines.drills.run.series import SERIES, Planned, is_series, read_series, times
 from fournines.drills.run.series_runner import become_healthy, run_series
 from fournines.drills.store.writer import UNDO, RunFolder, armed

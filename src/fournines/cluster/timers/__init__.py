@@ -17,4 +17,4 @@ NAMES: tuple[str, ...] = tuple(BY_NAME)
 """Every timer that can be overridden."""
 
 __all__ = ["NAMES", "RECOVER_WITHIN", "Branch", "Chain", "ChainRow", "Row", "Stall", "Term", "Timer",
-           "Timers", "Unit", "derive", "explain", "explain_chains", "smallest_promise_s", "tolerated_stalls"]
+           "Timers", "Unit", "derive", "explain", "explain_chains", "smallest_target_s", "tolerated_stalls"]

@@ -143,8 +143,7 @@ def _cluster(data: Data) -> Cluster:
 def _vip(name: str, data: Data) -> Vip:
     """Fields that an older run lacks keep their defaults."""
     given = {item.name: data[item.name] for item in fields(Vip) if item.name in data}
-    return Vip(**{**given, "name": name,
-                  "address": IPv4Address(str(data["address"])),  # type: ignore[arg-type]
+    return Vip(**{**given, "name": name, "address": IPv4Address(str(data["address"])),  # type: ignore[arg-type]
                   "network": str(data["network"])})
 
 

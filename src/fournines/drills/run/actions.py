@@ -15,7 +15,7 @@ from fournines.drills.faults import effects, node_requests
 from fournines.drills.faults.effects import Observation, Running
 from fournines.drills.faults.injection import Intervention
 from fournines.drills.model.drill import LINK_ACTS, MACHINE_ACTS, Act, Effect
-from fournines.drills.observe.environment import Machine, Environment
+from fournines.drills.observe.environment import Environment, Machine
 from fournines.engine.wait import wait_until
 from fournines.errors import DrillError, GateTimeout, LabError, Unreachable
 from fournines.layers.membership.units import PACEMAKER_UNIT

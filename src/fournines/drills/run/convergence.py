@@ -17,8 +17,8 @@ from fournines.drills.model.drill import Target
 from fournines.drills.model.redundancy import Redundancy
 from fournines.drills.model.schedule import Timeline
 from fournines.drills.model.settings import ClientSettings
-from fournines.drills.observe.environment import Health, Environment
-from fournines.drills.observe.liveness import Work, unresponsive, unheard_of
+from fournines.drills.observe.environment import Environment, Health
+from fournines.drills.observe.liveness import Work, unheard_of, unresponsive
 from fournines.drills.run.preflight import Progress, wait_until_healthy
 from fournines.drills.store.writer import RunFolder
 from fournines.errors import GateTimeout

@@ -11,7 +11,7 @@ from fournines.drills.catalog.cloud import BUILT_IN_CEPH
 from fournines.drills.catalog.instances import RECOVERY
 from fournines.drills.clients.endpoints import is_one
 from fournines.drills.model.drill import Drill
-from fournines.drills.observe.environment import Health, Environment
+from fournines.drills.observe.environment import Environment, Health
 from fournines.drills.run import actions
 from fournines.drills.run.retarget import refuse_what_makes_no_sense
 from fournines.drills.store.writer import RunFolder, armed, broken_by

@@ -25,7 +25,7 @@ from fournines.drills.model.groups import DATABASE
 from fournines.drills.model.schedule import Timeline, Window
 from fournines.drills.model.settings import SERVER, TRANSFER
 from fournines.drills.observe import instance_hosts
-from fournines.drills.observe.environment import Health, Environment
+from fournines.drills.observe.environment import Environment, Health
 from fournines.drills.observe.host_cpu import (
     OVERLOADED,
     REMEDY,

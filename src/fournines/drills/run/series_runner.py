@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from fournines.drills.analysis.result import Result
-from fournines.drills.observe.environment import Health, Machine, Environment
+from fournines.drills.observe.environment import Environment, Health, Machine
 from fournines.drills.run.preflight import (
     Progress,
     heal_left_behind,
