@@ -67,7 +67,7 @@ def systemctl() -> Path:
     """There is no systemd here. The returned file gets the open connections at Keepalived's restart."""
     program, noted = (Path(sys.argv[1]).with_name(name) for name in ("systemctl", "at-restart"))
     noted.touch()
-    program.write_text(f'#!/bin/sh\n{{ echo "$2"; ss -Htn state established dst {OUTSIDE}; }} > {noted}\n')
+    program.write_text(f'#!/bin/sh\n{{ echo "$2"; ss -Htn state established src {VIP}; }} > {noted}\n')
     program.chmod(0o755)
     os.environ["PATH"] = f"{program.parent}:{os.environ['PATH']}"
     return noted
@@ -94,8 +94,12 @@ def main() -> None:
             each.start()
             time.sleep(TRANSACTION_S / CLIENTS)
         wait_for_more(results, 2 * CLIENTS)
-        with redirect_stdout(sys.stderr):
+        handover.IDLE_S = 0
+        with socket.create_connection((VIP, 3306), 10) as pooled, redirect_stdout(sys.stderr):
+            pooled.sendall(b"?")
+            pooled.recv(100)
             handover.main(sys.argv[2:])
+            assert pooled.recv(100) == b"", "it is closed in order, not reset"
         wait_for_more(results, 10 * CLIENTS)
         old = [row["status"] for row in handover.statistics(handover.workers()[0][0], 4)
                if (row["pxname"], row["svname"]) == ("database", "ctl3")]

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import json
 from dataclasses import replace
-from itertools import groupby
+from itertools import groupby, pairwise
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 import real_haproxy
 
+from fournines.blueprint.snapshot import Snapshot
 from fournines.layers.layer import Site
-from fournines.layers.loadbalancer import artifacts, maintenance
+from fournines.layers.loadbalancer import artifacts, health, maintenance
 from fournines.layers.loadbalancer.node import handover
 
 SCENE = Path(__file__).with_name("handover_scene.py")
@@ -62,3 +64,29 @@ def test_the_writer_moves_although_the_api_is_never_idle(served: Site, tool: str
 
 def test_only_established_api_connections_from_outside_count(served: Site) -> None:
     assert handover.outside_connections(handover.Settings(**json.loads(settings_text(served))), SOCKETS) == 1
+
+
+def test_a_hold_is_short_and_repeated_before_the_role_moves_anyway(served: Site, monkeypatch) -> None:
+    now, held, moves = [0.0], [], []
+    monkeypatch.setattr(handover, "time", SimpleNamespace(
+        monotonic=lambda: now[0], sleep=lambda seconds: now.append(now.pop() + seconds)))
+    monkeypatch.setattr(handover, "nft", lambda table="": held.append(now[0]) or True)
+    handover.when_quiet(handover.Settings(**json.loads(settings_text(served))), "syn", lambda: False,
+                        lambda: moves.append(len(held)))
+    lengths = [later - earlier for earlier, later in pairwise(held)]
+    syn_repeats_s = 1
+    assert max(lengths[:2 * handover.ATTEMPTS:2]) < syn_repeats_s / 2
+    assert min(lengths[1::2]) > syn_repeats_s
+    assert moves == [len(held) - 1]
+    assert now[0] + handover.IDLE_S < maintenance.hand_over(served, "ctl3").steps[0].do["ctl1"][2].timeout_s
+
+
+@pytest.mark.parametrize(("down", "can_move"), [((), True), (("database/ctl1", "database/ctl2"), False)])
+def test_the_writer_moves_before_its_restart_if_another_member_is_up(served: Site, down, can_move) -> None:
+    database = replace(served.exchange.listeners[0], unit="mariadb.service")
+    site = replace(served, exchange=replace(served.exchange, listeners=(database,)))
+    steps = maintenance.before_restart(site)["mariadb.service"]
+    balancer = health.Balancer(down, (), {"database": "ctl3"})
+    snapshot = Snapshot({"ctl1": {health.VIPS: ("internal",), health.HAPROXY: balancer}}, {})
+    assert [node for node, step in steps.items() if not step.unless.judge(snapshot, "ctl1").truth] == ["ctl3"]
+    assert steps["ctl3"].only_if.judge(snapshot, "ctl1").truth is can_move

@@ -17,6 +17,7 @@ from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Node
 from fournines.layers.layer import Site
 from fournines.layers.loadbalancer import alive, member_tls, metrics, tls_config
+from fournines.layers.loadbalancer.node import handover
 from fournines.layers.loadbalancer.source_address import checked_by, connects_from_vip
 from fournines.layers.loadbalancer.spec import LoadbalancerSpec
 from fournines.layers.shipped_library import script
@@ -190,6 +191,9 @@ def _http(timers: Timers, listener: Listener) -> Iterator[Line]:
         yield ("option", "http-buffer-request")
         again = (*again, "or", "METH_POST", "{", "path", listener.repeatable_post, "}")
     yield ("http-request", "disable-l7-retry", "unless", *again)
+    # Before the VIP is handed over, no client may keep a connection. The variable is a time, so it expires.
+    yield ("http-after-response", "set-header", "Connection", "close",
+           "if", "{", f"date,sub({handover.CLOSING})", "lt", 0, "}")
 
 
 def _abort_on_close(listener: Listener) -> Iterator[Line]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 
 from fournines.blueprint.contribution import Listener, Spread
 from fournines.blueprint.operation import Work, wait_for
@@ -25,6 +26,22 @@ def hand_over(site: Site, node: str) -> Work:
     for vip in dict.fromkeys(each.vip for each in single):
         work = work.then(_servers(site, node, vip, [each for each in single if each.vip == vip]))
     return work.then(_vips(site, node))
+
+
+def before_restart(site: Site) -> dict[str, dict[str, Step]]:
+    """By unit and node: move the database writer before it is restarted, if another member can take over."""
+    found: dict[str, dict[str, Step]] = {}
+    for listener in site.exchange.listeners:
+        if listener.kind != "database" or len(listener.members) < 2:
+            continue
+        up = {name: Not(Fact(health.HAPROXY, "down", Test.HAS, f"{listener.name}/{name}"))
+              for name in listener.members}
+        for node in listener.members:
+            (step,) = _servers(site, node, listener.vip, [listener]).steps
+            spare = Either(tuple(each for name, each in up.items() if name != node))
+            found.setdefault(listener.unit, {})[node] = replace(
+                step, only_if=All((health.holds(listener.vip), spare)))
+    return found
 
 
 def _servers(site: Site, node: str, vip: str, listeners: list[Listener]) -> Work:
@@ -60,7 +77,8 @@ def _handover(site: Site, single: list[Listener], *arguments: str) -> tuple[Requ
         "inside": [*vips, *(str(each) for node in site.cluster.nodes for each in node.addresses.values())],
         "apis": {backend: each.port for each in site.exchange.listeners if each.errand_port
                  for backend in (each.name, haproxy_config.running(each))},
-        "single": {each.name: (str(site.cluster.vips[each.vip].address), each.port) for each in single}}
+        "single": {each.name: (str(site.cluster.vips[each.vip].address), each.port) for each in single},
+        "streams": {each.name: each.port for each in site.exchange.listeners if each.mode == "tcp"}}
     return (WriteFile(SCRIPT, script("loadbalancer", SCRIPT).content),
             WriteFile(SETTINGS, json.dumps(settings).encode()),
             RunInUnit("fournines-handover.service", (*NODE_PYTHON, SCRIPT, SETTINGS, *arguments),

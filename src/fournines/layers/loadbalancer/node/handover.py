@@ -4,11 +4,12 @@
     handover.py SETTINGS.json server NODE   take NODE out of the listeners that use one server at a time
     handover.py SETTINGS.json vip           give up the VIPs
 
-Either cuts connections that requests depend on. So clients outside the cluster are held back for about
-HOLD_S at most by dropping their packets, which TCP sends again, while the requests in flight finish. Without
-nft, it only waits for a quiet moment. If there is none in ATTEMPTS, it moves anyway.
+Either cuts connections that requests depend on. So clients outside the cluster are held back by dropping
+their packets, which TCP sends again, while the requests in flight finish. A hold ends before a client's
+connect timeout of 2 s could, and is repeated if it was too short. Only the last attempts hold for longer, and
+after them the role moves anyway. Without nft, it only waits for a quiet moment.
 
-A drain writes this file to /run/fournines and runs it once. Standard library only.
+A step writes this file to /run/fournines and runs it once. Standard library only.
 """
 
 from __future__ import annotations
@@ -18,25 +19,27 @@ import json
 import os
 import re
 import shutil
-import signal
 import socket
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Iterable
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
 MASTER = "/run/haproxy-master.sock"
 TABLE = "inet fournines_handover"
-HOLD_S = 2.5   # TCP repeats a SYN after 1 s and 3 s, and then not before 7 s on older kernels
-EXPIRES_S = 10   # the kernel ends the hold if this script is killed
-CLOSE_WITHIN_S = 1.0   # a client that has kept its connection this long without a request is idle
-RELOAD_S, FINISH_S = 5.0, 1.0   # a slow reload prolongs the hold, so that requests still get time to finish
-ARRIVE_S, POLL_S, REST_S, CHOOSE_S = 0.1, 0.02, 3.0, 5.0
-ATTEMPTS = 3
+CLOSING = "proc.closing_until"   # see haproxy_config.py
+# TCP repeats a SYN after 1 s, when the next holder must have the VIP, and a ClientHello within 1.6 s.
+HOLD_S = {"syn": 0.3, "psh": 1.0}
+LONG_HOLD_S = 2.5
+ATTEMPTS, LONG_ATTEMPTS = 12, 2
+REST_S = 1.2   # so that what one hold has dropped gets through before the next
+EXPIRES_S, CLOSING_S = 10, 120   # the kernel and HAProxy end both if this script is killed
+IDLE_S = 11.0   # longer than HAProxy keeps an idle connection
+ARRIVE_S, CLOSE_S, POLL_S, LULL_S, CHOOSE_S = 0.05, 0.1, 0.02, 1.5, 5.0
 
 
 @dataclass(frozen=True)
@@ -50,6 +53,8 @@ class Settings:
     """The port of each API's backend."""
     single: dict[str, tuple[str, int]]
     """The address and port of each listener that uses one server at a time."""
+    streams: dict[str, int]
+    """The port of each listener in TCP mode."""
 
 
 def ask(command: str) -> str:
@@ -96,34 +101,27 @@ def outside_connections(settings: Settings, sockets: str) -> int:
                for (address, port), (peer, _) in pairs)
 
 
-def hold_rules(settings: Settings, flags: str) -> str:
-    """The nftables table that drops the packets with one of these TCP flags."""
-    ports = ", ".join(f"{port} timeout {EXPIRES_S}s" for port in sorted(set(settings.apis.values())))
-    return f"""table {TABLE}
-delete table {TABLE}
-table {TABLE} {{
-  set held {{ type inet_service; flags timeout; elements = {{ {ports} }}; }}
+def hold(settings: Settings, flag: str, ports: Iterable[int], *, everyone: bool = False) -> bool:
+    """Drop the packets with this TCP flag, in place of any earlier hold. Returns whether this node can."""
+    elements = ", ".join(f"{port} timeout {EXPIRES_S}s" for port in sorted(set(ports)))
+    exempt = "" if everyone else f"ip saddr {{ {', '.join(settings.inside)} }} accept"
+    return bool(elements) and nft(f"""table {TABLE} {{
+  set held {{ type inet_service; flags timeout; elements = {{ {elements} }}; }}
   chain input {{
     type filter hook input priority -10;
-    ip saddr {{ {", ".join(settings.inside)} }} accept
-    ip daddr {{ {", ".join(settings.vips)} }} tcp dport @held tcp flags & ({flags}) != 0 drop
+    {exempt}
+    ip daddr {{ {", ".join(settings.vips)} }} tcp dport @held tcp flags & {flag} != 0 drop
   }}
 }}
-"""
+""")
 
 
-@contextmanager
-def holding(settings: Settings, flags: str) -> Iterator[None]:
-    """Hold clients back during the block, if this node can."""
-    nft = shutil.which("nft", path="/usr/sbin:/sbin")
-    if not (nft and settings.apis) or subprocess.run([nft, "-f", "-"], input=hold_rules(settings, flags),
-                                                     text=True, check=False).returncode:
-        yield
-        return
-    try:
-        yield
-    finally:
-        subprocess.run([nft, "delete", "table", *TABLE.split()], check=False)
+def nft(table: str = "") -> bool:
+    """Replace our table, or remove it."""
+    program = shutil.which("nft", path="/usr/sbin:/sbin")
+    rules = f"table {TABLE}\ndelete table {TABLE}\n{table}"
+    return program is not None and not subprocess.run([program, "-f", "-"], input=rules, text=True,
+                                                      check=False).returncode
 
 
 def wait(condition: Callable[[], bool], until_s: float) -> bool:
@@ -135,18 +133,22 @@ def wait(condition: Callable[[], bool], until_s: float) -> bool:
     return True
 
 
-def when_quiet(settings: Settings, flags: str, prepare: Callable[[], None], move: Callable[[], None]) -> None:
-    """Hold clients back, call ``prepare``, and ``move`` once it is quiet."""
-    for left in reversed(range(ATTEMPTS)):
-        with holding(settings, flags):
-            began_s = time.monotonic()
-            prepare()
-            quiet = wait(lambda: is_quiet(settings), max(began_s + HOLD_S, time.monotonic() + FINISH_S))
-            if quiet or not left:
+def when_quiet(settings: Settings, flag: str, quiet: Callable[[], bool], move: Callable[[], None]) -> None:
+    """Hold clients back, preferably in a lull, and ``move`` once it is ``quiet``."""
+    holds_s = [HOLD_S[flag]] * ATTEMPTS + [LONG_HOLD_S] * LONG_ATTEMPTS
+    for attempt, hold_s in enumerate(holds_s, 1):
+        wait(quiet, time.monotonic() + LULL_S)
+        began_s = time.monotonic()
+        try:
+            if hold(settings, flag, settings.apis.values()):
+                time.sleep(ARRIVE_S)
+            if (is_over := wait(quiet, began_s + hold_s)) or attempt == len(holds_s):
+                print(f"attempt {attempt}: moving after {time.monotonic() - began_s:.2f} s"
+                      + ("" if is_over else ", with requests still in flight"), flush=True)
                 move()
-                print(f"moved after {time.monotonic() - began_s:.2f} s"
-                      + ("" if quiet else ", with requests still in flight"), flush=True)
                 return
+        finally:
+            nft()
         time.sleep(REST_S)
 
 
@@ -179,7 +181,7 @@ def leave_server(settings: Settings, node: str) -> None:
         return chosen(name) not in ("", node)
 
     try:
-        when_quiet(settings, "syn | psh", lambda: time.sleep(ARRIVE_S), move)
+        when_quiet(settings, "psh", partial(is_quiet, settings), move)
         for name in listeners:
             if not wait(partial(has_moved, name), time.monotonic() + CHOOSE_S):
                 sys.exit(f"no other server of {name} took a connection")
@@ -188,29 +190,44 @@ def leave_server(settings: Settings, node: str) -> None:
             ask(f"@1 set server {name}/{node} state ready")
 
 
+def close_connections(until_s: int) -> None:
+    """Until that time, HAProxy closes each HTTP connection after its response."""
+    ask(f"experimental-mode on; @1 set var {CLOSING} int({until_s})")   # HAProxy 2.6 needs that mode
+
+
 def leave_vips(settings: Settings) -> None:
-    """The next holder would reset every connection that is still open, so they are closed first. A reload
-    makes HAProxy close each after its next response, and ending the old worker closes the idle ones."""
-    def reload() -> None:
-        before = workers()[0]
-        ask("reload")
-        wait(lambda: workers()[0] not in ([], before), time.monotonic() + RELOAD_S)
-        wait(lambda: not outside_connections(settings, Path("/proc/net/tcp").read_text(encoding="ascii")),
-             time.monotonic() + CLOSE_WITHIN_S)
+    """The next holder would reset every connection that is still open, and fail the request that finds out.
+    So HAProxy first closes each HTTP connection after its response, and in the end all pooled connections to
+    the database, the brokers and the cache. Their clients cannot open new ones until the VIP has gone."""
+    def is_unused() -> bool:
+        sockets = Path("/proc/net/tcp").read_text(encoding="ascii")
+        return not outside_connections(settings, sockets) and is_quiet(settings)
+
+    def streams() -> list[tuple[int, str]]:
+        current, old = workers()
+        return [(pid, f"{row['pxname']}/{row['svname']}") for pid in (*current, *old)
+                for row in statistics(pid, 4) if row["pxname"] in settings.streams and int(row["scur"])]
 
     def move() -> None:
-        for pid in workers()[1]:
-            with suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGTERM)
-        wait(lambda: not workers()[1], time.monotonic() + FINISH_S)
+        hold(settings, "syn", (*settings.apis.values(), *settings.streams.values()), everyone=True)
+        for pid, server in streams():
+            ask(f"@!{pid} shutdown sessions server {server}")
+        wait(lambda: not streams(), time.monotonic() + CLOSE_S)
         # It announces that it leaves, so a backup takes over at once. It comes back as a backup itself.
         subprocess.run(["systemctl", "restart", "keepalived.service"], check=True)
 
-    when_quiet(settings, "syn", reload, move)
+    close_connections(int(time.time()) + CLOSING_S)
+    try:
+        time.sleep(IDLE_S if settings.apis else 0)
+        when_quiet(settings, "syn", is_unused, move)
+    finally:
+        close_connections(0)
 
 
 def main(arguments: list[str]) -> int:
     """Run one command."""
+    with suppress(PermissionError):
+        os.nice(-10)   # clients wait for it
     match arguments:
         case [path, "server", node]:
             leave_server(Settings(**json.loads(Path(path).read_bytes())), node)
