@@ -197,6 +197,8 @@ class Contribution:
     gates: Mapping[str, Predicate] = field(default_factory=dict)
     """Extra readiness conditions for other layers' units, by unit. They must hold on a changed member before
     the next one is changed."""
+    handovers: Mapping[str, Mapping[str, Step]] = field(default_factory=dict)
+    """For other layers' units, by unit: the ``Step.handover`` of its restart."""
     steps: tuple[Step, ...] = ()
     probes: tuple[Probe, ...] = ()
     invariants: tuple[Invariant, ...] = ()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 
 from fournines.blueprint.predicate import Predicate
@@ -86,6 +86,11 @@ class Step:
     """Later layers do not wait for it, so it may need their steps."""
     unit: str = ""
     """The unit of a ``Service`` that it restarts or reloads, if it writes that unit's stamp."""
+    handover: Mapping[str, Step] = field(default_factory=dict)
+    """By node: a FIRST step that moves its role away just before the requests. It is left out unless its
+    precondition holds, so that a broken cluster can still be repaired."""
+    group: str = ""
+    """Rolling steps of one group and wave change each node together."""
 
 
 # The names of the steps that the engine derives. Layers refer to those steps only through these functions,
@@ -183,3 +188,5 @@ class Service:
     """Further steps that must run before it starts on those."""
     live_change: LiveChange | None = None
     """Takes the place of the restart where it applies, unless other files have changed too."""
+    group: str = ""
+    """The units of a group restart together on each node. Only for those that need no quorum or order."""

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import nullcontext
 from enum import StrEnum
 
 from fournines.blueprint.node_names import name_list
@@ -108,8 +109,8 @@ class _Run:
             for node, reason in self._plan.skipped:
                 self._skip_node(node, reason)
             async with asyncio.TaskGroup() as tasks:
-                for planned in self._plan.steps:
-                    tasks.create_task(self._step(planned), name=planned.name)
+                for steps in self._groups():
+                    tasks.create_task(self._group(steps), name=steps[0].name)
             if ActionOutcome.INTERRUPTED in self._outcomes.values():
                 outcome = ActionOutcome.INTERRUPTED
             elif self._failed_steps:
@@ -143,33 +144,44 @@ class _Run:
         return ApplyEnded(outcome.value, self._clock() - self._began, done, already, failed,
                           skipped=len(self._plan.actions) - done - already - failed, missing=unmet)
 
-    async def _step(self, planned: PlannedStep) -> None:
-        try:
-            await self._run_when_ready(planned)
-            self._tell(StepEnded(planned.name, self._clock() - self._began))
-        finally:
-            self._ended[planned.name].set()
+    def _groups(self) -> Iterable[Sequence[PlannedStep]]:
+        """The steps that run as one. Those of one wave cannot wait for each other."""
+        groups: dict[tuple[int, str], list[PlannedStep]] = {}
+        for number, wave in enumerate(self._plan.waves):
+            for planned in wave.steps:
+                group = "" if planned.batch else self._steps[planned.name].group
+                groups.setdefault((number, group or planned.name), []).append(planned)
+        return groups.values()
 
-    async def _run_when_ready(self, planned: PlannedStep) -> None:
-        ancestors = graph.ancestors(self._needs, planned.name)
+    async def _group(self, steps: Sequence[PlannedStep]) -> None:
+        try:
+            await self._run_when_ready(steps)
+            for planned in steps:
+                self._tell(StepEnded(planned.name, self._clock() - self._began))
+        finally:
+            for planned in steps:
+                self._ended[planned.name].set()
+
+    async def _run_when_ready(self, steps: Sequence[PlannedStep]) -> None:
+        ancestors = {name for planned in steps for name in graph.ancestors(self._needs, planned.name)}
         before = [name for name in self._ended if name in ancestors]
         for name in before:
             await self._ended[name].wait()
-        if self._stop.is_set():
-            self._record(planned.actions, ActionOutcome.INTERRUPTED)
-        elif failed := [name for name in before if name in self._failed_steps]:
-            self._record(planned.actions, ActionOutcome.SKIPPED)
-            more = f" and {len(failed) - 1} more that failed" if len(failed) > 1 else ""
-            self._tell(StepSkipped(planned.name, f"it needs: {failed[0]}{more}"))
-        else:
-            self._tell(StepBegan(planned.name, planned.why))
-            run = self._rolling if planned.on is On.ROLLING else self._parallel
-            if planned.on is On.ROLLING or self._steps[planned.name].alone:
-                # Restarting two services on two nodes at once would disturb two nodes out of three.
-                async with self._exclusive:
-                    await run(planned)
+        for planned in steps:
+            if self._stop.is_set():
+                self._record(planned.actions, ActionOutcome.INTERRUPTED)
+            elif failed := [name for name in before if name in self._failed_steps]:
+                self._record(planned.actions, ActionOutcome.SKIPPED)
+                more = f" and {len(failed) - 1} more that failed" if len(failed) > 1 else ""
+                self._tell(StepSkipped(planned.name, f"it needs: {failed[0]}{more}"))
             else:
-                await run(planned)
+                self._tell(StepBegan(planned.name, planned.why))
+        if self._stop.is_set() or self._failed_steps.intersection(before):
+            return
+        is_rolling = steps[0].on is On.ROLLING
+        # Restarting two services on two nodes at once would disturb two nodes out of three.
+        async with self._exclusive if is_rolling or self._steps[steps[0].name].alone else nullcontext():
+            await (self._rolling(steps) if is_rolling else self._parallel(steps[0]))
 
     def _record(self, actions: Iterable[Action], outcome: ActionOutcome) -> None:
         for action in actions:
@@ -185,18 +197,29 @@ class _Run:
             for action in planned.actions:
                 tasks.create_task(self._action(action))
 
-    async def _rolling(self, planned: PlannedStep) -> None:
-        """One node at a time, then the compute-only nodes in batches. The plan lists those last."""
-        for position, action in enumerate(planned.actions):
-            if action.node in self._blueprint.computes:
-                await self._in_batches(planned, planned.actions[position:])
+    async def _rolling(self, steps: Sequence[PlannedStep]) -> None:
+        """One node at a time, then the compute-only nodes in batches. The plan lists those last.
+
+        Each step keeps its own order of nodes, and those that have reached the same node change it together.
+        """
+        left = [action for planned in steps for action in planned.actions]
+        firsts = [planned.actions[0] for planned in steps]
+        while left:
+            if (node := left[0].node) in self._blueprint.computes:
+                await self._in_batches(steps[0], left)
                 return
-            outcome = await self._rolling_action(action, first=not position)
-            if outcome not in (ActionOutcome.DONE, ActionOutcome.ALREADY):
-                rest = planned.actions[position + 1:]
-                self._record(rest, ActionOutcome.SKIPPED)
-                for left in rest:
-                    self._tell(ActionSkipped(left.step, left.node, f"unchanged: {action.node} {outcome}"))
+            due = {action.step: action for action in reversed(left)}
+            now = [action for action in left if action is due[action.step] and action.node == node]
+            left = [action for action in left if action not in now]
+            async with asyncio.TaskGroup() as tasks:
+                ends = [tasks.create_task(self._rolling_action(each, first=each in firsts)) for each in now]
+            if bad := [end.result() for end in ends
+                       if end.result() not in (ActionOutcome.DONE, ActionOutcome.ALREADY)]:
+                self._record(left, ActionOutcome.SKIPPED)
+                if ActionOutcome.FAILED in bad:
+                    self._failed_steps.update(action.step for action in left)
+                for action in left:
+                    self._tell(ActionSkipped(action.step, action.node, f"unchanged: {node} {bad[0]}"))
                 return
 
     async def _rolling_action(self, action: Action, *, first: bool) -> ActionOutcome:

@@ -111,7 +111,9 @@ def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
     site = Site(cluster, timers, secrets, exchange(cluster, timers, layers), joining)
     parts = {layer.name: config.configured(site, layer.contribute(site)) for layer in chosen(cluster, layers)}
     nodes = tuple(node.name for node in cluster.nodes)
-    services = {layer: [service_steps(layer, service, part.files, _gates(service, parts))
+    handovers = {unit: steps for part in parts.values() for unit, steps in part.handovers.items()}
+    services = {layer: [service_steps(layer, service, part.files, _gates(service, parts),
+                                      handovers.get(service.unit))
                         for service in part.services] for layer, part in parts.items()}
     stamps: Stamps = {step: left for group in services.values() for each in group
                       for step, left in each.stamps.items()}

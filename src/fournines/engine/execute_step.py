@@ -23,7 +23,15 @@ from fournines.blueprint.steps import Gate, On, Step
 from fournines.engine.compile import Blueprint
 from fournines.engine.events import ActionBegan, ActionWaiting, Event
 from fournines.engine.observe import Asked, consulted, observe_twice
-from fournines.engine.steps.decide import Decision, DecisionKind, candidates, decide, decide_for, still_needed
+from fournines.engine.steps.decide import (
+    Decision,
+    DecisionKind,
+    candidates,
+    decide,
+    decide_for,
+    precondition_holds,
+    still_needed,
+)
 from fournines.engine.steps.desired_state import FILES, PACKAGES, UNITS
 from fournines.engine.steps.service_steps import writes
 from fournines.engine.verify import not_true
@@ -65,6 +73,8 @@ class Acting:
         node = decision.node
         self._tell(ActionBegan(step.name, node, decision.because))
         requests = still_needed(step.do[node], snapshot, node)
+        if node in step.handover and await self._hand_over(step, node):
+            self._refuse(step, decision, await self._observe(self._conditions(step, node)))
         if step.until is None:
             await self._run(node, requests)
         else:
@@ -73,6 +83,18 @@ class Acting:
         if stamp is not None:
             await self._run(node, writes([stamp]))
         return ""
+
+    async def _hand_over(self, step: Step, node: str) -> bool:
+        """Move the node's role away, if it has one that can move. Returns whether it did."""
+        move = step.handover[node]
+        snapshot = await self._observe(self._conditions(move, node))
+        (decision,) = decide(move, snapshot)
+        if decision.verdict is not DecisionKind.ACT or not precondition_holds(move, decision, snapshot):
+            return False
+        await self._run(decision.node, move.do[decision.node])
+        if move.until is not None:
+            await self._wait(step, node, move.until)
+        return True
 
     def _conditions(self, step: Step, node: str) -> frozenset[Asked]:
         """The probes needed to decide the step and to leave out requests that are already satisfied."""

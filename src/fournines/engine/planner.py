@@ -87,9 +87,10 @@ def _planned(blueprint: Blueprint, step: Step, decisions: Sequence[Decision], sn
         if decision.verdict is not DecisionKind.ACT or _is_skipped(blueprint, snapshot, step, node):
             continue
         requests = still_needed(step.do[node], snapshot, node)
+        first = (f"if needed, {step.handover[node].name}",) if node in step.handover else ()
         actions.append(Action(
             step.name, node, mask(decision.because),
-            tuple(mask(request.describe()) for request in requests if not _is_bookkeeping(request)),
+            (*first, *(mask(request.describe()) for request in requests if not _is_bookkeeping(request))),
             changes=_changes(blueprint, requests, snapshot, node, diff_of),
             guard=mask(guard_now(step.only_if, snapshot, node)) if step.only_if else "",
             gate=gate, words=_words(step, decision, wanted, wording, mask)))

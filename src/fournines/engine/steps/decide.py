@@ -56,7 +56,7 @@ def decide(step: Step, snapshot: Snapshot) -> tuple[Decision, ...]:
     if step.on is On.ROLLING and step.until is not None:
         healthy = step.until.holds
         decisions.sort(key=lambda each: (healthy.judge(snapshot, each.node).truth is True,
-                                         not _precondition_holds(step, each, snapshot)))
+                                         not precondition_holds(step, each, snapshot)))
     return tuple(decisions)
 
 
@@ -86,12 +86,13 @@ def _choose_one(step: Step, decisions: Sequence[Decision], snapshot: Snapshot) -
             if decision.verdict is verdict:
                 return because_of(decision)
     for decision in decisions:
-        if step.only_if is not None and _precondition_holds(step, decision, snapshot):
+        if step.only_if is not None and precondition_holds(step, decision, snapshot):
             return because_of(decision)
     return because_of(decisions[0])
 
 
-def _precondition_holds(step: Step, decision: Decision, snapshot: Snapshot) -> bool:
+def precondition_holds(step: Step, decision: Decision, snapshot: Snapshot) -> bool:
+    """Whether it is known to hold on the decision's node."""
     return step.only_if is None or step.only_if.judge(snapshot, decision.node).truth is True
 
 

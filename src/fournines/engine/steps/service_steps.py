@@ -127,10 +127,12 @@ def writes(items: Sequence[NodeDirectory | NodeFile]) -> tuple[Request, ...]:
 
 
 def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[NodeFile]],
-                  gates: Sequence[Predicate] = ()) -> ServiceSteps:
+                  gates: Sequence[Predicate] = (),
+                  handover: Mapping[str, Step] | None = None) -> ServiceSteps:
     """Make the steps. Raises ValueError if the service names a file that the layer does not write.
 
-    ``files`` are the layer's files by node. ``gates`` are other layers' conditions for a member to be ready.
+    ``files`` are the layer's files by node. ``gates`` are other layers' conditions for a member to be ready,
+    and ``handover`` is what they do before it is changed.
     """
     owned = {node: _owned(layer, service, node, files.get(node, ())) for node in service.nodes}
     every = _StartFiles.of(service.unit, service.unit, owned)
@@ -166,7 +168,8 @@ def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[Nod
         needs=(correct.name, *service.needs, *(step.name for step in (*restamp, *live, *joint))))
     changes: list[Step] = []
     for each in wanted:
-        changes.append(_change(layer, service, each, owned, ready, (changes or [start])[-1].name))
+        change = _change(layer, service, each, owned, ready, (changes or [start])[-1].name)
+        changes.append(replace(change, handover=handover or {}))
     last = replace(start, name=late_start_of(layer, service.unit),
                    needs=(changes[-1].name, *service.before_last),
                    do=dict.fromkeys(service.starts_last, _start(service)))
@@ -247,12 +250,13 @@ def _change(layer: str, service: Service, wanted: _StartFiles, owned: Mapping[st
         {node: (RemoveFile(wanted.stamps[node].path), *writes(items),
                 Unit(verb, service.unit, _systemctl_timeout_s(service)))
          for node, items in owned.items()},
-        why="it runs with an outdated configuration; the other members keep serving",
+        why="it runs with an outdated configuration; the other members keep serving"
+            + (f"; each node restarts its units of {service.group} together" if service.group else ""),
         unless=When(UnitIn(service.unit, Phase.UP), current),
         only_if=All(guards) if guards else None,
         refusal=f"bring the other members back first (fournines status), then apply again; "
                 f"{service.unit} is unchanged" + (f"; {service.refusal}" if service.refusal else ""),
-        until=until, needs=(after, *service.before_change), unit=service.unit)
+        until=until, needs=(after, *service.before_change), unit=service.unit, group=service.group)
 
 
 def _owned(layer: str, service: Service, node: str, files: Sequence[NodeFile]) -> tuple[NodeFile, ...]:

@@ -81,7 +81,8 @@ def _started(site: Site, names: tuple[str, ...]) -> tuple[str, ...]:
 
 
 def services(site: Site) -> tuple[Service, ...]:
-    """The units, unless Pacemaker runs them. One is restarted only while it is ready on all other nodes."""
+    """The units, unless Pacemaker runs them. One is restarted only while it is ready on all other nodes, so a
+    node can restart all units of a service together."""
     if settings.is_active_passive(site.cluster):
         return ()
     return (*(
@@ -89,7 +90,8 @@ def services(site: Site) -> tuple[Service, ...]:
                 ready=Gate(health.ready(service, unit), _READY_S),
                 others_ok=OnOthers(site.controllers, health.ready(service, unit)),
                 needs=(*_migration_names(service), BOOTSTRAP if service is KEYSTONE else RECORD,
-                       *_started(site, service.needs_services)))
+                       *_started(site, service.needs_services)),
+                group=service.name if len(service.units) > 1 else "")
         for service in chosen(site.cluster) for unit in service.units),
         agent_check.service(site, RECORD))
 

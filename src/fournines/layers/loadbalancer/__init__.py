@@ -9,7 +9,15 @@ from fournines.cluster.topology import Cluster
 from fournines.layers.availability import VIP, ModelService, Tier, Way, controllers
 from fournines.layers.layer import Layer, Site
 from fournines.layers.lifecycle import Below, Drain, Lifecycle, Skip, Stop, Upgrade
-from fournines.layers.loadbalancer import artifacts, health, ports, procedures, tls_config, witness
+from fournines.layers.loadbalancer import (
+    artifacts,
+    health,
+    maintenance,
+    ports,
+    procedures,
+    tls_config,
+    witness,
+)
 from fournines.layers.loadbalancer.spec import LoadbalancerSpec
 
 
@@ -26,6 +34,7 @@ def _contribute(site: Site) -> Contribution:
                for node in site.cluster.controllers},
         services=(*procedures.services(site), *witness.services(site)),
         gates=health.gates(site),
+        handovers=maintenance.before_restart(site),
         steps=(*procedures.steps(site), *(each.step(site) for each in reloads)),
         probes=(*health.probes(site), procedures.probe(site), *witness.probes(site),
                 *(each.probe() for each in reloads)),
@@ -43,8 +52,6 @@ def _availability(cluster: Cluster, below: Below) -> list[ModelService]:
 
 
 def _lifecycle() -> Lifecycle:
-    from fournines.layers.loadbalancer import maintenance
-
     return Lifecycle(
         drain={Drain.HAND_OVER: maintenance.hand_over, Drain.REQUESTS: maintenance.drain},
         resume=Skip("its health checks read the node's mark"),
