@@ -19,6 +19,7 @@ AREAS = {
     **dict.fromkeys(("building", "control-groups", "requirements"), "machines"),
     **dict.fromkeys(("active-passive", "arbitrator", "faulty-bmc", "services-together"), "pacemaker"),
     **dict.fromkeys(("existing-data", "guide-two-node", "san", "shared-disk"), "storage"),
+    "planned-work": "upgrade",
     "watchdog": "uml",
     "replacing-pacemaker": "storage",
 }
