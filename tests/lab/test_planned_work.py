@@ -29,7 +29,7 @@ def failed_api_requests(plane: ControlPlane, command: str) -> dict[str, int]:
     print(f"\n{command}: {time.monotonic() - began:.0f} s with the drill, failed requests: {failed}")
     assert "Keystone token" in failed
     return {path: count for path, count in failed.items()
-            if count and path.startswith(("Keystone", "Glance", "Image"))}
+            if count and path.startswith(("Keystone", "Glance", "image"))}
 
 
 def test_a_rolling_reboot_fails_no_api_request(plane: ControlPlane) -> None:
