@@ -1,14 +1,20 @@
-"""examples/cloud.yaml with instance recovery. One lab serves all tests, in this order."""
+"""examples/cloud.yaml with instance recovery and a second Corosync link.
+
+One lab serves all tests, in this order.
+"""
 
 from __future__ import annotations
 
+import json
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 
 import pytest
 
 from fournines.drills.analysis.evaluate import WHOLE_AGAIN
 from fournines.drills.checkers.instances import MOVES, RUNS_ONCE
+from fournines.layers.instances.artifacts import BANS
 from lab.cloud import host_of, in_guest, openstack
 from lab.conftest import on
 from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
@@ -20,7 +26,10 @@ MARK, BOOT_ID = "written-before-the-failure", "cat /proc/sys/kernel/random/boot_
 @pytest.fixture(scope="module")
 def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
     changes = {"cluster: cloud": "cluster: recovertest", "cinder]": "cinder, masakari]",
-               "  database: {}": "  membership: {fencing: lab}\n  instances: {recover: true}\n  database: {}"}
+               "  database: {}": "  membership: {fencing: lab}\n  instances: {recover: true}\n  database: {}",
+               "  public:     {cidr": "  replication: {cidr: 10.0.54.0/24}\n  public:     {cidr",
+               **{f"public: 198.51.100.{end},": f"replication: 10.0.54.{end}, public: 198.51.100.{end},"
+                  for end in (11, 12, 13)}}
     with up_and_applied(tmp_path_factory.mktemp("recover"), EXAMPLE.with_name("cloud.yaml"), changes) as made:
         yield made
 
@@ -39,6 +48,63 @@ def await_status(plane: ControlPlane, compute: str, words: str) -> None:
             return
         assert time.monotonic() < deadline, said
         time.sleep(5)
+
+
+def boot_ids(plane: ControlPlane) -> list[str]:
+    return [on(plane.lab, name, *BOOT_ID.split()) for name in sorted(COMPUTES)]
+
+
+def connected_from(plane: ControlPlane, compute: str) -> str:
+    """The controller through which Pacemaker watches the compute, or an empty string."""
+    if not json.loads(on(plane.lab, "ctl1", BANS, "states"))[compute]["watched"]:
+        return ""
+    return on(plane.lab, "ctl1", "crm_resource", "--locate", "--quiet", f"--resource={compute}").strip()
+
+
+def eventually(plane: ControlPlane, holds: Callable[[], object]) -> None:
+    deadline = time.monotonic() + 300
+    while not holds():
+        assert time.monotonic() < deadline, on(plane.lab, "ctl1", "crm_mon", "-1", "--include=all")
+        time.sleep(2)
+
+
+@contextmanager
+def without_management(plane: ControlPlane, *nodes: str) -> Iterator[None]:
+    """Nothing may be fenced meanwhile, and Pacemaker must watch all computes again without help."""
+    before = boot_ids(plane)
+    try:
+        for node in nodes:
+            plane.lab.machine(node).cut("management")
+        yield
+    finally:
+        for node in nodes:
+            plane.lab.machine(node).heal("management")
+    eventually(plane, lambda: all(connected_from(plane, each) for each in COMPUTES))
+    assert boot_ids(plane) == before
+
+
+def test_network_fault_of_a_controller_fences_none(plane: ControlPlane, address: str) -> None:  # noqa: F811
+    eventually(plane, lambda: connected_from(plane, "cmp1"))
+    holder = connected_from(plane, "cmp1")
+    with without_management(plane, holder):
+        eventually(plane, lambda: connected_from(plane, "cmp1") not in ("", holder))
+
+
+def test_network_fault_of_all_computes_fences_none(plane: ControlPlane) -> None:
+    with without_management(plane, *COMPUTES):
+        time.sleep(30)
+        await_status(plane, "cmp1", "2 computes are lost at once")
+
+
+def test_network_faults_do_not_keep_a_power_loss_from_being_recovered(
+        plane: ControlPlane, address: str) -> None:  # noqa: F811
+    source = host_of(plane)
+    plane.lab.machine(source).power_off()
+    await_status(plane, source, "its instances were evacuated")
+    assert {source, host_of(plane)} == COMPUTES
+    assert in_guest(plane, address, BOOT_ID)
+    plane.lab.machine(source).wait_up()
+    succeeds(plane, "node", "resume", source, str(plane.file))
 
 
 def test_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:

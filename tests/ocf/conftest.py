@@ -19,7 +19,7 @@ from fournines.layers.resource_agents import shipped
 HERE = Path(__file__).parent
 AGENTS = ("keystone", "glance-api", "cinder-api", "neutron-server", "ceilometer-agent-central",
           "neutron-linuxbridge-agent", "neutron-agent-l3", "neutron-agent-dhcp", "neutron-metadata-agent",
-          "mariadb", "rabbitmq", "reach", "instance-recovery")
+          "mariadb", "rabbitmq", "reach", "instance-recovery", "compute-reach")
 UNITS = Path("/run/systemd/system")
 GROUPS = next((path for path in (Path("/sys/fs/cgroup/systemd"), Path("/sys/fs/cgroup")) if path.is_dir()),
               Path("/nowhere"))

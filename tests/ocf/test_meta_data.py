@@ -26,6 +26,7 @@ GUIDE = {
     "rabbitmq": {"config", "address", "port", "answer_within"},
     "reach": {"host_list", "enough", "name", "timeout", "dampen"},
     "instance-recovery": set(),
+    "compute-reach": set(),
 }
 DTD = Path("/usr/share/resource-agents/ra-api-1.dtd")
 

@@ -3,11 +3,16 @@
 Pacemaker fences a remote node only if a resource may be active there. So each compute runs a clone that
 stands for its instances. Its state file also permits nova-compute to start: a compute that was fenced gets no
 connection until it is resumed, and so cannot restart the instances that are being evacuated.
+
+Pacemaker wants to fence as soon as one member's connection fails. A guard device in front of the power
+switches refuses unless the compute is lost to all members. Pacemaker then connects from the next member.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
+from typing import Any
 
 from fournines.blueprint import drained
 from fournines.blueprint.predicate import Either, Fact, Judgement, Not, Predicate, Surely, Test, first_known
@@ -29,6 +34,8 @@ MAY_START_NOVA = ("/bin/sh", "-c",
 MONITOR_S = 3.0
 _CONNECT_S = 15.0   # an attempt to reach a compute that is off delays other recovery by this much
 _RECONNECT_S = 30.0
+GUARD_AGENT, REACH_AGENT, REACH = "fence_compute_guard", "compute-reach", "p_compute_reach"
+_ANSWER_S, _GUARD_S = 2.0, 30.0
 CONNECTED_S = 300.0
 """How long Pacemaker may take to connect to a compute that runs."""
 
@@ -51,24 +58,41 @@ class OfCompute:
         return str(Fact(self.probe, self.field, self.test, self.wanted))
 
 
-def resources(cluster: Cluster, timers: Timers) -> Resources:
-    """The connection to each compute, and the clone. Nothing else runs on a compute."""
+def guard(level: int) -> str:
+    """The first device of a compute's fencing level. A member runs a device only once for each fencing, so
+    levels cannot share one."""
+    return f"guard_of_computes_{level}"
+
+
+def resources(cluster: Cluster, timers: Timers, levels: Iterable[int]) -> Resources:
+    """The connection to each compute, the clone, and the guards of the computes' fencing ``levels``. Nothing
+    else runs on a compute."""
     if not cluster.remote_nodes:
         return Resources()
-    silent_s = getattr(cluster.layers["instances"], "fence_after_s")  # noqa: B009 - another layer
+    spec: Any = cluster.layers["instances"]   # another layer's
     default_s = timers.seconds("pacemaker.operation_timeout")
+    # By default, Pacemaker would not connect again after a failed monitor until it has fenced the node.
     connections = tuple(Primitive(
         node.name, "ocf:pacemaker:remote",
         {"server": str(node.management), "reconnect_interval": f"{_RECONNECT_S:g}s"},
         (Operation("start", 0, _CONNECT_S), Operation("stop", 0, default_s),
-         Operation("monitor", MONITOR_S, silent_s)),
-        # One failed start moves the connection to the next member. If none can connect, the node is fenced.
+         Operation("monitor", MONITOR_S, spec.fence_after_s, on_fail="restart")),
+        # One failure moves the connection to the next member. It expires after reconnect_interval.
         meta={"migration-threshold": "1"}) for node in cluster.remote_nodes)
+    guards = tuple(Primitive(guard(level), f"stonith:{GUARD_AGENT}", {
+        "at_most": str(spec.most_lost(len(connections))), "pcmk_host_check": "static-list",
+        "pcmk_host_list": " ".join(each.id for each in connections), "pcmk_action_limit": "-1",
+        "pcmk_off_timeout": f"{_GUARD_S:g}s", "pcmk_off_retries": "1"},
+        operations(timers, monitor_s=timers.seconds("pacemaker.fencing_interval")))
+        for level in sorted(set(levels)))
+    # The node is fenced all the same. By default the failed connection could not even stop before that.
     instances = Primitive(_PRIMITIVE, "ocf:pacemaker:Dummy", {"state": _STATE_FILE},
-                          operations(timers, monitor_s=default_s))
-    return Resources((*connections, instances), clones=(Clone(_CLONE, _PRIMITIVE),), restrictions=(
-        Restriction("l_on_computes", f"^{_CLONE}$", "remote"),
-        Restriction("l_on_members", f"!^{_CLONE}$", "cluster")))
+                          operations(timers, monitor_s=default_s), meta={"requires": "quorum"})
+    reach = Primitive(REACH, f"ocf:openstack:{REACH_AGENT}", {}, operations(timers, monitor_s=_ANSWER_S))
+    return Resources((*connections, *guards, instances, reach),
+                     clones=(Clone(_CLONE, _PRIMITIVE), Clone("cl_compute_reach", REACH)),
+                     restrictions=(Restriction("l_on_computes", f"^{_CLONE}$", "remote"),
+                                   Restriction("l_on_members", f"!^{_CLONE}$", "cluster")))
 
 
 def before_nova(cluster: Cluster) -> tuple[Step, ...]:

@@ -32,6 +32,7 @@ def seen(remote: Remote, record: Record | None) -> Snapshot:
     (ONLINE, None, "watches it", True),
     (LOST, EARLIER, "nothing is evacuated until it has been fenced", False),
     (replace(LOST, fencing_failure="timeout"), EARLIER, "fencing it has failed (timeout). Nothing is", False),
+    (replace(LOST, fencing_failure="error", refusal="2 are lost"), EARLIER, "because 2 are lost", False),
     (FENCED, None, "Masakari does not answer", False),
     (FENCED, EARLIER, "has not been notified yet", False),
     (FENCED, replace(EARLIER, maintenance=True), "Masakari has it on maintenance", False),

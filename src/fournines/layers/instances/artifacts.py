@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 
 from fournines.artifacts import systemd
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.cluster.topology import Node
 from fournines.layers import backends, oslo, resource_agents
 from fournines.layers.layer import Site
+from fournines.layers.remote_nodes import GUARD_AGENT, REACH_AGENT
 from fournines.layers.shipped_library import library, script
 
 UNIT = "pacemaker_remote.service"
@@ -17,6 +19,9 @@ KEY_SECRET = "instances.authkey"  # noqa: S105 - its name in the secret store
 DIRECTORIES = (NodeDirectory("/etc/pacemaker", 0o750, "root", "haclient"),)
 AGENT = "instance-recovery"
 BANS, RECORDS = "/usr/lib/fournines/remote_bans.py", "/usr/lib/fournines/recovery_records.py"
+GUARD = f"/usr/sbin/{GUARD_AGENT}"   # Pacemaker looks for fence agents only there
+# A fenced compute that boots quickly must be banned before Pacemaker connects, or it would not be evacuated.
+_AFTER_BOOT = "test -e /run/fournines-remote.booted || { sleep 15; touch /run/fournines-remote.booted; }"
 _SETTINGS = "/etc/fournines/instance-recovery.json"
 
 
@@ -32,6 +37,7 @@ def on_compute(site: Site, node: Node) -> tuple[NodeFile, ...]:
         "Unit": {"Wants": "network-online.target", "StartLimitIntervalSec": 0,
                  "After": "network-online.target openvswitch-switch.service fournines-ovn-chassis.service"},
         "Service": {"Environment": f"PCMK_remote_address={node.management}",
+                    "ExecStartPre": systemd.command(("/bin/sh", "-c", _AFTER_BOOT)),
                     "RestartSec": site.timers.seconds("systemd.restart_delay")}})
     return _key(site), NodeFile(DROP_IN, systemd.emit(document).encode())
 
@@ -47,5 +53,6 @@ def on_controller(site: Site) -> tuple[NodeFile, ...]:
         "reason": backends.FENCED_REASON, "computes": [node.name for node in cluster.remote_nodes]}
     content = f"{json.dumps(settings, indent=1)}\n".encode()
     return (_key(site), NodeFile(_SETTINGS, content, 0o600, secret=True),
-            script("instances", BANS), script("instances", RECORDS), *library("openstack_rest"),
-            *resource_agents.shipped([AGENT]))
+            script("instances", BANS), script("instances", RECORDS),
+            replace(script("instances", f"{GUARD_AGENT}.py"), path=GUARD),
+            *library("openstack_rest", "node_attributes"), *resource_agents.shipped([AGENT, REACH_AGENT]))

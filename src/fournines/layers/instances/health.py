@@ -10,14 +10,16 @@ from functools import partial
 from typing import Any, TypeVar
 
 from fournines.blueprint.contribution import Invariant, Members
+from fournines.blueprint.drained import UnlessDrained
 from fournines.blueprint.predicate import All, Fact, Judgement, OnEvery
 from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.resources import Runs
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.unit_active import active
 from fournines.layers.instances import artifacts
 from fournines.layers.instances.artifacts import BANS, RECORDS
 from fournines.layers.layer import Site
-from fournines.layers.remote_nodes import MAY_START_NOVA, PERMITTED, RECORDED, STATES, OfCompute
+from fournines.layers.remote_nodes import MAY_START_NOVA, PERMITTED, REACH, RECORDED, STATES, OfCompute
 
 RUNS = "instances.pacemaker_remote"
 ENDED = ("finished", "failed", "ignored")
@@ -38,6 +40,8 @@ class Remote:
     """For a ban as fenced, in seconds since the epoch."""
     fencing_failure: str
     """Why the last attempt to fence it failed. Empty if none did."""
+    refusal: str = ""
+    """Why it is not fenced although it is lost."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,6 +122,10 @@ def _after_fencing(node: str, remote: Remote, record: Record | None) -> str:
 
 def _unwatched(node: str, remote: Remote, record: Record | None) -> str:
     """Why Pacemaker would not fence the compute now."""
+    if remote.state == "unclean" and remote.refusal:
+        return (f"has lost its connection, and is not fenced because {remote.refusal}. Pacemaker keeps "
+                "trying to connect. If it has failed, make sure that it is off, and run on a controller: "
+                f"stonith_admin --confirm {node}")
     if remote.state == "unclean" and remote.fencing_failure:
         return (f"is lost, and fencing it has failed ({remote.fencing_failure}). Nothing is evacuated, "
                 "because its instances may still run. Make its BMC reachable; or make sure that it is off, "
@@ -220,6 +228,9 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
                   f"read journalctl -u {artifacts.UNIT} on that node, then run fournines apply"),
         Invariant("Pacemaker watches every compute", OnEvery(computes, Watched(site.controllers)),
                   "see crm_mon -1 on a controller", needs_all=True),
+        Invariant("every controller can tell which computes it reaches",
+                  OnEvery(site.controllers, UnlessDrained(Runs(REACH, site.controllers))),
+                  "run fournines apply; if it remains, see crm_mon -1 on a controller", needs_all=True),
         Invariant("Masakari would evacuate every compute", OnEvery(computes, _accepted(site)),
                   f"if it is not registered, run fournines apply; if it is on maintenance, {resume}"),
         Invariant("no compute is forced down in Nova",

@@ -35,6 +35,9 @@ def _computes(cluster: Cluster) -> Iterator[tuple[str, str]]:
     computes = cluster.with_role(COMPUTE)
     if len(computes) == 1:
         yield f"{_WHAT} needs a second compute, on which the instances can restart", "add one"
+    elif 0 < len(computes) <= (limit := getattr(cluster.layers["instances"], "fence_at_most", 0)):
+        yield (f"fence_at_most is {limit}, which leaves none of the {len(computes)} computes to take the "
+               "instances", f"write at most {len(computes) - 1}")
     for node in computes:
         if node.has(CONTROLLER):
             yield (f"{node.name} is a compute and a controller, but {_WHAT} works only for computes that are "

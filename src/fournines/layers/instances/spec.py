@@ -16,11 +16,13 @@ class InstancesSpec:
     recover: fence the compute, and have Masakari restart its instances on the others. It needs the service
     masakari, and the layer membership with a fencing device for every compute. fence_after: how long a
     compute may leave Pacemaker without an answer, from 5s to 5min. recover_within: how soon an instance must
-    answer again in a drill, its boot included."""
+    answer again in a drill, its boot included. fence_at_most: if more computes are lost at once, that is
+    taken for a network fault, and none is fenced. 0 is a quarter of the computes, and at least one."""
 
     recover: bool = False
     fence_after: str = "15s"
     recover_within: str = "90s"
+    fence_at_most: int = 0
 
     def __post_init__(self) -> None:
         if not _SHORTEST_S <= self.fence_after_s <= _LONGEST_S:
@@ -30,6 +32,14 @@ class InstancesSpec:
                         f"write more than fence_after, {self.fence_after}")
         if not self.recover and (self.fence_after, self.recover_within) != ("15s", "90s"):
             raise Wrong("has times, but recovers no instance", "add recover: true, or remove them")
+        if self.fence_at_most < 0:
+            raise Wrong(f"has fence_at_most {self.fence_at_most}", "write 1 or more, or leave it out")
+        if self.fence_at_most and not self.recover:
+            raise Wrong("has fence_at_most, but recovers no instance", "add recover: true, or remove it")
+
+    def most_lost(self, computes: int) -> int:
+        """``fence_at_most`` in a cloud with this many computes."""
+        return self.fence_at_most or max(1, computes // 4)
 
     @property
     def fence_after_s(self) -> float:

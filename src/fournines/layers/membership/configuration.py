@@ -33,12 +33,16 @@ def addresses(site: Site) -> Resources:
 def _configuration(site: Site, asked: Resources) -> Configuration:
     timers, devices = site.timers, fencing.devices(site.cluster)
     run = addresses(site) + asked
+    computes = {node.name for node in site.cluster.remote_nodes}
+    remote = remote_nodes.resources(site.cluster, timers,
+                                    (each.level for each in devices if each.node in computes))
     return Configuration(
         properties=tuple(Property(name, value) for name, value in _properties(site).items()),
         resources=(fencing.resources(site.cluster, timers) + watchdog.resources(site)
-                   + reach.resources(site, run) + run + remote_nodes.resources(site.cluster, timers)),
-        levels=(*(Level(f"fl_{node}_{level}", node, level, tuple(
-            each.name for each in devices if (each.node, each.level) == (node, level)))
+                   + reach.resources(site, run) + run + remote),
+        levels=(*(Level(f"fl_{node}_{level}", node, level, (
+            *((remote_nodes.guard(level),) if node in computes else ()),
+            *(each.name for each in devices if (each.node, each.level) == (node, level))))
             for node, level in dict.fromkeys((each.node, each.level) for each in devices)),
             *watchdog.levels(site)),
         resource_defaults=(

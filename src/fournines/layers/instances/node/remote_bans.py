@@ -22,9 +22,13 @@ from collections.abc import Callable
 from xml.etree import ElementTree
 from xml.etree.ElementTree import Element, SubElement
 
+sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
+from fournines.layers.node import node_attributes
+
 BAN = re.compile(r"fournines-ban-.+-(?:(drained)|(fenced)-(\d+))")
 INSTANCES = "p_instances"
 ATTEMPTS, PAUSE_S = 20, 0.3
+REFUSAL_S = 120   # Pacemaker tries again sooner, so an older refusal is from another incident
 
 
 def ask(*argv: str) -> Element:
@@ -77,6 +81,15 @@ def states(cib: Element, monitor: Element) -> dict[str, dict[str, object]]:
         state = next((each for each in ("unclean", "online") if node.get(each) == "true"), "offline")
         found[name] = {"state": state, "watched": state == "online" and name in watched, "ban": ban,
                        "fenced_at": at, "fencing_failure": fencing_failure(monitor, name)}
+    return found
+
+
+def with_refusals(found: dict[str, dict[str, object]]) -> dict[str, dict[str, object]]:
+    """Add to each lost node why fence_compute_guard has just refused to fence it."""
+    for name, each in found.items():
+        if each["state"] == "unclean":
+            at, reason = node_attributes.latest(node_attributes.REFUSED + name)
+            each["refusal"] = reason if time.time() - at < REFUSAL_S else ""
     return found
 
 
@@ -160,7 +173,7 @@ def patch(now: Element, want: Element) -> str:
 def main(command: str, node: str = "") -> None:
     if command == "states":
         monitor = ask("crm_mon", "--one-shot", "--inactive", "--output-as=xml")
-        print(json.dumps(states(query(), monitor)))
+        print(json.dumps(with_refusals(states(query(), monitor))))
     elif command == "ban-fenced":
         print(*(f"{name}={at}" for name, (kind, at) in bans(change(ban_fenced)).items() if kind == "fenced"))
     else:
