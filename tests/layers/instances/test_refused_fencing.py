@@ -51,7 +51,8 @@ def test_the_connection_moves_on_without_a_fencing(tool: str, tmp_path: Path) ->
     assert fence in failed.keys() - before_stop
     assert after(f"stop_0@{first}=0").keys() & {fence, "cmp1_start_0"} == {"cmp1_start_0"}
 
-    assert fence in after(*(result for name in MEMBERS if name != first
-                            for result in (f"start_0@{name}=1", f"stop_0@{name}=0")))
+    for name in (each for each in MEMBERS if each != first):
+        assert fence in after(f"start_0@{name}=1")
+        after(f"stop_0@{name}=0")
     later = f"--set-datetime={datetime.now() + timedelta(minutes=5):%F %T}"
     assert simulate("-R", later).keys() & {fence, "cmp1_start_0"} == {"cmp1_start_0"}
