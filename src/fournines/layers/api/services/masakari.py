@@ -14,6 +14,7 @@ from fournines.layers import backends, oslo
 from fournines.layers.api import settings, units, uwsgi
 from fournines.layers.api.services.service import ApiService, Endpoint
 from fournines.layers.layer import Site
+from fournines.layers.shipped_library import script
 
 UNIT, ENGINE_UNIT = "masakari-api.service", "masakari-engine.service"
 CONFIG, UWSGI = "/etc/masakari/masakari.conf", "/etc/masakari/fournines-uwsgi.ini"
@@ -21,6 +22,14 @@ PORT = backends.MASAKARI_PORT
 IDENTITY_SECRET = oslo.identity_secret("masakari")
 MASAKARI_WSGI = uwsgi.Application("masakari", "masakari-api", "/usr/bin/masakari-wsgi", PORT,
                                   amqp_heartbeats=False)
+TASKS = "/usr/lib/fournines/masakari"
+# Masakari finds a task by its entry point.
+_TASK_PACKAGE = {"METADATA": "Metadata-Version: 2.1\nName: fournines-tasks\nVersion: 1\n",
+                 "entry_points.txt": "[masakari.task_flow.tasks]\n"
+                                     "fournines_evacuate_task = masakari_evacuate:EvacuateInstancesTask\n"}
+_WORKFLOW = ("pre:[disable_compute_service_task],main:[prepare_HA_enabled_instances_task],"
+             "post:[fournines_evacuate_task]")
+_RETRY_S, _NEVER = 120, -1
 _RECOVERY: oslo.Section = {
     # The compute is forced down before the notification, so Nova need not miss its heartbeats first.
     "wait_period_after_service_update": 0,
@@ -37,14 +46,18 @@ _RECOVERY: oslo.Section = {
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
-    """Its configuration, uWSGI settings and units."""
+    """Its configuration, uWSGI settings, evacuation task and units."""
     return (
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "masakari", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, MASAKARI_WSGI)),
+        script("api", f"{TASKS}/masakari_evacuate.py", 0o644),
+        *(NodeFile(f"{TASKS}/fournines_tasks-1.dist-info/{name}", text.encode())
+          for name, text in _TASK_PACKAGE.items()),
         units.unit_file(site, UNIT, "masakari", "OpenStack Instance HA API",
                         uwsgi.command(UWSGI, site.distro.layout), port=PORT),
         units.companion_file(site, ENGINE_UNIT, "masakari", "OpenStack Instance HA engine",
-                             ("/usr/bin/masakari-engine", f"--config-file={CONFIG}")),
+                             ("/usr/bin/masakari-engine", f"--config-file={CONFIG}"),
+                             {"Environment": f"PYTHONPATH={TASKS}"}),
     )
 
 
@@ -64,12 +77,16 @@ def _config(site: Site, node: Node) -> ini.Document:
             "os_user_domain_name": login["user_domain_name"],
             "os_project_domain_name": login["project_domain_name"],
             **_RECOVERY,
+            # An engine's lock is local. A second one would reset the instances that the first is rebuilding.
+            "process_unfinished_notifications_interval":
+                _RETRY_S if node.name == site.controllers[0] else _NEVER,
             **messaging["DEFAULT"],
         },
         **SERVICE.database_sections(site),
         "host_failure": {"service_disable_reason": backends.FENCED_REASON},
         "keystone_authtoken": SERVICE.authtoken(site),
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
+        "taskflow_driver_recovery_flows": {"host_auto_failure_recovery_tasks": _WORKFLOW},
         **{name: section for name, section in messaging.items() if name != "DEFAULT"},
     })
 
