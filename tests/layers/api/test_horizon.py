@@ -119,3 +119,14 @@ def test_drills_use_a_session_on_the_web_port(tmp_path):
     (found,) = [each for each in workloads(settings, lambda event: None) if each.path == "Horizon list"]
     assert isinstance(found, DashboardWorkload)
     assert found.url == "http://192.168.52.101/api/keystone/svc-catalog/"
+
+
+def test_uploads_are_limited_and_stay_off_the_disk(tmp_path):
+    limit = ("    workers: 1", "    dashboard_upload_mib: 2\n    workers: 1")
+    limited = cloud(tmp_path, "horizon", limit).blueprint_with_placeholders()
+    assert re.search(r"limit-post ?= ?2097152\n", content(limited, "ctl1", horizon.UWSGI))
+    assert "TemporaryFileSystem=/var/tmp:size=2M," in content(limited, "ctl1",
+                                                              f"/etc/systemd/system/{horizon.UNIT}")
+    with pytest.raises(ClusterFileError) as refused:
+        cloud(tmp_path, "heat", limit)
+    assert "without the service horizon" in refused.value.findings[0].summary

@@ -18,6 +18,7 @@ else:
     ServiceName = Literal[tuple(service.name for service in SERVICES)]
 
 ONCE_ONLY = ("ceilometer-central",)   # two instances would record every sample twice
+_UPLOAD_MIB = 1024
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,6 +34,7 @@ class ApiSpec:
     consumes them, because the queues keep every message.
     max_image_gib: the largest image that Glance accepts. verify then checks that such an image cannot fill
     the database's file system. 0 leaves Glance's limit of 1 TiB, unchecked.
+    dashboard_upload_mib: the memory in which each controller keeps Horizon's uploads, and so the largest one.
     """
 
     services: tuple[ServiceName, ...] = ("keystone", "glance")
@@ -42,6 +44,7 @@ class ApiSpec:
     region: str = "RegionOne"
     notifications: bool = False
     max_image_gib: int = 0
+    dashboard_upload_mib: int = _UPLOAD_MIB
 
     def __post_init__(self) -> None:
         if not self.services:
@@ -64,6 +67,10 @@ class ApiSpec:
             raise Wrong(f"has max_image_gib {self.max_image_gib}", f"write 1 to {MOST_IMAGE_GIB}")
         if self.max_image_gib and "glance" not in self.services:
             raise Wrong("has max_image_gib without the service glance", "remove it, or add glance")
+        if not 1 <= self.dashboard_upload_mib <= 65536:
+            raise Wrong(f"has dashboard_upload_mib {self.dashboard_upload_mib}", "write 1 to 65536")
+        if self.dashboard_upload_mib != _UPLOAD_MIB and "horizon" not in self.services:
+            raise Wrong("has dashboard_upload_mib without the service horizon", "remove it, or add horizon")
         if not self.region.strip() or self.region != self.region.strip():
             raise Wrong(f'has region "{self.region}"', "write a name such as RegionOne")
 

@@ -22,12 +22,12 @@ def path(unit: str) -> str:
 
 
 def unit_file(site: Site, unit: str, user: str, description: str, command: Sequence[Scalar], *,
-              port: int = 0, mount: str = "") -> NodeFile:
+              port: int = 0, mount: str = "", further: Mapping[str, Scalar] | None = None) -> NodeFile:
     """A unit that runs ``command`` as ``user``.
 
     For active-active, systemd restarts it indefinitely, and a unit with a ``port`` drains before it stops.
     For active-passive, only Pacemaker starts and restarts it. With ``mount``, it starts only if that path is
-    mounted.
+    mounted. ``further`` goes into its section Service.
     """
     is_active_passive = settings.is_active_passive(site.cluster)
     balanced = port > 0 and not is_active_passive
@@ -53,6 +53,7 @@ def unit_file(site: Site, unit: str, user: str, description: str, command: Seque
                                              "RestartSec": site.timers.seconds("systemd.restart_delay")}),
             "LimitNOFILE": 65535,
             **(drain.settings(user, port) if balanced else {"TimeoutStopSec": 15}),
+            **(further or {}),
         },
         **({} if is_active_passive else {"Install": {"WantedBy": "multi-user.target"}}),
     })

@@ -27,6 +27,7 @@ LOGIN_PAGE = "/auth/login/"
 _MANAGE = "/usr/share/openstack-dashboard/manage.py"
 _PLUGINS = {"heat": "python3-heat-dashboard"}
 _OWN_MEMBER = "own_member"
+_UPLOADS = "/var/tmp"  # noqa: S108 - the unit has its own
 
 # A page starts several requests at once, and an image upload keeps its thread for minutes.
 HORIZON_WSGI = uwsgi.Application(
@@ -40,11 +41,15 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its settings, uWSGI settings and unit. Debian's local_settings.d, read later, stays the operator's."""
     # Debian's maintainer script rewrites a plain assignment to ALLOWED_HOSTS at each upgrade.
     text = settings_file.emit(_settings(site, node), annotated=("ALLOWED_HOSTS",))
+    # Django stores an upload before it checks the login. A tmpfs bounds all of them together.
+    limit_mib = settings.spec_of(site.cluster).dashboard_upload_mib
+    limited = replace(HORIZON_WSGI, options={**HORIZON_WSGI.options, "limit-post": limit_mib << 20})
     return (
         NodeFile(CONFIG, text.encode(), 0o640, "root", "horizon", secret=True),
-        NodeFile(UWSGI, uwsgi.emit(site, node, HORIZON_WSGI)),
+        NodeFile(UWSGI, uwsgi.emit(site, node, limited)),
         units.unit_file(site, UNIT, "horizon", "OpenStack Dashboard",
-                        uwsgi.command(UWSGI, site.distro.layout), port=PORT),
+                        uwsgi.command(UWSGI, site.distro.layout), port=PORT,
+                        further={"TemporaryFileSystem": f"{_UPLOADS}:size={limit_mib}M,mode=1777"}),
     )
 
 
@@ -66,7 +71,7 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
         "OPENSTACK_KEYSTONE_URL": settings.identity_url(site),
         "OPENSTACK_ENDPOINT_TYPE": "internalURL",
         "DEFAULT_SERVICE_REGIONS": {"*": spec.region},
-        "FILE_UPLOAD_TEMP_DIR": "/var/tmp",  # noqa: S108 - /tmp is in memory, and uploads are whole images
+        "FILE_UPLOAD_TEMP_DIR": _UPLOADS,
         "TIME_ZONE": "UTC",
         "LOGGING": {
             "version": 1, "disable_existing_loggers": False,
