@@ -12,13 +12,17 @@ from fournines.cluster.topology import Node
 from fournines.layers import oslo
 from fournines.layers.api import settings, units, uwsgi
 from fournines.layers.api.services.service import ApiService, Database, Endpoint
+from fournines.layers.api.services.telemetry import gnocchi
 from fournines.layers.layer import Site
+from fournines.layers.shipped_library import script
 
 UNIT = "aodh-api.service"
 CONFIG, UWSGI = "/etc/aodh/aodh.conf", "/etc/aodh/fournines-uwsgi.ini"
+PASTE, FILTERS = "/etc/aodh/fournines-paste.ini", "/usr/lib/fournines/aodh"
 PORT = 8042
 IDENTITY_SECRET = oslo.identity_secret("aodh")
-AODH_WSGI = uwsgi.Application("aodh", "aodh-api", "/usr/share/aodh-common/app.wsgi", PORT, threads=4)
+AODH_WSGI = uwsgi.Application("aodh", "aodh-api", "/usr/share/aodh-common/app.wsgi", PORT, threads=4,
+                              options={"pythonpath": FILTERS})
 _DAEMONS = ("evaluator", "listener", "notifier")
 _ALARMS = "/v2/alarms?limit=1"
 # Aodh always installs OSProfiler's error handler, which crashes when SQLAlchemy's pre-ping finds a dead
@@ -31,6 +35,8 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     return (
         NodeFile(CONFIG, ini.emit(_config(site)).encode(), 0o640, "root", "aodh", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, AODH_WSGI)),
+        NodeFile(PASTE, ini.emit(_pipeline(site)).encode()),
+        script("api", f"{FILTERS}/aodh_ownership.py", 0o644),
         units.unit_file(site, UNIT, "aodh", "OpenStack Alarming API",
                         uwsgi.command(UWSGI, site.distro.layout), port=PORT),
         *(units.companion_file(site, f"aodh-{daemon}.service", "aodh", f"OpenStack Alarming {daemon}",
@@ -39,12 +45,29 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     )
 
 
+def _pipeline(site: Site) -> ini.Document:
+    """The packaged pipeline, with our filter after the login."""
+    packaged = "config:/usr/share/aodh-common/api-paste.ini"
+    filters = ("cors", "http_proxy_to_wsgi", "request_id", "osprofiler", "authtoken")
+    return ini.paste({
+        "composite:aodh+keystone": {"use": "egg:Paste#urlmap", "/": f"{packaged}#aodhversions_pipeline",
+                                    "/v2": "v2", "/healthcheck": f"{packaged}#healthcheck"},
+        "pipeline:v2": {"pipeline": " ".join((*filters, "ownership", "aodhv2"))},
+        "app:aodhv2": {"use": f"{packaged}#aodhv2"},
+        **{f"filter:{name}": {"use": f"{packaged}#{name}"} for name in filters},
+        "filter:ownership": {
+            "paste.filter_factory": "aodh_ownership:filter_factory",
+            "gnocchi": f"{site.cluster.tls.login_scheme}://{settings.internal_host(site)}:{gnocchi.PORT}"},
+    })
+
+
 def _config(site: Site) -> ini.Document:
     messaging = settings.messaging(site, SERVICE.broker_account)
     return ini.oslo({
         "DEFAULT": {"use_stderr": True, **messaging["DEFAULT"],
                     # oslo.db warns about the sort keys of every list of alarms.
                     "default_log_levels": settings.quiet("futurist") + ",oslo_db.sqlalchemy.utils=ERROR"},
+        "api": {"paste_config": PASTE},
         "coordination": {"backend_url": settings.coordination_url(site, "aodh")},
         "database": {**SERVICE.database_sections(site)["database"], "connection_recycle_time": _RECYCLE_S},
         "keystone_authtoken": SERVICE.authtoken(site),
