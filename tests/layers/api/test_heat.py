@@ -115,3 +115,7 @@ def test_ec2_signatures_are_found(parameters, authorization, signed_parameters):
         body=b""))
     assert (found and (found["access"], found["signature"], set(found["params"]))) == (
         None if signed_parameters is None else ("key", "c2ln=", signed_parameters))
+
+
+def test_instances_get_the_public_url_of_swift(blueprint):
+    assert options(blueprint, "ctl1", heat.CONFIG)["clients_swift", "endpoint_type"] == "publicURL"

@@ -83,6 +83,7 @@ def _config(site: Site, node: Node) -> ini.Document:
         },
         "clients": {"endpoint_type": "internalURL"},
         "clients_heat": {"endpoint_type": "publicURL"},   # the URLs that instances get
+        "clients_swift": {"endpoint_type": "publicURL"},
         "clients_keystone": {"auth_uri": settings.identity_url(site)},
         **SERVICE.database_sections(site),
         "keystone_authtoken": SERVICE.authtoken(site),
