@@ -24,6 +24,7 @@ _RETIRED = disruptive("its API and daemons stop, and it leaves the catalog. Its 
 _PLACED = impossible("Pacemaker and systemd would both run the services", REBUILD)
 _REGION = disruptive("the former region's endpoints stay in the catalog, and are no longer updated",
                      "then run fournines credentials again")
+_UPLOAD_MIB = 1024
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +40,7 @@ class ApiSpec:
     consumes them, because the queues keep every message.
     max_image_gib: the largest image that Glance accepts. verify then checks that such an image cannot fill
     the database's file system. 0 leaves Glance's limit of 1 TiB, unchecked.
+    dashboard_upload_mib: the memory in which each controller keeps Horizon's uploads, and so the largest one.
     """
 
     CHANGES = NEEDED
@@ -50,6 +52,7 @@ class ApiSpec:
     region: Annotated[str, _REGION] = "RegionOne"
     notifications: Harmless[bool] = False
     max_image_gib: Harmless[int] = 0
+    dashboard_upload_mib: Harmless[int] = _UPLOAD_MIB
 
     def __post_init__(self) -> None:
         if not self.services:
@@ -72,6 +75,10 @@ class ApiSpec:
             raise Wrong(f"has max_image_gib {self.max_image_gib}", f"write 1 to {MOST_IMAGE_GIB}")
         if self.max_image_gib and "glance" not in self.services:
             raise Wrong("has max_image_gib without the service glance", "remove it, or add glance")
+        if not 1 <= self.dashboard_upload_mib <= 65536:
+            raise Wrong(f"has dashboard_upload_mib {self.dashboard_upload_mib}", "write 1 to 65536")
+        if self.dashboard_upload_mib != _UPLOAD_MIB and "horizon" not in self.services:
+            raise Wrong("has dashboard_upload_mib without the service horizon", "remove it, or add horizon")
         if not self.region.strip() or self.region != self.region.strip():
             raise Wrong(f'has region "{self.region}"', "write a name such as RegionOne")
 
