@@ -42,8 +42,9 @@ IN_NAMES = re.compile(rf"\b(?:{'|'.join(INSTEAD)}|blows?|striker|sights?|crowd|b
 # Installed paths, which nodes and their units know.
 INSTALLED = {"errands", "vip_witness"}
 # Values that released versions wrote to run folders, journals and --json, and the name of a stored step.
-STORED = ("not whole", "the cluster is whole", "no pooled connection is deaf", "never two stations answer for",
-          "the lab's computer had no processor to spare", " in force", "SELECT 'nobody', 0;")
+STORED = ("not whole", "the cluster is whole", "no pooled connection is deaf",
+          "never two stations answer for", "the lab's computer had no processor to spare", " in force",
+          "SELECT 'nobody', 0;")
 
 
 def identifiers(tree):

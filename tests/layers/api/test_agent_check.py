@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from fournines.layers.api import agent_check as rendered
-from fournines.layers.api.node import errands
+from fournines.layers.api.node import ERR_MOD as check_script
 from fournines.layers.api.node.errands import Account, Errand, Server, Settings, Store
 from fournines.layers.layer import Site
 
@@ -110,11 +110,11 @@ def test_a_4xx_response_is_a_success(cloud: Cloud, errand: Errand, status: int) 
 
 
 def test_a_timeout_changes_nothing(cloud: Cloud, errand: Errand, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(errands, "ANSWER_S", 0.05)
+    monkeypatch.setattr(check_script, "ANSWER_S", 0.05)
     assert outcomes(cloud, errand, 0, 0, 0) == [True] * 3
-    monkeypatch.setattr(errands, "ANSWER_S", 10.0)
+    monkeypatch.setattr(check_script, "ANSWER_S", 10.0)
     assert outcomes(cloud, errand, 500, 500) == [True, False]
-    monkeypatch.setattr(errands, "ANSWER_S", 0.05)
+    monkeypatch.setattr(check_script, "ANSWER_S", 0.05)
     assert outcomes(cloud, errand, 0) == [False]
 
 
@@ -142,7 +142,7 @@ def test_a_hung_store_is_a_failure_and_blocks_only_one_thread(monkeypatch: pytes
         checks.append(store)
         return "" if goes_on.wait(10) else "never went on"
 
-    monkeypatch.setattr(errands, "trouble", hangs)
+    monkeypatch.setattr(check_script, "trouble", hangs)
     store = Store("/images", "glance-api.service", 0.05)
     assert [store.trouble() for _ in range(3)] == ["/images does not answer"] * 3
     goes_on.set()
@@ -164,13 +164,13 @@ IMAGES = "2606 146 0:108 / /var/lib/glance/images rw,relatime shared:1 - fuse.gl
     (False, []),
 ])
 def test_a_store_is_read_only_where_its_own_mount_is(expected: bool, mounts: list[str]) -> None:
-    assert errands.is_read_only("/var/lib/glance/images", "\n".join(mounts)) is expected
+    assert check_script.is_read_only("/var/lib/glance/images", "\n".join(mounts)) is expected
 
 
 def test_mounts_are_those_of_a_process_of_the_unit() -> None:
     own = Path("/proc/self/cgroup").read_text().splitlines()[0].rsplit("/", 1)[1]
-    assert " / / " in errands.mounts_of(own)
-    assert errands.mounts_of("nobody-starts-this.service") == ""
+    assert " / / " in check_script.mounts_of(own)
+    assert check_script.mounts_of("nobody-starts-this.service") == ""
 
 
 def test_a_draining_service_has_weight_zero_until_it_responds_after_the_restart(
@@ -184,7 +184,7 @@ def test_a_draining_service_has_weight_zero_until_it_responds_after_the_restart(
     errand.run_once()   # it still answers
     mark.unlink()
     assert errand.weight() == "0%"
-    monkeypatch.setattr(errands, "ANSWER_S", 0.05)
+    monkeypatch.setattr(check_script, "ANSWER_S", 0.05)
     cloud.status = 0    # it is loading
     errand.run_once()
     assert errand.weight() == "0%"
@@ -223,7 +223,7 @@ def test_a_failed_login_keeps_the_old_token(cloud: Cloud, settings: Settings) ->
 
 def test_the_agent_check_returns_a_weight(cloud: Cloud, errand: Errand) -> None:
     """For the named service, in the format that HAProxy expects."""
-    server = Server(("127.0.0.1", 0), errands.handler({"cinder": errand}))
+    server = Server(("127.0.0.1", 0), check_script.handler({"cinder": errand}))
     thread = threading.Thread(target=server.serve_forever, args=(0.01,))
     thread.start()
 

@@ -27,7 +27,7 @@ The key stays on the node, with unchanged permissions.
 """
 
 EXPIRED, CUT_OFF = "Certificate has expired", "Unhandled error when reading from"
-PROBE = f'''pid=$(systemctl show --property=MainPID --value -- "$1") database=sql:$2
+EXPIRY_PROBE = f'''pid=$(systemctl show --property=MainPID --value -- "$1") database=sql:$2
 seen() {{ nsenter --mount --target "$pid" -- certutil "$@" -d "$database" 2>&1; }}
 seen -V -u C -n "$(seen -L | sed -n 's/ *u,u,u *$//p')"
 journalctl --quiet --output=cat --grep="{CUT_OFF}" \\

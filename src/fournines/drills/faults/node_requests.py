@@ -9,7 +9,7 @@ from collections.abc import Iterable
 
 from fournines.blueprint.requests import Request, Run, Unit, UnitFacts, UnitProcesses, WriteFile
 from fournines.drills.faults import memory_limit
-from fournines.drills.faults.certificate_expiry import EXPIRE, PROBE
+from fournines.drills.faults.certificate_expiry import EXPIRE, EXPIRY_PROBE
 from fournines.drills.faults.injection import Intervention
 from fournines.drills.model.drill import Act, Direction, Effect
 
@@ -217,7 +217,7 @@ def probe(effect: Effect, injection: Intervention) -> tuple[Request, ...]:
         case Effect.IS_MISCONFIGURED:
             return (Run(("systemctl", "show", "--property=DropInPaths", "--value", "--", injection.unit)),)
         case Effect.HAS_EXPIRED:
-            return (Run(("sh", "-c", PROBE, "sh", injection.unit, injection.setting)),)
+            return (Run(("sh", "-c", EXPIRY_PROBE, "sh", injection.unit, injection.setting)),)
         case Effect.IS_THROTTLED:
             return (Run(("sh", "-c", _THROTTLED, "sh", injection.unit)),)
         case Effect.PACKETS_DELAYED:

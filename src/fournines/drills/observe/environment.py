@@ -192,13 +192,13 @@ def health_of(blueprint: Blueprint, nodes: Mapping[str, Node], *, paced: bool = 
         each for each in blueprint.invariants
         if not any(probe in left_out for _, probe in consulted([each.holds], "", nodes))))
 
-    async def probe(*, gently: bool = True) -> Health:
+    async def check(*, gently: bool = True) -> Health:
         asked = lighter if gently else blueprint
         snapshot = await (observe_paced(nodes, asked.probes) if paced
                           else observe(nodes, asked.probes, gently=gently))
         return _health(verify(asked, snapshot), snapshot)
 
-    return probe
+    return check
 
 
 def recheck_of(blueprint: Blueprint, nodes: Mapping[str, Node]) -> Recheck:

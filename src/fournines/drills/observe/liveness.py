@@ -77,7 +77,7 @@ def working(blueprint: Blueprint, nodes: Mapping[str, Node]) -> WorkProbe:
                 return _ages(text)
         return None if apis else {}
 
-    async def probe() -> Work:
+    async def poll() -> Work:
         consumers: Mapping[str, int] | None = None if brokers else {}
         for name, question in brokers.items():
             consumers = _counts(await _answer(nodes[name], replace(question, stdin=_CONSUMERS)))
@@ -87,7 +87,7 @@ def working(blueprint: Blueprint, nodes: Mapping[str, Node]) -> WorkProbe:
         return Work(consumers, {name: int(text) for name, text in said.items() if text.isdigit()},
                     await reports())
 
-    return probe
+    return poll
 
 
 def _requests(blueprint: Blueprint, name: str) -> dict[str, Run]:

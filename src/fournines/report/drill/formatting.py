@@ -38,7 +38,8 @@ def outcome(truth: bool | None, truths: Sequence[bool | None]) -> str:
 
 def tallies(runs: Sequence[Sequence[bool | None]]) -> list[str]:
     """``fault: kept 4, broken 0, unknown 1``, and the same for the return. ``runs`` has each run's truths."""
-    return [f"{name}: {', '.join(f'{word} {truths.count(truth)}' for truth, word in PROMISE.items())}"
+    return [f"{name}: " + ", ".join(f"{word} {truths.count(truth)}"
+                                    for truth, word in TARGET_VERDICT.items())
             for name, truths in zip(RESULTS, zip(*filter(None, runs), strict=True), strict=False)]
 
 
