@@ -25,7 +25,7 @@ from fournines.artifacts.crm_mon import Failures, Fenced
 from fournines.artifacts.document import Complain, Entry
 from fournines.artifacts.drbd_status import Peer, Resource
 from fournines.artifacts.systemd_state import Unit
-from fournines.audit.commands import LOOKS
+from fournines.audit.commands import COMMANDS
 from fournines.errors import Unparsable
 
 CIB = """<cib crm_feature_set="3.16.2" validate-with="pacemaker-3.9" epoch="5" num_updates="20"
@@ -49,8 +49,8 @@ CIB = """<cib crm_feature_set="3.16.2" validate-with="pacemaker-3.9" epoch="5" n
 @pytest.mark.tool("crm_mon", "pacemaker-cli-utils")
 def test_what_crm_mon_itself_prints_is_understood(tool: str, tmp_path: Path) -> None:
     (tmp_path / "cib.xml").write_text(CIB)
-    (look,) = (look for look in LOOKS if look.argv[0] == "crm_mon")
-    told = subprocess.run([tool, *look.argv[1:]], env=os.environ | {"CIB_file": str(tmp_path / "cib.xml")},
+    (command,) = (command for command in COMMANDS if command.argv[0] == "crm_mon")
+    told = subprocess.run([tool, *command.argv[1:]], env=os.environ | {"CIB_file": str(tmp_path / "cib.xml")},
                           capture_output=True, text=True, check=True, timeout=60).stdout
     state = crm_mon.parse(told)
     assert state is not None

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from fournines.audit.archives import is_archive, scan_archive
 from fournines.audit.cloud import Cloud, Enabled, File, Unread
-from fournines.audit.commands import LOOKS
+from fournines.audit.commands import COMMANDS
 from fournines.audit.formats import SERVICES, by_name, decoded, kind_of, project_of, read
 from fournines.audit.layouts import BESIDE_ETC, GENERATED, MACHINES, SINGLE_FILES, SYSTEM, TREES, node_name
 from fournines.audit.loose import assigned
@@ -153,7 +153,7 @@ class _Collector:
             above, _, name = glob.rpartition("/")
             yield from (path for directory in _matching(root, above) for path in self._below(directory, 0)
                         if path.match(name))
-        yield from (root / look.name for look in LOOKS if (root / look.name).is_file())
+        yield from (root / command.name for command in COMMANDS if (root / command.name).is_file())
 
     def _below(self, directory: Path, depth: int, without: tuple[Path, ...] = ()) -> Iterator[Path]:
         """The files below a directory, sorted by name. Links to directories are not followed."""

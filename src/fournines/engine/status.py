@@ -200,8 +200,8 @@ def _losses(cluster: Cluster, members: Iterable[MembersStatus]) -> Iterable[Loss
             domains.setdefault(f"{domain} {name}", []).append(node.name)
     things = {f"node {node.name}": [node.name] for node in cluster.nodes}
     things |= {what: nodes for what, nodes in domains.items() if len(nodes) > 1}
-    healthy = [(item, frozenset(item.well)) for item in members]
+    by_layer = [(item, frozenset(item.well)) for item in members]
     for what, nodes in things.items():
-        stops = [item.layer for item, well in healthy
+        stops = [item.layer for item, well in by_layer
                  if len(well) - len(well.intersection(nodes)) < item.needs]
         yield Loss(what, tuple(nodes), tuple(dict.fromkeys(stops)))

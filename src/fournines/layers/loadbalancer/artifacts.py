@@ -92,7 +92,7 @@ def _keepalived_drop_in(site: Site, node: Node) -> systemd.Document:
     so a hung Keepalived, which starts no checks, is killed."""
     vips = [str(vip.address) for vip in _all_vips(site, node)]
     release = systemd.command((ADDRESSES_SCRIPT, "release", *vips))
-    witnessed = keepalived_config.witnessed(site, node) == keepalived_config.vips_of(site, node)
+    has_quorum_daemon = keepalived_config.witnessed(site, node) == keepalived_config.vips_of(site, node)
     return systemd.document({
         "Unit": {"StartLimitIntervalSec": 0},
         "Service": {
@@ -104,7 +104,7 @@ def _keepalived_drop_in(site: Site, node: Node) -> systemd.Document:
                            "/bin/kill -HUP $MAINPID"],
             "ExecStopPost": release,
             "NotifyAccess": "all",
-            "WatchdogSec": site.timers.seconds("vrrp.watchdog_witnessed" if witnessed else "vrrp.watchdog"),
+            "WatchdogSec": site.timers.seconds("vrrp.watchdog_witnessed" if has_quorum_daemon else "vrrp.watchdog"),
             "WatchdogSignal": "SIGKILL",   # a stopped process handles no other signal
             "Restart": "always",
             "RestartSec": site.timers.seconds("systemd.restart_delay"),

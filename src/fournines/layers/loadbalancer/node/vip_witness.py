@@ -154,7 +154,7 @@ def waiting(link: socket.socket) -> Iterator[tuple[bytes, str]]:
 
 
 class Witness:
-    """The daemon's sockets and files. The layer's witness.py renders ``settings``."""
+    """The daemon's sockets and files. The layer's vrrp_quorum.py renders ``settings``."""
 
     def __init__(self, settings: Mapping[str, Any]) -> None:
         self._port, self._advert_s = settings["port"], settings["advert_s"]
@@ -261,16 +261,16 @@ def main(arguments: list[str]) -> int:
     if len(arguments) != 1:
         print(__doc__, file=sys.stderr)
         return 2
-    witness = Witness(json.loads(Path(arguments[0]).read_bytes()))
+    daemon = Witness(json.loads(Path(arguments[0]).read_bytes()))
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     try:   # only now: Python's start-up needs no real-time priority
         os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(PRIORITY))
     except PermissionError:
         print("real-time scheduling was refused: decisions may be late on a busy node", flush=True)
     try:
-        witness.watch()
+        daemon.watch()
     finally:
-        witness.report({})
+        daemon.report({})
         os.sched_setscheduler(0, os.SCHED_OTHER, os.sched_param(0))   # nor does its exit
 
 
