@@ -18,7 +18,7 @@ EXPLAINED = "Pacemaker Explained"
 ADDRESSES = ("IPaddr2", "IPaddr", "IPv6addr")
 REACHING = ("ping", "reach", "ethmonitor")
 """Agents that monitor a node's connectivity."""
-LOOKS = (*REACHING, "SysInfo", "HealthCPU", "HealthIOWait", "HealthSMART")
+MONITORS = (*REACHING, "SysInfo", "HealthCPU", "HealthIOWait", "HealthSMART")
 """Agents that only monitor and provide no service."""
 CLUSTER_FILE_SYSTEMS = frozenset(("gfs2", "ocfs2", "nfs", "nfs4", "glusterfs", "ceph", "lustre"))
 
@@ -64,8 +64,8 @@ def loose_address(cloud: Cloud) -> Hits:
             near = cluster.beside(address.id)
             beside = {cluster.resources[name].type for name in near if name in cluster.resources}
             others = [each for each in cluster.primitives
-                      if not each.fences and each is not address and each.type not in LOOKS]
-            served = beside - {*ADDRESSES, *LOOKS, "Filesystem", "drbd"} or near & unmodelled   # a bundle
+                      if not each.fences and each is not address and each.type not in MONITORS]
+            served = beside - {*ADDRESSES, *MONITORS, "Filesystem", "drbd"} or near & unmodelled   # a bundle
             ruled = any(each.ruled and each.resource in near for each in cluster.locations)
             if not served and others and not ruled:
                 yield Hit(address.at, f"{address.id} is not grouped or colocated with any service")
