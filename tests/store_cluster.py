@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from ipaddress import IPv4Address, IPv4Network
 
-from fournines.blueprint.contribution import Contribution, Exchange, Invariant, Members, Seat
+from fournines.blueprint.contribution import Contribution, Exchange, Invariant, Members, Singleton
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.predicate import Fact, OnAny, OnEvery, OnExactly, OnOthers, Test
 from fournines.blueprint.requests import Failed, JsonValue, Reply, Request, Run, Unit
@@ -82,7 +82,7 @@ def store(site: Site) -> Contribution:
         invariants=(Invariant("every store member is ready", OnEvery(NODES, ready), "start it"),
                     Invariant("one node has the account", OnExactly(1, NODES, Fact("store.account")),
                               "make it")),
-        seats=(Seat("account", Fact("store.account"), NODES),),
+        singletons=(Singleton("account", Fact("store.account"), NODES),),
         members=(Members("store", ready, NODES, needs=2),))
 
 

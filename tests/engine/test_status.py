@@ -45,7 +45,7 @@ def cloud():
                **{each.name: "BACKUP" for each in whole.probes if each.name.startswith("loadbalancer.vrrp")}}
 
     def evaluate(names, changes=None, nodes=whole.nodes, gone=()):
-        blueprint = replace(whole, seats=(),
+        blueprint = replace(whole, singletons=(),
                             members=tuple(each for each in whole.members if each.layer in names),
                             invariants=tuple(each for each in whole.invariants
                                              if each.name in names or each.service in names))

@@ -84,7 +84,7 @@ async def test_a_warning_alone_is_no_failure(world: World) -> None:
 async def test_status_names_role_holders_and_the_failure_tolerance(world: World) -> None:
     await build(world)
     state = await seen(world)
-    assert [(seat.name, seat.holders) for seat in state.seats] == [("account", ("ctl1",))]
+    assert [(singleton.name, singleton.holders) for singleton in state.singletons] == [("account", ("ctl1",))]
     assert [(item.layer, item.well, item.margin) for item in state.members] == [
         ("store", ("ctl1", "ctl2", "ctl3"), 1)]
     assert state.serves
@@ -108,4 +108,4 @@ async def test_status_of_an_unavailable_cluster(world: World) -> None:
     assert state.members[0].margin == -2
     assert not state.serves
     assert state.as_data()["serves"] is False
-    assert state.seats[0].unknown == ("ctl3",)
+    assert state.singletons[0].unknown == ("ctl3",)

@@ -53,9 +53,9 @@ def test_a_second_apply_changes_nothing(plane: ControlPlane) -> None:
 
 def test_status_shows_when_fencing_was_last_tested(plane: ControlPlane) -> None:
     status = plane.run("status", "--json").data
-    seats = {seat["name"]: seat["holders"] for seat in status["seats"]}  # type: ignore[attr-defined]
-    assert seats["vip internal"] == holders(plane)
-    assert len(seats["controller of Pacemaker"]) == 1
+    singletons = {singleton["name"]: singleton["holders"] for singleton in status["seats"]}  # type: ignore[attr-defined]
+    assert singletons["vip internal"] == holders(plane)
+    assert len(singletons["controller of Pacemaker"]) == 1
     proofs = status["proofs"]
     assert isinstance(proofs, list)
     assert len([proof for proof in proofs if proof["at"]]) == len(NODES)

@@ -16,7 +16,7 @@ from fournines.lab.image.bare import REPOSITORY
 from fournines.lab.process import run
 from lab.conftest import TIMEOUT_S, eventually, on
 from lab.controlplane import ControlPlane
-from lab.test_guide_two_node import ADDRESSES, EXAMPLE, FAILOVER_S, NODES, SEATS, devices, holder, loads
+from lab.test_guide_two_node import ADDRESSES, EXAMPLE, FAILOVER_S, NODES, SINGLETONS, devices, holder, loads
 
 # aio-pika leaks this when a connection attempt fails.
 pytestmark = [pytest.mark.filterwarnings(
@@ -159,7 +159,7 @@ def test_the_survivor_of_a_power_loss_is_promoted_after_confirmation(plane: Cont
     with loads(plane) as both:
         for machine in lab.machines:
             machine.power_off()
-    assert plane.run("lab", "disk", "node2", SEATS["database"], "replace").code == 0
+    assert plane.run("lab", "disk", "node2", SINGLETONS["database"], "replace").code == 0
     for machine in lab.machines:
         machine.power_on()
     for machine in lab.machines:

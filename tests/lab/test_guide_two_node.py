@@ -23,7 +23,7 @@ NODES = ("node1", "node2")
 EXISTING = ("CREATE DATABASE cloud;\nCREATE TABLE cloud.images (id INT PRIMARY KEY) ENGINE=InnoDB;\n"
              "INSERT INTO cloud.images VALUES (1), (2);")
 FAILOVER_S = 300.0   # 115 s were observed; these tests must not fail on timing
-SEATS = {"database": "mysql", "broker": "rabbitmq"}   # and the volume of each
+SINGLETONS = {"database": "mysql", "broker": "rabbitmq"}   # and the volume of each
 ADDRESSES = {"database": "192.168.42.101", "broker": "192.168.42.100"}
 
 
@@ -43,12 +43,12 @@ def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[
         yield made
 
 
-def holder(plane: ControlPlane, seat: str) -> str:
+def holder(plane: ControlPlane, singleton: str) -> str:
     """The one node that has it."""
-    seats = plane.run("status", "--json").data["seats"]
-    assert isinstance(seats, list)
-    (found,) = (each["holders"] for each in seats if each["name"] == seat)
-    assert len(found) == 1, seats
+    singletons = plane.run("status", "--json").data["seats"]
+    assert isinstance(singletons, list)
+    (found,) = (each["holders"] for each in singletons if each["name"] == singleton)
+    assert len(found) == 1, singletons
     return str(found[0])
 
 
@@ -90,8 +90,8 @@ def test_existing_databases_move_to_the_volume(plane: ControlPlane) -> None:
 
 
 def test_each_volume_is_primary_where_its_service_runs(plane: ControlPlane) -> None:
-    for seat, volume in SEATS.items():
-        active = holder(plane, seat)
+    for singleton, volume in SINGLETONS.items():
+        active = holder(plane, singleton)
         assert devices(plane, active)[volume]["role"] == "Primary"
         (other,) = (node for node in NODES if node != active)
         assert devices(plane, other)[volume]["role"] == "Secondary"
@@ -127,8 +127,9 @@ def test_recover_refuses_a_volume_without_split_brain(plane: ControlPlane) -> No
 
 def test_a_drained_node_hands_over_its_services_until_it_is_resumed(plane: ControlPlane) -> None:
     def writer() -> str:
-        seats = plane.run("status", "--json").data["seats"]
-        return next(seat["holders"][0] for seat in seats if seat["name"] == "volume mysql")
+        singletons = plane.run("status", "--json").data["seats"]
+        return next(singleton["holders"][0]
+                    for singleton in singletons if singleton["name"] == "volume mysql")
 
     node = writer()
     drained = plane.run("node", "drain", node)
@@ -174,7 +175,8 @@ def test_the_only_node_that_cannot_reach_the_gateway_gives_up_its_services(plane
             plane.lab.machine(active).heal("management")
         plane.wait_healthy()
     both.lose_nothing()
-    assert {seat: holder(plane, seat) for seat in SEATS} == dict.fromkeys(SEATS, other)
+    assert {singleton: holder(plane, singleton)
+            for singleton in SINGLETONS} == dict.fromkeys(SINGLETONS, other)
     assert boots() == before
 
 
@@ -185,8 +187,8 @@ def test_a_power_loss_of_the_active_node_loses_nothing_acknowledged(plane: Contr
         both.wait_for_more(FAILOVER_S)
         plane.wait_healthy()   # fencing has turned it on again
     both.lose_nothing()
-    for seat in SEATS:
-        assert holder(plane, seat) != active   # it is healthy again, and nothing fails back
+    for singleton in SINGLETONS:
+        assert holder(plane, singleton) != active   # it is healthy again, and nothing fails back
 
 
 def test_a_drill_in_maintenance_sees_nothing_recovered_and_no_volume_twice(plane: ControlPlane) -> None:
@@ -212,7 +214,7 @@ def test_nothing_is_taken_over_while_the_password_for_fencing_is_wrong(plane: Co
 
 
 def test_both_replicas_are_in_sync_again(plane: ControlPlane) -> None:
-    for volume in SEATS.values():
+    for volume in SINGLETONS.values():
         sides = [devices(plane, node)[volume] for node in NODES]
         assert {side["connection"] for side in sides} == {"Connected"}
         first, other = (side["generations"] for side in sides)

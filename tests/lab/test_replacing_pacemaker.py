@@ -22,10 +22,10 @@ def plane(can_host: None, request: pytest.FixtureRequest, tmp_path: Path) -> Ite
         yield made
 
 
-def holder(plane: ControlPlane, seat: str) -> str:
-    seats = plane.run("status", "--json").data["seats"]
-    assert isinstance(seats, list)
-    ((found,),) = (each["holders"] for each in seats if each["name"] == seat)
+def holder(plane: ControlPlane, singleton: str) -> str:
+    singletons = plane.run("status", "--json").data["seats"]
+    assert isinstance(singletons, list)
+    ((found,),) = (each["holders"] for each in singletons if each["name"] == singleton)
     return str(found)
 
 

@@ -39,11 +39,11 @@ def pacemaker_says(plane: ControlPlane) -> str:
     return on(plane.lab, NODES[0], "crm_mon", "--one-shot", "--inactive", "--failcounts", "--operations")
 
 
-def holders(plane: ControlPlane, seat: str) -> list[str]:
+def holders(plane: ControlPlane, singleton: str) -> list[str]:
     """The nodes that have it."""
-    seats = plane.run("status", "--json").data["seats"]
-    assert isinstance(seats, list)
-    (found,) = (each["holders"] for each in seats if each["name"] == seat)
+    singletons = plane.run("status", "--json").data["seats"]
+    assert isinstance(singletons, list)
+    (found,) = (each["holders"] for each in singletons if each["name"] == singleton)
     return list(found)
 
 
@@ -59,8 +59,8 @@ def test_every_invariant_holds_and_a_second_apply_changes_nothing(plane: Control
 
 
 def test_a_volume_is_mounted_where_its_service_runs(plane: ControlPlane) -> None:
-    for seat, volume in (("database", "mysql"), ("broker", "rabbitmq")):
-        assert holders(plane, f"volume {volume}") == holders(plane, seat)
+    for singleton, volume in (("database", "mysql"), ("broker", "rabbitmq")):
+        assert holders(plane, f"volume {volume}") == holders(plane, singleton)
 
 
 def test_an_existing_file_system_is_not_formatted(plane: ControlPlane) -> None:
@@ -125,11 +125,11 @@ def test_a_resource_stopped_by_hand_is_reported_and_started(plane: ControlPlane)
     assert holders(plane, "broker") == [node]
 
 
-@pytest.mark.parametrize(("agent", "seat", "unit"), [("mariadb", "database", "mariadb.service"),
-                                                     ("rabbitmq", "broker", "rabbitmq-server.service")])
-def test_an_agent_runs_the_real_service(plane: ControlPlane, agent: str, seat: str, unit: str) -> None:
+@pytest.mark.parametrize(("agent", "singleton", "unit"), [("mariadb", "database", "mariadb.service"),
+                                                          ("rabbitmq", "broker", "rabbitmq-server.service")])
+def test_an_agent_runs_the_real_service(plane: ControlPlane, agent: str, singleton: str, unit: str) -> None:
     """The other agents are tested in test_services_together.py."""
-    (node,) = holders(plane, seat)
+    (node,) = holders(plane, singleton)
     with left_alone(plane, node):
         runs_the_real_service(plane.lab, node, agent, {"unit": unit, **given(plane, agent)})
     plane.wait_healthy()
@@ -163,9 +163,9 @@ def test_a_lost_node_loses_nothing_and_never_writes_again(plane: ControlPlane, l
         assert {action.node for action in plane.lab.bmc.actions()[before:]} == {active}   # it was fenced
         plane.wait_healthy()
     both.lose_nothing()
-    for seat in ("database", "volume mysql", "broker", "volume rabbitmq"):
-        assert len(holders(plane, seat)) == 1, f"{seat}:\n{pacemaker_says(plane)}"
-        assert holders(plane, seat) != [active]   # it is healthy again, and nothing fails back
+    for singleton in ("database", "volume mysql", "broker", "volume rabbitmq"):
+        assert len(holders(plane, singleton)) == 1, f"{singleton}:\n{pacemaker_says(plane)}"
+        assert holders(plane, singleton) != [active]   # it is healthy again, and nothing fails back
 
 
 def test_the_cluster_recovers_from_a_total_power_loss(plane: ControlPlane) -> None:

@@ -150,7 +150,7 @@ class Invariant:
 
 
 @dataclass(frozen=True, slots=True)
-class Seat:
+class Singleton:
     """A singleton role shown by ``status``, such as ``vip internal`` or ``database writer``."""
 
     name: str
@@ -202,7 +202,7 @@ class Contribution:
     steps: tuple[Step, ...] = ()
     probes: tuple[Probe, ...] = ()
     invariants: tuple[Invariant, ...] = ()
-    seats: tuple[Seat, ...] = ()
+    singletons: tuple[Singleton, ...] = ()
     members: tuple[Members, ...] = ()
     proofs: tuple[Proof, ...] = ()
     checks: tuple[Step, ...] = ()

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TypeVar
 
-from fournines.blueprint.contribution import Contribution, Exchange, Invariant, Members, Proof, Seat
+from fournines.blueprint.contribution import Contribution, Exchange, Invariant, Members, Proof, Singleton
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.predicate import Predicate
 from fournines.blueprint.resources import Resources
@@ -45,7 +45,7 @@ class Blueprint:
     """In dependency order. Their ``needs`` include the order of the layers."""
     probes: tuple[Probe, ...]
     invariants: tuple[Invariant, ...] = ()
-    seats: tuple[Seat, ...] = ()
+    singletons: tuple[Singleton, ...] = ()
     members: tuple[Members, ...] = ()
     proofs: tuple[Proof, ...] = ()
     stamps: Stamps = field(default_factory=dict)
@@ -129,7 +129,7 @@ def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
         steps=ordered_steps(layers, parts, services), probes=(), stamps=stamps, distro=site.distro,
         computes=compute_only(cluster),
         invariants=tuple(item for part in parts.values() for item in part.invariants),
-        seats=tuple(item for part in parts.values() for item in part.seats),
+        singletons=tuple(item for part in parts.values() for item in part.singletons),
         members=tuple(item for part in parts.values() for item in part.members),
         proofs=tuple(item for part in parts.values() for item in part.proofs))
     probes = (*_own_probes(blueprint, parts), *(probe for part in parts.values() for probe in part.probes))

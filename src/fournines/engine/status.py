@@ -7,7 +7,7 @@ from dataclasses import asdict, dataclass, field
 from datetime import UTC, datetime
 from enum import StrEnum
 
-from fournines.blueprint.contribution import Members, Proof, Seat
+from fournines.blueprint.contribution import Members, Proof, Singleton
 from fournines.blueprint.drained import drained_nodes
 from fournines.blueprint.predicate import holders
 from fournines.blueprint.snapshot import Snapshot
@@ -38,7 +38,7 @@ class Condition:
 
 
 @dataclass(frozen=True, slots=True)
-class SeatStatus:
+class SingletonStatus:
     """A singleton role, such as a VIP or the database writer."""
 
     name: str
@@ -97,7 +97,7 @@ class Status:
     nodes: tuple[str, ...]
     gone: Mapping[str, str]
     """The unreachable nodes, with the reason."""
-    seats: tuple[SeatStatus, ...]
+    singletons: tuple[SingletonStatus, ...]
     """The singleton roles."""
     members: tuple[MembersStatus, ...]
     losses: tuple[Loss, ...]
@@ -120,7 +120,7 @@ class Status:
             return State.UNKNOWN
         if (any(each.holds is False for each in self.services)
                 or any(item.margin < 0 for item in self.members)
-                or any(len(seat.holders) != 1 for seat in self.seats)):
+                or any(len(singleton.holders) != 1 for singleton in self.singletons)):
             return State.OUTAGE
         if not all(each.holds for each in self.services):
             return State.UNKNOWN
@@ -142,9 +142,10 @@ def status(cluster: Cluster, blueprint: Blueprint, snapshot: Snapshot) -> Status
     """Evaluate the blueprint's invariants, singleton roles and members against the snapshot."""
     members = tuple(_members(item, snapshot) for item in blueprint.members)
     gone = {node: why.reason for node, why in snapshot.gone.items()}
-    seats = tuple(_seat(seat, snapshot) for seat in blueprint.seats)
+    singletons = tuple(_singleton(singleton, snapshot) for singleton in blueprint.singletons)
     checked = verify(blueprint, snapshot)
-    return Status(blueprint.cluster, blueprint.nodes, gone, seats, members, tuple(_losses(cluster, members)),
+    return Status(blueprint.cluster, blueprint.nodes, gone, singletons, members,
+                  tuple(_losses(cluster, members)),
                   tuple(_proof(item, snapshot) for item in blueprint.proofs), drained_nodes(snapshot),
                   _services(checked), _unmet(checked, required=True), _unmet(checked, required=False))
 
@@ -178,9 +179,10 @@ def _proof(proof: Proof, snapshot: Snapshot) -> ProofStatus:
     return ProofStatus(proof.name, datetime.fromtimestamp(at_s, UTC).isoformat(timespec="seconds"), by)
 
 
-def _seat(seat: Seat, snapshot: Snapshot) -> SeatStatus:
-    unknown = [node for node in seat.candidates if seat.holder.judge(snapshot, node).truth is None]
-    return SeatStatus(seat.name, holders(seat.holder, snapshot, seat.candidates), tuple(unknown))
+def _singleton(singleton: Singleton, snapshot: Snapshot) -> SingletonStatus:
+    unknown = [node for node in singleton.candidates if singleton.holder.judge(snapshot, node).truth is None]
+    return SingletonStatus(singleton.name, holders(singleton.holder, snapshot, singleton.candidates),
+                           tuple(unknown))
 
 
 def _members(item: Members, snapshot: Snapshot) -> MembersStatus:

@@ -21,7 +21,7 @@ from fournines.drills.faults.injection import Intervention, from_data, injection
 from fournines.drills.faults.kinds import unreach_fencing, wrong_fencing_password
 from fournines.drills.model.drill import SILENCING, Act, Drill, Effect, Target
 from fournines.drills.model.settings import AMQP, KEYSTONE, SQL_NEW, SQL_STANDING, TCP
-from fournines.drills.observe.roles import SEATS
+from fournines.drills.observe.roles import SINGLETONS
 from fournines.drills.run import actions
 from fournines.drills.run.preflight import why_not_of
 from fournines.drills.run.retarget import ROLES
@@ -256,6 +256,6 @@ def test_every_unit_and_role_of_the_cloud_has_a_drill() -> None:
     units = {unit for service in chosen(CLOUD) for unit in service.units}
     assert units <= {drill.fault.unit for drill in drills}
     assert not runs_in(DRILLS["kill-neutron-rpc"], CLOUD)
-    seats = {seat.name for seat in blueprint.seats}
+    singletons = {singleton.name for singleton in blueprint.singletons}
     for target in {drill.fault.target for drill in FAMILIES["cloud"]} - {Target.ONE}:
-        assert SEATS[target][0] in seats
+        assert SINGLETONS[target][0] in singletons

@@ -7,7 +7,7 @@ from itertools import combinations
 import pytest
 
 from fournines.blueprint import predicate
-from fournines.blueprint.contribution import Seat
+from fournines.blueprint.contribution import Singleton
 from fournines.blueprint.predicate import Fact
 from fournines.blueprint.requests import Failed, Request, Run, UnixAsk
 from fournines.blueprint.resources import RESOURCES, Placed, Placements, Runs
@@ -35,8 +35,8 @@ def find(nodes: dict[str, FakeNode]) -> Find:
     here = Fact(HAPROXY, test=predicate.Test.EQ, wanted="yes")
     probes = (Probe(HAPROXY, dict.fromkeys(NODES, UnixAsk("/run/haproxy", b"show")), lambda reply: reply),
               Probe(BROKER, dict.fromkeys(NODES, Run(("erl_call", "-e"), stdin="status")), lambda _: None))
-    seats = (Seat("database writer", here, NODES),)
-    return finding(Blueprint("demo", NODES, {}, {}, {}, (), probes, seats=seats), nodes)
+    singletons = (Singleton("database writer", here, NODES),)
+    return finding(Blueprint("demo", NODES, {}, {}, {}, (), probes, singletons=singletons), nodes)
 
 
 async def test_the_writer_is_found(find: Find, nodes: dict[str, FakeNode]) -> None:
@@ -93,14 +93,14 @@ def test_roles_are_described() -> None:
 
 
 async def test_active_passive_roles_come_from_pacemaker(nodes: dict[str, FakeNode]) -> None:
-    seats = (Seat("database", Runs("p_mysql", NODES), NODES),
-             Seat("broker", Runs("p_rabbitmq", NODES), NODES))
+    singletons = (Singleton("database", Runs("p_mysql", NODES), NODES),
+                  Singleton("broker", Runs("p_rabbitmq", NODES), NODES))
     probes = (Probe(RESOURCES, dict.fromkeys(NODES, Run(("crm_mon",))), lambda reply: reply),
               Probe(BROKER, dict.fromkeys(NODES, Run(("erl_call", "-e"), stdin="status")), lambda _: None))
     placed = Placements(True, "ctl1", NODES, (), (Placed("p_mysql", "ctl2", "Started"),
                                                   Placed("p_rabbitmq", "ctl3", "Started")))
     for node in nodes.values():
         node.script(Run, placed)  # type: ignore[arg-type]
-    find = finding(Blueprint("demo", NODES, {}, {}, {}, (), probes, seats=seats), nodes)
+    find = finding(Blueprint("demo", NODES, {}, {}, {}, (), probes, singletons=singletons), nodes)
     assert await find(Target.DATABASE_WRITER, CLIENTS) == ("ctl2",)
     assert await find(Target.QUEUE_LEADER, CLIENTS) == ("ctl3",)

@@ -9,7 +9,8 @@ NODES = ("ctl1", "ctl2", "ctl3")
 
 
 def roles(plane: ControlPlane) -> dict[str, str]:
-    return {seat["name"]: seat["holders"][0] for seat in plane.run("status", "--json").data["seats"]}
+    return {singleton["name"]: singleton["holders"][0]
+            for singleton in plane.run("status", "--json").data["seats"]}
 
 
 def boot_ids(plane: ControlPlane) -> set[str]:

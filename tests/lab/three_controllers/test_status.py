@@ -27,9 +27,9 @@ def test_every_invariant_holds(plane: ControlPlane) -> None:
 @pytest.mark.quick
 def test_status_shows_one_holder_for_each_singleton_role(plane: ControlPlane) -> None:
     status = plane.run("status", "--json").data
-    seats = {seat["name"]: seat["holders"] for seat in status["seats"]}  # type: ignore[attr-defined]
-    assert all(len(holders) == 1 for holders in seats.values()), seats
-    assert {"vip internal", "database writer"} <= set(seats)
+    singletons = {singleton["name"]: singleton["holders"] for singleton in status["seats"]}  # type: ignore[attr-defined]
+    assert all(len(holders) == 1 for holders in singletons.values()), singletons
+    assert {"vip internal", "database writer"} <= set(singletons)
 
 
 @pytest.mark.quick

@@ -170,16 +170,16 @@ def test_a_member_that_one_balancer_sees_down_is_found(site: Site) -> None:
 
 
 def test_the_writer_is_where_the_holder_of_the_vip_sends_it(site: Site) -> None:
-    seat = next(item for item in LAYER.contribute(site).seats if item.name == "database writer")
+    singleton = next(item for item in LAYER.contribute(site).singletons if item.name == "database writer")
     other = health.Balancer((), (), {"database": "ctl1"})
-    assert holders(seat.holder, snapshot(site, ctl2=other), seat.candidates) == ("ctl1",)
-    assert holders(seat.holder, snapshot(site, ctl1=other), seat.candidates) == ("ctl3",)
+    assert holders(singleton.holder, snapshot(site, ctl2=other), singleton.candidates) == ("ctl1",)
+    assert holders(singleton.holder, snapshot(site, ctl1=other), singleton.candidates) == ("ctl3",)
 
 
 def test_with_two_holders_the_writer_is_unknown(site: Site) -> None:
-    seat = next(item for item in LAYER.contribute(site).seats if item.name == "database writer")
+    singleton = next(item for item in LAYER.contribute(site).singletons if item.name == "database writer")
     both = snapshot(site, {"ctl1": ("internal",), "ctl2": ("internal",)})
-    assert holders(seat.holder, both, seat.candidates) == ()
+    assert holders(singleton.holder, both, singleton.candidates) == ()
 
 
 def test_a_node_outside_vrrp_is_unhealthy(site: Site) -> None:
@@ -257,5 +257,5 @@ def test_a_real_haproxy_tells_whether_a_reload_succeeded(site: Site, tmp_path: P
 
 def test_the_writer_names_the_probes_of_every_possible_vip_holder(site: Site) -> None:
     """A drill runs only these to find its target."""
-    seat = next(item for item in LAYER.contribute(site).seats if item.name == "database writer")
-    assert {(name, health.HAPROXY) for name in EVERYBODY} <= consulted([seat.holder], "ctl1", EVERYBODY)
+    singleton = next(item for item in LAYER.contribute(site).singletons if item.name == "database writer")
+    assert {(name, health.HAPROXY) for name in EVERYBODY} <= consulted([singleton.holder], "ctl1", EVERYBODY)

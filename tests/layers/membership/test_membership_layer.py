@@ -246,7 +246,7 @@ def test_invariants_and_roles_follow_the_requested_resources(fenced: Site) -> No
             "exactly one node runs p_drbd_mysql as Promoted", "exactly one node runs p_keystone",
             "resources that belong together run on one node"} <= names
     assert "exactly one node runs p_drbd_mysql" not in names
-    assert [seat.name for seat in health.seats(asked)] == [
+    assert [singleton.name for singleton in health.singletons(asked)] == [
         "controller of Pacemaker", "promoted ms_drbd_mysql", "group g_mysql", "resource p_keystone"]
 
 

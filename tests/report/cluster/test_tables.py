@@ -6,7 +6,7 @@ import pytest
 from rich.console import Console
 
 from fournines.drills.catalog import DRILLS
-from fournines.engine.status import Loss, MembersStatus, SeatStatus, Status
+from fournines.engine.status import Loss, MembersStatus, SingletonStatus, Status
 from fournines.report.cluster.tables import show_status
 from fournines.report.console import count, seconds
 from fournines.report.drill.result_view import show_drills
@@ -19,7 +19,7 @@ def shown(show: object, value: object) -> list[str]:
 
 
 HEALTHY = Status(
-    "demo", ("ctl1", "ctl2", "ctl3"), {}, (SeatStatus("vip internal", ("ctl1",), ()),),
+    "demo", ("ctl1", "ctl2", "ctl3"), {}, (SingletonStatus("vip internal", ("ctl1",), ()),),
     (MembersStatus("database", ("ctl1", "ctl2", "ctl3"), {}, 2),), (Loss("node ctl1", ("ctl1",), ()),))
 
 
@@ -33,7 +33,7 @@ def test_a_healthy_cluster_fits_on_a_screen() -> None:
 def test_what_is_wrong_is_named_with_its_reason() -> None:
     lines = shown(show_status, Status(
         "demo", ("ctl1", "ctl2", "ctl3"), {"ctl3": "no route to host"},
-        (SeatStatus("vip internal", ("ctl1", "ctl2"), ("ctl3",)), SeatStatus("writer", (), ())),
+        (SingletonStatus("vip internal", ("ctl1", "ctl2"), ("ctl3",)), SingletonStatus("writer", (), ())),
         (MembersStatus("database", ("ctl1",), {"ctl2": "ctl2: state is Joiner", "ctl3": "gone"}, 2),),
         (Loss("node ctl1", ("ctl1",), ("database",)),)))
     assert lines[0] == "demo is not fully available"

@@ -9,7 +9,7 @@ from markupsafe import escape
 
 from fournines.drills.store.reader import Recorded
 from fournines.report.drill.page import run_page
-from fournines.report.drill.role_history import WRITER, seats
+from fournines.report.drill.role_history import WRITER, singletons
 from fournines.report.drill.run_view import run_view
 from fournines.report.drill.timeline_chart import chart
 from report.recorded_runs import kept_run
@@ -25,7 +25,7 @@ def written_by(before: str, after: str) -> Recorded:
 
 
 def test_the_writer_follows_acknowledged_inserts() -> None:
-    *_, writer = seats(written_by("ctl1", "ctl3"))
+    *_, writer = singletons(written_by("ctl1", "ctl3"))
     assert writer.name == WRITER
     first, second, third = writer.held
     assert [span.node for span in writer.held] == ["ctl1", "ctl3", "ctl3"]
@@ -43,6 +43,6 @@ def test_a_host_of_another_name_has_a_lane_of_its_own() -> None:
 def test_the_page_has_each_vip_and_the_writer() -> None:
     run = written_by("ctl1", "ctl3")
     run = replace(run, elsewhere={"192.168.42.102": run.samples})
-    assert [seat.name for seat in seats(run)] == ["192.168.42.101", "192.168.42.102", WRITER]
+    assert [singleton.name for singleton in singletons(run)] == ["192.168.42.101", "192.168.42.102", WRITER]
     page = run_page(run, run_view(run))
-    assert all(f"<h3>Holder of {escape(seat.name)}</h3>" in page for seat in seats(run))
+    assert all(f"<h3>Holder of {escape(singleton.name)}</h3>" in page for singleton in singletons(run))

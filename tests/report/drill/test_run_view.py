@@ -34,7 +34,7 @@ def test_times_count_from_the_fault(view: RunView) -> None:
 
 
 def test_the_address_moves_from_one_holder_to_the_next(view: RunView) -> None:
-    (address,) = view.seats
+    (address,) = view.singletons
     first, second = address.held
     assert (first.node, second.node) == ("ctl1", "ctl2")
     assert first.end_s == pytest.approx(0.0, abs=0.15)

@@ -24,7 +24,7 @@ from fournines.nodes.node import Node
 Find = Callable[[Target, ClientSettings], Awaitable[tuple[str, ...]]]
 """Returns the nodes that have the target's role. In a healthy cluster that is one."""
 
-SEATS: Mapping[Target, tuple[str, ...]] = {
+SINGLETONS: Mapping[Target, tuple[str, ...]] = {
     Target.DATABASE_WRITER: ("database writer", "database"), Target.CACHE_IN_USE: ("cache in use",),
     Target.QUEUE_LEADER: ("broker",), Target.API: (f"resource {resource(KEYSTONE)}",),
     Target.NETWORK: (f"resource {AGENTS[0].resource}",), Target.GATEWAY: ("active gateway",),
@@ -68,8 +68,8 @@ def role(target: Target, address: str, unit: str, *, named: bool, node_role: str
         return Role("which runs the drill's instance", "ran the drill's instance", "the drill's instance")
     if target is Target.QUEUE_LEADER:
         return Role("which leads the drill's queue", "led the drill's queue", "the lead of the drill's queue")
-    seat = f"the {SEATS[target][0]}"
-    return Role(f"which is {seat}", f"was {seat}", seat)
+    singleton = f"the {SINGLETONS[target][0]}"
+    return Role(f"which is {singleton}", f"was {singleton}", singleton)
 
 
 def draw(candidates: Sequence[str], seed: int, count: int = 1) -> tuple[str, ...]:
@@ -80,19 +80,20 @@ def draw(candidates: Sequence[str], seed: int, count: int = 1) -> tuple[str, ...
 
 def finding(blueprint: Blueprint, nodes: Mapping[str, Node]) -> Find:
     """Finds the holders of a singleton role, or the leader of the drill's queue."""
-    seats = {seat.name: seat for seat in blueprint.seats}
+    singletons = {singleton.name: singleton for singleton in blueprint.singletons}
     questions = {node: request for probe in blueprint.probes if probe.name == BROKER
                  for node, request in probe.requests.items() if isinstance(request, Run)}
 
     async def find(target: Target, settings: ClientSettings) -> tuple[str, ...]:
-        seat = next((seats[name] for name in SEATS[target] if name in seats), None)
-        if seat is None and target is Target.QUEUE_LEADER:
+        singleton = next((singletons[name] for name in SINGLETONS[target] if name in singletons), None)
+        if singleton is None and target is Target.QUEUE_LEADER:
             queue = settings.amqp.queue if settings.amqp is not None else ""
             return await _leader(nodes, questions, queue)
-        if seat is None:
+        if singleton is None:
             return ()
-        needed = {pair for node in seat.candidates for pair in consulted([seat.holder], node, nodes)}
-        return holders(seat.holder, await observe(nodes, blueprint.probes, needed), seat.candidates)
+        needed = {pair for node in singleton.candidates
+                  for pair in consulted([singleton.holder], node, nodes)}
+        return holders(singleton.holder, await observe(nodes, blueprint.probes, needed), singleton.candidates)
 
     return find
 

@@ -43,7 +43,7 @@ def _contribute(site: Site) -> Contribution:
         steps=(joining.step(site), *encryption.steps(site)),
         probes=(*health.probes(site), joining.probe(members), *encryption.probes(site)),
         invariants=health.invariants(members),
-        seats=(health.leader(members),),
+        singletons=(health.leader(members),),
         members=(health.members(members),))
 
 

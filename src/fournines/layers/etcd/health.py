@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from dataclasses import dataclass
 
-from fournines.blueprint.contribution import Invariant, Members, Seat
+from fournines.blueprint.contribution import Invariant, Members, Singleton
 from fournines.blueprint.predicate import Agree, All, Answers, Fact, OnEvery, OnExactly
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
@@ -50,9 +50,9 @@ def probes(site: Site) -> tuple[Probe, ...]:
             Probe(READ, requests("get", "health"), lambda _reply: True, costly=True))
 
 
-def leader(nodes: tuple[str, ...]) -> Seat:
+def leader(nodes: tuple[str, ...]) -> Singleton:
     """The Raft leader, for ``status`` and drills."""
-    return Seat("etcd leader", _LEADS, nodes)
+    return Singleton("etcd leader", _LEADS, nodes)
 
 
 def members(nodes: tuple[str, ...]) -> Members:

@@ -39,7 +39,7 @@ def _contribute(site: Site) -> Contribution:
         probes=(*health.probes(site), procedures.probe(site), *witness.probes(site),
                 *(each.probe() for each in reloads)),
         invariants=(*health.invariants(site), *procedures.invariants(site), *witness.invariants(site)),
-        seats=health.seats(site),
+        singletons=health.singletons(site),
         members=(health.members(site),))
 
 

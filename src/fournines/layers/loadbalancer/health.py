@@ -9,7 +9,7 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from fournines.blueprint.contribution import Invariant, Listener, Members, Seat, Spread
+from fournines.blueprint.contribution import Invariant, Listener, Members, Singleton, Spread
 from fournines.blueprint.drained import InService, UnlessDrained
 from fournines.blueprint.predicate import (
     Agree,
@@ -276,12 +276,12 @@ def gates(site: Site) -> dict[str, Predicate]:
             for each in site.exchange.listeners if each.unit}
 
 
-def seats(site: Site) -> tuple[Seat, ...]:
+def singletons(site: Site) -> tuple[Singleton, ...]:
     """The holder of each VIP, and the active server of each single-server listener."""
     single = [each for each in site.exchange.listeners if each.spread is Spread.ONE_ACTIVE]
-    return (*(Seat(f"vip {name}", holds(name), holders(site, name)) for name in site.free_vips),
-            *(Seat(f"{each.name} {'writer' if each.kind == 'database' else 'in use'}",
-                   RoutedByHolder(each, holders(site, each.vip)), each.members) for each in single))
+    return (*(Singleton(f"vip {name}", holds(name), holders(site, name)) for name in site.free_vips),
+            *(Singleton(f"{each.name} {'writer' if each.kind == 'database' else 'in use'}",
+                        RoutedByHolder(each, holders(site, each.vip)), each.members) for each in single))
 
 
 def members(site: Site) -> Members:

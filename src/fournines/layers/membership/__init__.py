@@ -55,7 +55,7 @@ def _contribute(site: Site) -> Contribution:
         steps=procedures.steps(site),
         probes=(*health.probes(site, procedures.wanted(site)), *nodelist.probes(site)),
         invariants=health.invariants(site),
-        seats=health.seats(site),
+        singletons=health.singletons(site),
         members=(health.members(site),),
         proofs=health.proofs(site))
 

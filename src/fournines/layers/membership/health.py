@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from fournines.blueprint.constraints import primitives_of, together
-from fournines.blueprint.contribution import Invariant, Members, Proof, Seat
+from fournines.blueprint.contribution import Invariant, Members, Proof, Singleton
 from fournines.blueprint.predicate import (
     Agree,
     All,
@@ -296,7 +296,7 @@ def proofs(site: Site) -> tuple[Proof, ...]:
                        site.controllers) for each in fencing.devices(site.cluster))
 
 
-def seats(site: Site) -> tuple[Seat, ...]:
+def singletons(site: Site) -> tuple[Singleton, ...]:
     """The DC, and the node of each resource. A group is where all its members run."""
     names = site.controllers
     asked = site.exchange.resources + site.exchange.service_resources
@@ -306,11 +306,11 @@ def seats(site: Site) -> tuple[Seat, ...]:
     held = {each.id: f"vip {each.id.removeprefix('p_ip_')}"
             for each in configuration.addresses(site).primitives}
     return (
-        Seat("controller of Pacemaker", Controls(), names),
-        *(Seat(f"promoted {each.id}", Runs(primitives_of(asked, each.of)[0], names, "Promoted"), names)
+        Singleton("controller of Pacemaker", Controls(), names),
+        *(Singleton(f"promoted {each.id}", Runs(primitives_of(asked, each.of)[0], names, "Promoted"), names)
           for each in asked.clones if each.promotable),
-        *(Seat(f"group {each.id}", All(tuple(Runs(member, names) for member in each.members)), names)
+        *(Singleton(f"group {each.id}", All(tuple(Runs(member, names) for member in each.members)), names)
           for each in asked.groups if each.id not in cloned),
-        *(Seat(f"resource {name}", Runs(name, names), names) for name in alone),
-        *(Seat(title, Runs(name, names), names) for name, title in held.items()),
+        *(Singleton(f"resource {name}", Runs(name, names), names) for name in alone),
+        *(Singleton(title, Runs(name, names), names) for name, title in held.items()),
     )

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from fournines.blueprint.contribution import Invariant, Members, Seat
+from fournines.blueprint.contribution import Invariant, Members, Singleton
 from fournines.blueprint.predicate import Agree, All, Fact, OnAny, OnEvery, OnExactly, Predicate, Test
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
@@ -158,10 +158,11 @@ def probes(site: Site) -> tuple[Probe, ...]:
     )
 
 
-def seats(site: Site) -> tuple[Seat, ...]:
+def singletons(site: Site) -> tuple[Singleton, ...]:
     """Routers are spread over the gateways. The active gateway is the one that hosts most of them."""
-    return (*(Seat(f"ovn {each.title} leader", _leads(each), raft_nodes(site.cluster)) for each in DATABASES),
-            Seat("active gateway", Fact(GATEWAY_PORTS), gateways(site.cluster)))
+    return (*(Singleton(f"ovn {each.title} leader", _leads(each), raft_nodes(site.cluster))
+              for each in DATABASES),
+            Singleton("active gateway", Fact(GATEWAY_PORTS), gateways(site.cluster)))
 
 
 def members(site: Site) -> tuple[Members, ...]:

@@ -36,7 +36,7 @@ def _contribute(site: Site) -> Contribution:
         steps=procedures.steps(volumes, nodes),
         probes=health.probes(nodes),
         invariants=health.invariants(volumes, nodes),
-        seats=health.seats(volumes, nodes))
+        singletons=health.singletons(volumes, nodes))
 
 
 def _spec(cluster: Cluster) -> SanSpec:

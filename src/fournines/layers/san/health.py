@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from dataclasses import dataclass
 
-from fournines.blueprint.contribution import Invariant, Seat
+from fournines.blueprint.contribution import Invariant, Singleton
 from fournines.blueprint.predicate import Agree, All, Either, Fact, OnEvery, OnExactly, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
@@ -87,6 +87,6 @@ def invariants(volumes: tuple[SharedVolume, ...], nodes: tuple[str, ...]) -> tup
     return tuple(found)
 
 
-def seats(volumes: tuple[SharedVolume, ...], nodes: tuple[str, ...]) -> tuple[Seat, ...]:
+def singletons(volumes: tuple[SharedVolume, ...], nodes: tuple[str, ...]) -> tuple[Singleton, ...]:
     """Where each volume is mounted."""
-    return tuple(Seat(f"volume {each.name}", fact(each, "mounted"), nodes) for each in volumes)
+    return tuple(Singleton(f"volume {each.name}", fact(each, "mounted"), nodes) for each in volumes)

@@ -69,7 +69,7 @@ def _contribute(site: Site) -> Contribution:
         invariants=invariants(spec.resources, nodes),
         # A joining replica is filled only after both units have started.
         gates={} if joining else dict.fromkeys(RESTARTED, health.back(spec.resources, nodes)),
-        seats=health.seats(spec.resources, nodes),
+        singletons=health.singletons(spec.resources, nodes),
         members=(health.members(spec.resources, nodes),))
 
 

@@ -6,7 +6,7 @@ import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from fournines.blueprint.contribution import Members, Seat
+from fournines.blueprint.contribution import Members, Singleton
 from fournines.blueprint.left_alone import LeftAlone
 from fournines.blueprint.predicate import All, Either, Fact, Not, OnAny, Predicate, Surely, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
@@ -139,9 +139,9 @@ def back(volumes: tuple[MirroredVolume, ...], nodes: tuple[str, ...]) -> Predica
                      for each in volumes))
 
 
-def seats(volumes: tuple[MirroredVolume, ...], nodes: tuple[str, ...]) -> tuple[Seat, ...]:
+def singletons(volumes: tuple[MirroredVolume, ...], nodes: tuple[str, ...]) -> tuple[Singleton, ...]:
     """The primary of each volume."""
-    return tuple(Seat(f"volume {each.name}", fact(each, "role", Test.EQ, "Primary"), nodes)
+    return tuple(Singleton(f"volume {each.name}", fact(each, "role", Test.EQ, "Primary"), nodes)
                  for each in volumes)
 
 

@@ -83,11 +83,11 @@ class Metrics(Collector):
 
     def _roles(self, status: Status) -> Iterator[Metric]:
         yield self._gauge("role_holder", "1 for each node that holds the singleton role.", ("role", "node"),
-                          (((role.name, node), 1) for role in status.seats for node in role.holders))
+                          (((role.name, node), 1) for role in status.singletons for node in role.holders))
         yield self._gauge("role_holders", "Nodes known to hold the singleton role. Normally 1.", ("role",),
-                          (((role.name,), len(role.holders)) for role in status.seats))
+                          (((role.name,), len(role.holders)) for role in status.singletons))
         yield self._gauge("role_unknown_candidates", "Nodes that may hold the role but did not answer.",
-                          ("role",), (((role.name,), len(role.unknown)) for role in status.seats))
+                          ("role",), (((role.name,), len(role.unknown)) for role in status.singletons))
 
     def _redundancy(self, status: Status) -> Iterator[Metric]:
         yield self._gauge("node_reachable", "1 if the node answered.", ("node",),

@@ -11,7 +11,7 @@ from rich.text import Text
 
 from fournines.blueprint.node_names import IN_FULL, grouped, name_list
 from fournines.cluster.timers import ChainRow, Row
-from fournines.engine.status import Condition, Loss, MembersStatus, SeatStatus, State, Status
+from fournines.engine.status import Condition, Loss, MembersStatus, SingletonStatus, State, Status
 from fournines.engine.verify import UNKNOWN, Checked
 from fournines.findings import Finding, Severity, worst_first
 from fournines.report.cluster.poll import state_words
@@ -70,10 +70,10 @@ def show_status(console: Console, status: Status) -> None:
             table.add_row(service.name, _usable(service, status.nodes))
         console.print(table)
         console.print()
-    if status.seats:
+    if status.singletons:
         table = _table("role", "held by")
-        for seat in status.seats:
-            table.add_row(seat.name, _holders(seat))
+        for singleton in status.singletons:
+            table.add_row(singleton.name, _holders(singleton))
         console.print(table)
         console.print()
     table = _table("layer", "healthy", "unhealthy", "may still lose")
@@ -123,11 +123,11 @@ def _usable(service: Condition, nodes: Sequence[str]) -> Text:
     return line(verdict, _merged(service.reason, nodes))
 
 
-def _holders(seat: SeatStatus) -> Text:
-    unknown = f" (unknown: {', '.join(seat.unknown)})" if seat.unknown else ""
-    if len(seat.holders) == 1:
-        return line((seat.holders[0], GOOD), (unknown, DOUBTFUL))
-    held = f"no node{unknown}" if not seat.holders else f"{', '.join(seat.holders)} at once{unknown}"
+def _holders(singleton: SingletonStatus) -> Text:
+    unknown = f" (unknown: {', '.join(singleton.unknown)})" if singleton.unknown else ""
+    if len(singleton.holders) == 1:
+        return line((singleton.holders[0], GOOD), (unknown, DOUBTFUL))
+    held = f"no node{unknown}" if not singleton.holders else f"{', '.join(singleton.holders)} at once{unknown}"
     return line((held, BAD))
 
 

@@ -24,7 +24,7 @@ class Span:
 
 
 @dataclass(frozen=True, slots=True)
-class Seat:
+class Singleton:
     """The history of one role."""
 
     name: str
@@ -35,7 +35,7 @@ class Seat:
     """When a node sent no samples."""
 
 
-def seats(run: Recorded) -> tuple[Seat, ...]:
+def singletons(run: Recorded) -> tuple[Singleton, ...]:
     """The service VIP, every other VIP and volume that a node held, and the writer if inserts name their
     server.
     """
@@ -45,16 +45,16 @@ def seats(run: Recorded) -> tuple[Seat, ...]:
     return (*found, writer) if writer.held else tuple(found)
 
 
-def _sampled(run: Recorded, what: str, samples: Mapping[str, Sequence[Sample]]) -> Seat:
+def _sampled(run: Recorded, what: str, samples: Mapping[str, Sequence[Sample]]) -> Singleton:
     zero_s, watched = run.timeline.injected_s, Window(run.timeline.began_s, run.timeline.ended_s)
     held = (Span(node, item.start_s - zero_s, item.end_s - zero_s) for node, of_node in samples.items()
             for item in holdings(node, of_node) if item.start_s <= item.end_s)
     unseen = (Span(node.name, item.start_s - zero_s, item.end_s - zero_s)
               for node in run.spec.cluster.voters for item in silences(samples.get(node.name, ()), watched))
-    return Seat(what, tuple(sorted(held, key=lambda span: span.start_s)), tuple(unseen))
+    return Singleton(what, tuple(sorted(held, key=lambda span: span.start_s)), tuple(unseen))
 
 
-def _writer(run: Recorded) -> Seat:
+def _writer(run: Recorded) -> Singleton:
     """From each member's acknowledged inserts, joining pauses that are too short to be gaps.
 
     Two concurrent writers show as overlapping spans.
@@ -68,4 +68,4 @@ def _writer(run: Recorded) -> Seat:
             held[-1] = Span(node, held[-1].start_s, at_s)
         else:
             held.append(Span(node, at_s, at_s))
-    return Seat(WRITER, tuple(sorted(held, key=lambda span: span.start_s)))
+    return Singleton(WRITER, tuple(sorted(held, key=lambda span: span.start_s)))

@@ -24,7 +24,7 @@ from fournines.drills.observe.pacemaker_log import TakeoverStep
 from fournines.drills.store.reader import Recorded
 from fournines.findings import Finding
 from fournines.report.drill.budget import Cost
-from fournines.report.drill.role_history import Seat, seats
+from fournines.report.drill.role_history import Singleton, singletons
 from fournines.report.drill.untested import Untested, untested
 
 
@@ -107,7 +107,7 @@ class RunView:
     verdicts: tuple[Verdict, ...]
     moments: Moments
     paths: tuple[PathView, ...]
-    seats: tuple[Seat, ...]
+    singletons: tuple[Singleton, ...]
     timers: tuple[TimerRow, ...]
     """With their formulas, unless ``no_derivation`` gives a reason against that."""
     no_derivation: str
@@ -176,7 +176,7 @@ def run_view(run: Recorded) -> RunView:
         moments=Moments(run.timeline.began_s - zero_s, run.timeline.healed_s - zero_s, ended_s,
                         healthy_s if whole else None),
         paths=tuple(_path(run, row, predicted.get(row.path)) for row in run.result.rows),
-        seats=seats(run),
+        singletons=singletons(run),
         timers=_timers(run, derivation), no_derivation=derivation.because,
         untested=untested(run, derivation.predicted), notes=run.notes, redundancy=run.result.redundancy,
         steps=run.result.steps, findings=run.result.findings)

@@ -18,7 +18,7 @@ from fournines.drills.model.operation import Operation, Outcome
 from fournines.drills.model.settings import in_time_s
 from fournines.drills.observe.pacemaker_log import TakeoverStep
 from fournines.drills.store.reader import Recorded
-from fournines.report.drill.role_history import Seat
+from fournines.report.drill.role_history import Singleton
 from fournines.report.drill.run_view import RunView
 
 WIDTH, HEIGHT = 1000, 100     # SVG units; the page sets the displayed size
@@ -99,7 +99,8 @@ def chart(run: Recorded, view: RunView) -> Chart:
     return Chart(axis.ticks(), _events(axis, view),
                  tuple(_path_panel(run, view, number, axis, top_s, windows)
                        for number in range(len(view.paths))),
-                 {seat.name: _holder_panels(seat, sampled, axis, windows) for seat in view.seats},
+                 {singleton.name: _holder_panels(singleton, sampled, axis, windows)
+                  for singleton in view.singletons},
                  tuple(_step_panel(step, steps_axis) for step in view.steps), steps_axis.ticks())
 
 
@@ -201,21 +202,21 @@ def _level(level_s: float) -> str:
     return f"{level_s:g} s" if level_s >= 1 else f"{level_s * 1000:g} ms"
 
 
-def _holder_panels(seat: Seat, nodes: Sequence[str], axis: Axis, windows: str) -> tuple[Panel, ...]:
+def _holder_panels(singleton: Singleton, nodes: Sequence[str], axis: Axis, windows: str) -> tuple[Panel, ...]:
     """A database's host name may differ from the node's name in the cluster file."""
-    names = dict.fromkeys((*nodes, *(span.node for span in seat.held)))
-    return tuple(_holder_panel(seat, node, axis, windows) for node in names)
+    names = dict.fromkeys((*nodes, *(span.node for span in singleton.held)))
+    return tuple(_holder_panel(singleton, node, axis, windows) for node in names)
 
 
-def _holder_panel(seat: Seat, node: str, axis: Axis, windows: str) -> Panel:
+def _holder_panel(singleton: Singleton, node: str, axis: Axis, windows: str) -> Panel:
     """When the node certainly held the role, and when it sent no samples."""
     held, unseen = ([(span.start_s, span.end_s) for span in spans if span.node == node]
-                    for spans in (seat.held, seat.unseen))
+                    for spans in (singleton.held, singleton.unseen))
     shapes = windows + "".join(_rect(axis, "unseen", *span) for span in unseen)
     shapes += "".join(_rect(axis, "held", *span) for span in held)
-    said = _times("was seen to hold", seat.name, held)
-    blind = _times("sent no samples of", seat.name, unseen)
-    return Panel(node, _svg(10, shapes), f"{node} {said or f'was never seen to hold {seat.name}'}"
+    said = _times("was seen to hold", singleton.name, held)
+    blind = _times("sent no samples of", singleton.name, unseen)
+    return Panel(node, _svg(10, shapes), f"{node} {said or f'was never seen to hold {singleton.name}'}"
                                          f"{blind and f'; it {blind}'}")
 
 
@@ -225,10 +226,10 @@ def _step_panel(step: TakeoverStep, axis: Axis) -> Panel:
                  f"{step.what} on {step.node} from {step.began_s:.1f} to {step.ended_s:.1f} s")
 
 
-def _times(what: str, seat: str, spans_s: Sequence[tuple[float, float]]) -> str:
+def _times(what: str, singleton: str, spans_s: Sequence[tuple[float, float]]) -> str:
     """The spans in words, in seconds from the fault. Empty if there are none."""
     said = " and ".join(f"from {start_s:.1f} to {end_s:.1f} s" for start_s, end_s in spans_s)
-    return said and f"{what} {seat} {said}"
+    return said and f"{what} {singleton} {said}"
 
 
 def _rect(axis: Axis, kind: str, start_s: float, end_s: float) -> str:

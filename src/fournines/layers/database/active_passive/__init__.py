@@ -42,7 +42,7 @@ def contribute(site: Site, spec: DatabaseSpec) -> Contribution:
         steps=procedures.steps(site, spec, volume),
         probes=health.probes(nodes, files),
         invariants=health.invariants(nodes),
-        seats=health.seats(nodes),
+        singletons=health.singletons(nodes),
         members=(health.membership(volume, nodes),))
 
 

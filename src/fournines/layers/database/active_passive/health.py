@@ -6,7 +6,7 @@ import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from fournines.blueprint.contribution import Invariant, Members, Seat
+from fournines.blueprint.contribution import Invariant, Members, Singleton
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.in_force import InForce
 from fournines.blueprint.left_alone import LeftAlone, on_one_node
@@ -89,9 +89,9 @@ def invariants(nodes: tuple[str, ...]) -> tuple[Invariant, ...]:
     )
 
 
-def seats(nodes: tuple[str, ...]) -> tuple[Seat, ...]:
+def singletons(nodes: tuple[str, ...]) -> tuple[Singleton, ...]:
     """The node that runs the database."""
-    return (Seat("database", Runs(MARIADB, nodes), nodes),)
+    return (Singleton("database", Runs(MARIADB, nodes), nodes),)
 
 
 def membership(volume: Volume, nodes: tuple[str, ...]) -> Members:

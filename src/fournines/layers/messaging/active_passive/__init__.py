@@ -39,7 +39,7 @@ def contribute(site: Site, spec: MessagingSpec) -> Contribution:
         steps=(*procedures.steps(nodes), *account_steps.steps(site, (LOAD_RESOURCES, procedures.RESTART))),
         probes=health.probes(site, files),
         invariants=health.invariants(site),
-        seats=health.seats(nodes),
+        singletons=health.singletons(nodes),
         members=(health.membership(volume, nodes),))
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from fournines.blueprint.contribution import Invariant, Members, Seat
+from fournines.blueprint.contribution import Invariant, Members, Singleton
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.in_force import InForce
 from fournines.blueprint.left_alone import LeftAlone, on_one_node
@@ -76,9 +76,9 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
     )
 
 
-def seats(nodes: tuple[str, ...]) -> tuple[Seat, ...]:
+def singletons(nodes: tuple[str, ...]) -> tuple[Singleton, ...]:
     """The node that runs the broker."""
-    return (Seat("broker", Runs(RABBITMQ, nodes), nodes),)
+    return (Singleton("broker", Runs(RABBITMQ, nodes), nodes),)
 
 
 def membership(volume: Volume, nodes: tuple[str, ...]) -> Members:
