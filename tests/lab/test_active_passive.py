@@ -56,9 +56,9 @@ def test_status_shows_when_fencing_was_last_tested(plane: ControlPlane) -> None:
     singletons = {singleton["name"]: singleton["holders"] for singleton in status["seats"]}  # type: ignore[attr-defined]
     assert singletons["vip internal"] == holders(plane)
     assert len(singletons["controller of Pacemaker"]) == 1
-    proofs = status["proofs"]
-    assert isinstance(proofs, list)
-    assert len([proof for proof in proofs if proof["at"]]) == len(NODES)
+    self_tests = status["proofs"]
+    assert isinstance(self_tests, list)
+    assert len([self_test for self_test in self_tests if self_test["at"]]) == len(NODES)
 
 
 def test_the_password_of_the_bmc_is_in_no_configuration_and_no_log(plane: ControlPlane) -> None:

@@ -177,7 +177,7 @@ class Members:
 
 
 @dataclass(frozen=True, slots=True)
-class Proof:
+class SelfTest:
     """A standby mechanism, such as fencing, whose last successful test ``status`` shows."""
 
     name: str
@@ -204,7 +204,7 @@ class Contribution:
     invariants: tuple[Invariant, ...] = ()
     singletons: tuple[Singleton, ...] = ()
     members: tuple[Members, ...] = ()
-    proofs: tuple[Proof, ...] = ()
+    self_tests: tuple[SelfTest, ...] = ()
     checks: tuple[Step, ...] = ()
     """Preconditions and other steps that must complete before the layer writes any file."""
     before_packages: Mapping[str, tuple[NodeFile, ...]] = field(default_factory=dict)

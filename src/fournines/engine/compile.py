@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TypeVar
 
-from fournines.blueprint.contribution import Contribution, Exchange, Invariant, Members, Proof, Singleton
+from fournines.blueprint.contribution import Contribution, Exchange, Invariant, Members, SelfTest, Singleton
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.predicate import Predicate
 from fournines.blueprint.resources import Resources
@@ -47,7 +47,7 @@ class Blueprint:
     invariants: tuple[Invariant, ...] = ()
     singletons: tuple[Singleton, ...] = ()
     members: tuple[Members, ...] = ()
-    proofs: tuple[Proof, ...] = ()
+    self_tests: tuple[SelfTest, ...] = ()
     stamps: Stamps = field(default_factory=dict)
     """For each step that changes a running service: the file that it writes on a node after its gate."""
     distro: Distro | None = None
@@ -131,7 +131,7 @@ def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
         invariants=tuple(item for part in parts.values() for item in part.invariants),
         singletons=tuple(item for part in parts.values() for item in part.singletons),
         members=tuple(item for part in parts.values() for item in part.members),
-        proofs=tuple(item for part in parts.values() for item in part.proofs))
+        self_tests=tuple(item for part in parts.values() for item in part.self_tests))
     probes = (*_own_probes(blueprint, parts), *(probe for part in parts.values() for probe in part.probes))
     refuse_twice("probe", (probe.name for probe in probes))
     return replace(blueprint, probes=probes)

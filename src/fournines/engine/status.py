@@ -7,7 +7,7 @@ from dataclasses import asdict, dataclass, field
 from datetime import UTC, datetime
 from enum import StrEnum
 
-from fournines.blueprint.contribution import Members, Proof, Singleton
+from fournines.blueprint.contribution import Members, SelfTest, Singleton
 from fournines.blueprint.drained import drained_nodes
 from fournines.blueprint.predicate import holders
 from fournines.blueprint.snapshot import Snapshot
@@ -67,7 +67,7 @@ class MembersStatus:
 
 
 @dataclass(frozen=True, slots=True)
-class ProofStatus:
+class SelfTestStatus:
     """The last successful test of a standby mechanism, such as fencing."""
 
     name: str
@@ -102,7 +102,7 @@ class Status:
     members: tuple[MembersStatus, ...]
     losses: tuple[Loss, ...]
     """The effect of losing each node and each failure domain."""
-    proofs: tuple[ProofStatus, ...] = ()
+    self_tests: tuple[SelfTestStatus, ...] = ()
     """The last successful tests of standby mechanisms."""
     drained: Mapping[str, str] = field(default_factory=dict)
     """The reachable nodes that are ``drained`` or ``partly drained``."""
@@ -146,7 +146,7 @@ def status(cluster: Cluster, blueprint: Blueprint, snapshot: Snapshot) -> Status
     checked = verify(blueprint, snapshot)
     return Status(blueprint.cluster, blueprint.nodes, gone, singletons, members,
                   tuple(_losses(cluster, members)),
-                  tuple(_proof(item, snapshot) for item in blueprint.proofs), drained_nodes(snapshot),
+                  tuple(_self_test(item, snapshot) for item in blueprint.self_tests), drained_nodes(snapshot),
                   _services(checked), _unmet(checked, required=True), _unmet(checked, required=False))
 
 
@@ -170,13 +170,13 @@ def _unmet(checked: Sequence[Checked], *, required: bool) -> tuple[Condition, ..
                  if not item.judgement.truth and (item.invariant.severity is Severity.ERROR) is required)
 
 
-def _proof(proof: Proof, snapshot: Snapshot) -> ProofStatus:
-    seen = [(value, node) for node in proof.nodes for fact in proof.facts
+def _self_test(self_test: SelfTest, snapshot: Snapshot) -> SelfTestStatus:
+    seen = [(value, node) for node in self_test.nodes for fact in self_test.facts
             if isinstance(value := fact.seen(snapshot, node), int | float)]
     if not seen:
-        return ProofStatus(proof.name, "", "")
+        return SelfTestStatus(self_test.name, "", "")
     at_s, by = max(seen, key=lambda one: one[0])   # on a tie, the first node
-    return ProofStatus(proof.name, datetime.fromtimestamp(at_s, UTC).isoformat(timespec="seconds"), by)
+    return SelfTestStatus(self_test.name, datetime.fromtimestamp(at_s, UTC).isoformat(timespec="seconds"), by)
 
 
 def _singleton(singleton: Singleton, snapshot: Snapshot) -> SingletonStatus:

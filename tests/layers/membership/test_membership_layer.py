@@ -51,7 +51,7 @@ from fournines.layers.membership.answers import (
     PACEMAKER,
     Difference,
     Pacemaker,
-    Proofs,
+    SelfTests,
 )
 from fournines.layers.membership.spec import FencingDevice, MembershipSpec
 
@@ -179,11 +179,11 @@ def to_be_tried(site: Site, after: Site) -> list[str]:
     (request,) = step.do["ctl1"]
     assert isinstance(request, Run)
     told = {each["name"]: each["digest"] for each in json.loads(request.stdin)["devices"]}
-    seen = Snapshot({name: {FENCING: Proofs(fencing.digests(after))} for name in NODES}, {})
+    seen = Snapshot({name: {FENCING: SelfTests(fencing.digests(after))} for name in NODES}, {})
     assert step.unless is not None
     words = " ".join(step.unless.judge(seen, name).because for name in ("ctl1", "ctl3"))
     assert health.proven(site, NODES).judge(seen, "").truth is ("has not tested" not in words)
-    noted = Snapshot({name: {FENCING: Proofs(told)} for name in NODES}, {})
+    noted = Snapshot({name: {FENCING: SelfTests(told)} for name in NODES}, {})
     assert step.unless.judge(noted, "ctl1").truth is True   # the script records what the probe expects
     return sorted(name for name in told if name in words)
 
@@ -332,11 +332,12 @@ def test_forgotten_maintenance_mode_is_reported(fenced: Site) -> None:
 
 def test_status_shows_each_devices_last_success(fenced: Site) -> None:
     """The latest of any member's test and of a successful fencing."""
-    tried = Proofs(at_s={"fence_ctl1_1": 1000.0, "fence_ctl2_1": 1000.0})
+    tried = SelfTests(at_s={"fence_ctl1_1": 1000.0, "fence_ctl2_1": 1000.0})
     lately = Pacemaker(True, "ctl2", dict.fromkeys(NODES, "online"), (), (), {"ctl2": 5000.0})
     snapshot = Snapshot({"ctl2": {FENCING: tried, PACEMAKER: lately}}, {})
-    blueprint = Blueprint("demo", NODES, {}, {}, {}, (), (), proofs=health.proofs(fenced))
-    seen = {proof.name: (proof.at, proof.by) for proof in status(fenced.cluster, blueprint, snapshot).proofs}
+    blueprint = Blueprint("demo", NODES, {}, {}, {}, (), (), self_tests=health.self_tests(fenced))
+    seen = {self_test.name: (self_test.at, self_test.by)
+            for self_test in status(fenced.cluster, blueprint, snapshot).self_tests}
     assert seen["fencing of ctl1 by fence_ctl1_1 (fence_redfish)"] == ("1970-01-01T00:16:40+00:00", "ctl2")
     assert seen["fencing of ctl2 by fence_ctl2_1 (fence_redfish)"] == ("1970-01-01T01:23:20+00:00", "ctl2")
     assert seen["fencing of ctl3 by fence_ctl3_1 (fence_redfish)"] == ("", "")

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from fournines.artifacts import systemd
-from fournines.blueprint.contribution import Contribution, Invariant, Proof
+from fournines.blueprint.contribution import Contribution, Invariant, SelfTest
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import Fact, OnAny, OnEvery, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, Unit
@@ -139,4 +139,4 @@ def contribute(site: Site) -> Contribution:
                       Severity.WARNING),
             Invariant("the last scheduled backup succeeded on every node that takes them",
                       OnEvery(nodes, Fact(LAST, "result", Test.EQ, "success")), remedy, Severity.WARNING)),
-        proofs=(Proof("backup", (Fact(LAST, "at_s"),), nodes),))
+        self_tests=(SelfTest("backup", (Fact(LAST, "at_s"),), nodes),))

@@ -57,7 +57,7 @@ def _contribute(site: Site) -> Contribution:
         invariants=health.invariants(site),
         singletons=health.singletons(site),
         members=(health.members(site),),
-        proofs=health.proofs(site))
+        self_tests=health.self_tests(site))
 
 
 def _lifecycle() -> Lifecycle:

@@ -117,7 +117,7 @@ class Difference:
 
 
 @dataclass(frozen=True, slots=True)
-class Proofs:
+class SelfTests:
     """The last successful fencing tests on this node, by device."""
 
     digests: Mapping[str, str] = field(default_factory=dict)
@@ -343,11 +343,11 @@ def parse_difference(reply: JsonValue) -> Difference:
     return Difference(lines("early"), lines("whole"), lines("preview"), str(found.get("digest", "")))
 
 
-def parse_proofs(reply: JsonValue) -> Proofs:
+def parse_self_tests(reply: JsonValue) -> SelfTests:
     """From ``fence_test.py report``."""
     found = {name: each for name, each in _json(reply).items() if isinstance(each, dict)}
-    return Proofs({name: str(each.get("digest")) for name, each in found.items()},
-                  {name: float(each.get("at_s", 0.0)) for name, each in found.items()})
+    return SelfTests({name: str(each.get("digest")) for name, each in found.items()},
+                     {name: float(each.get("at_s", 0.0)) for name, each in found.items()})
 
 
 def parse_verified(reply: JsonValue) -> Verified:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from fournines.blueprint.constraints import primitives_of, together
-from fournines.blueprint.contribution import Invariant, Members, Proof, Singleton
+from fournines.blueprint.contribution import Invariant, Members, SelfTest, Singleton
 from fournines.blueprint.predicate import (
     Agree,
     All,
@@ -65,7 +65,87 @@ def probes(site: Site, wanted: str) -> tuple[Probe, ...]:
         Probe(PACEMAKER, dict.fromkeys(names, monitor), answers.parse_pacemaker),
         Probe(RESOURCES, dict.fromkeys(names, monitor), answers.parse_placements),
         Probe(CONFIGURATION, dict.fromkeys(names, compare), answers.parse_difference),
-        Probe(FENCING, dict.fromkeys(names, Run((artifacts.TEST_SCRIPT, "report"))), answers.parse_proofs),
+        Probe(FENCING, dict.fromkeys(names, Run((artifacts.TEST_SCRIPT, "report"))), answers.parse_self_tests),
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
         Probe(VERIFIED, dict.fromkeys(names, Run(("crm_verify", "--live-check", "-V"), check=False,
                                                  timeout_s=_PROBE_S)), answers.parse_verified),
         authkey.probe(site),
@@ -164,7 +244,7 @@ class Proven:
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
         seen = snapshot.value(node, FENCING)
-        if not isinstance(seen, answers.Proofs):
+        if not isinstance(seen, answers.SelfTests):
             return Judgement(None, f"{node}: {FENCING}: {seen}", ((node, FENCING, str(seen)),))
         missing = [name for name, digest in self.digests.items()
                    if self.against[name] != node and seen.digests.get(name) != digest]
@@ -289,11 +369,11 @@ def proven(site: Site, names: tuple[str, ...]) -> Predicate:
     return OnEvery(names, Proven(fencing.digests(site), {each.name: each.node for each in found}))
 
 
-def proofs(site: Site) -> tuple[Proof, ...]:
+def self_tests(site: Site) -> tuple[SelfTest, ...]:
     """When each device last passed its test or fenced its node."""
-    return tuple(Proof(f"fencing of {each.node} by {each.name} ({each.agent})",
-                       (Fact(FENCING, f"at_s.{each.name}"), Fact(PACEMAKER, f"fenced.{each.node}")),
-                       site.controllers) for each in fencing.devices(site.cluster))
+    return tuple(SelfTest(f"fencing of {each.node} by {each.name} ({each.agent})",
+                          (Fact(FENCING, f"at_s.{each.name}"), Fact(PACEMAKER, f"fenced.{each.node}")),
+                          site.controllers) for each in fencing.devices(site.cluster))
 
 
 def singletons(site: Site) -> tuple[Singleton, ...]:

@@ -106,7 +106,7 @@ class Metrics(Collector):
                           "The last successful test of a standby mechanism, or 0 if there was none.",
                           ("mechanism",),
                           (((test.name,), datetime.fromisoformat(test.at).timestamp() if test.at else 0)
-                           for test in status.proofs))
+                           for test in status.self_tests))
 
     def _gauge(self, name: str, text: str, labels: Sequence[str], samples: Iterable[Sample]) -> Metric:
         gauge = GaugeMetricFamily(f"fournines_{name}", text, labels=["cluster", *labels])

@@ -81,10 +81,10 @@ def show_status(console: Console, status: Status) -> None:
         table.add_row(members.layer, name_list(members.well) or "none", _unhealthy(members), _margin(members))
     console.print(table)
     console.print()
-    if status.proofs:
+    if status.self_tests:
         table = _table("standby mechanism", "last successful test", "reported by")
-        for proof in status.proofs:
-            table.add_row(proof.name, proof.at or line(("never", BAD)), proof.by)
+        for self_test in status.self_tests:
+            table.add_row(self_test.name, self_test.at or line(("never", BAD)), self_test.by)
         console.print(table)
         console.print()
     _show_losses(console, status.losses)

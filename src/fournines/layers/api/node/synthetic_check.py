@@ -88,10 +88,10 @@ def log_in(settings: Json, route: str, user: str) -> Token:
     url, account = f"{settings['routes'][route]['identity']}/auth/tokens", settings["users"][user]
     kept = Path(settings["tokens"], f"check-{user}.token")
 
-    def issue(method: str, proof: Json) -> Token:
+    def issue(method: str, self_test: Json) -> Token:
         scope = {"project": {"name": account["project"], "domain": DOMAIN}}
         text, content = send(url, {}, settings["timeout_s"],
-                             {"auth": {"identity": {"methods": [method], method: proof}, "scope": scope}})
+                             {"auth": {"identity": {"methods": [method], method: self_test}, "scope": scope}})
         try:
             described = json.loads(content)["token"]
             return Token(text, described["user"]["id"], described["project"]["id"])

@@ -26,7 +26,7 @@ SETTINGS = "/etc/fournines/galera.json"
 WAITING, JOINING = "/run/fournines/galera/waiting.json", "/run/fournines/galera/joining"
 DRAINED = Path("/var/lib/fournines/drained")
 SYNCED, DONOR = "4", "2"
-PROOFS = 2   # the first may succeed through the view change that evicts this member
+SELF_TESTS = 2   # the first may succeed through the view change that evicts this member
 
 
 @dataclass(frozen=True)
@@ -158,7 +158,7 @@ class Observer:
             status, problem = {}, f"mariadbd does not answer: {said}"
         now = self._clock()
         if now - before > self._settings.frozen_s:
-            unproven = PROOFS
+            unproven = SELF_TESTS
         self.latest = Observation(now, status, problem, unproven)
         self._asked.set()
 
