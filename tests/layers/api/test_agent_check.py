@@ -14,7 +14,7 @@ import pytest
 
 from fournines.layers.api import agent_check as rendered
 from fournines.layers.api.node import ERR_MOD as check_script
-from fournines.layers.api.node.errands import Account, Errand, Server, Settings, Store
+from fournines.layers.api.node.errands import Account, ServiceCheck, Server, Settings, Store
 from fournines.layers.layer import Site
 
 TOKEN = {"token": {"user": {"id": "u1"}, "project": {"id": "p1"}}}
@@ -65,57 +65,58 @@ def cloud() -> Iterator[Cloud]:
 def settings(cloud: Cloud) -> Settings:
     return Settings("127.0.0.1", 0, interval_s=2.0, fastinterval_s=0.5, fall=2, store_answer_s=10.0,
                     identity=f"{cloud.url}/v3", user="drills", password="a secret", project="drills",
-                    errands={})
+                    checks={})
 
 
 @pytest.fixture
-def errand(cloud: Cloud, settings: Settings) -> Errand:
+def check(cloud: Cloud, settings: Settings) -> ServiceCheck:
     account = Account(settings)
     assert account.log_in()
-    return Errand("cinder", f"{cloud.url}/v3/{{project}}/volumes?limit=1", settings, account)
+    return ServiceCheck("cinder", f"{cloud.url}/v3/{{project}}/volumes?limit=1", settings, account)
 
 
-def outcomes(cloud: Cloud, errand: Errand, *statuses: int) -> list[bool]:
+def outcomes(cloud: Cloud, check: ServiceCheck, *statuses: int) -> list[bool]:
     """Whether the service is up after each of these responses."""
     served = []
     for cloud.status in statuses:
-        errand.run_once()
-        served.append(errand.served)
+        check.run_once()
+        served.append(check.served)
     return served
 
 
-def test_two_consecutive_failures_take_a_service_out(cloud: Cloud, errand: Errand) -> None:
-    assert outcomes(cloud, errand, 500, 200, 503, 500, 500, 200) == [True, True, True, False, False, True]
+def test_two_consecutive_failures_take_a_service_out(cloud: Cloud, check: ServiceCheck) -> None:
+    assert outcomes(cloud, check, 500, 200, 503, 500, 500, 200) == [True, True, True, False, False, True]
     assert cloud.asked == "/v3/p1/volumes?limit=1 with t1"
 
 
 def test_changes_of_state_and_reason_are_logged(
-        cloud: Cloud, errand: Errand, capsys: pytest.CaptureFixture[str]) -> None:
-    outcomes(cloud, errand, 500, 500, 500, 502, 502, 200, 200)
+        cloud: Cloud, check: ServiceCheck, capsys: pytest.CaptureFixture[str]) -> None:
+    outcomes(cloud, check, 500, 500, 500, 502, 502, 200, 200)
     assert [line.rsplit(": ")[-1] for line in capsys.readouterr().out.splitlines()] == [
         "500", "502", "cinder serves again"]
 
 
-def test_a_failed_service_is_checked_again_sooner(cloud: Cloud, errand: Errand) -> None:
+def test_a_failed_service_is_checked_again_sooner(cloud: Cloud, check: ServiceCheck) -> None:
     pauses_s = []
     for cloud.status in (200, 500, 500, 500, 200):
-        errand.run_once()
-        pauses_s.append(errand.pause_s)
+        check.run_once()
+        pauses_s.append(check.pause_s)
     assert pauses_s == [2.0, 0.5, 0.5, 0.5, 2.0]
 
 
 @pytest.mark.parametrize("status", [401, 403, 404, 409])
-def test_a_4xx_response_is_a_success(cloud: Cloud, errand: Errand, status: int) -> None:
-    assert outcomes(cloud, errand, status, status, status) == [True] * 3
+def test_a_4xx_response_is_a_success(cloud: Cloud, check: ServiceCheck, status: int) -> None:
+    assert outcomes(cloud, check, status, status, status) == [True] * 3
 
 
-def test_a_timeout_changes_nothing(cloud: Cloud, errand: Errand, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_timeout_changes_nothing(cloud: Cloud, check: ServiceCheck,
+                                   monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(check_script, "ANSWER_S", 0.05)
-    assert outcomes(cloud, errand, 0, 0, 0) == [True] * 3
+    assert outcomes(cloud, check, 0, 0, 0) == [True] * 3
     monkeypatch.setattr(check_script, "ANSWER_S", 10.0)
-    assert outcomes(cloud, errand, 500, 500) == [True, False]
+    assert outcomes(cloud, check, 500, 500) == [True, False]
     monkeypatch.setattr(check_script, "ANSWER_S", 0.05)
-    assert outcomes(cloud, errand, 0) == [False]
+    assert outcomes(cloud, check, 0) == [False]
 
 
 def test_an_unwritable_store_is_a_failure(cloud: Cloud, settings: Settings, tmp_path: Path) -> None:
@@ -124,8 +125,8 @@ def test_an_unwritable_store_is_a_failure(cloud: Cloud, settings: Settings, tmp_
 
     def served(store: str) -> bool:
         stores = {"glance": (store, "glance-api.service")}
-        errand = Errand("glance", cloud.url, replace(settings, stores=stores), account)
-        return outcomes(cloud, errand, 200, 200)[-1]
+        check = ServiceCheck("glance", cloud.url, replace(settings, stores=stores), account)
+        return outcomes(cloud, check, 200, 200)[-1]
 
     assert served(str(tmp_path))
     assert not served(str(tmp_path / "gone"))
@@ -177,28 +178,28 @@ def test_a_draining_service_has_weight_zero_until_it_responds_after_the_restart(
         cloud: Cloud, settings: Settings, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     mark, account = tmp_path / "leaving", Account(settings)
     account.log_in()
-    errand = Errand("cinder", cloud.url, replace(settings, marks={"cinder": str(mark)}), account)
-    assert errand.weight() == "100%"
+    check = ServiceCheck("cinder", cloud.url, replace(settings, marks={"cinder": str(mark)}), account)
+    assert check.weight() == "100%"
     mark.touch()
-    assert errand.weight() == "0%"
-    errand.run_once()   # it still answers
+    assert check.weight() == "0%"
+    check.run_once()   # it still answers
     mark.unlink()
-    assert errand.weight() == "0%"
+    assert check.weight() == "0%"
     monkeypatch.setattr(check_script, "ANSWER_S", 0.05)
     cloud.status = 0    # it is loading
-    errand.run_once()
-    assert errand.weight() == "0%"
+    check.run_once()
+    assert check.weight() == "0%"
     cloud.status = 200
-    errand.run_once()
-    assert errand.weight() == "100%"
+    check.run_once()
+    assert check.weight() == "100%"
 
 
-def test_a_refused_connection_is_a_failure(settings: Settings, errand: Errand) -> None:
+def test_a_refused_connection_is_a_failure(settings: Settings, check: ServiceCheck) -> None:
     with socket.create_server(("127.0.0.1", 0)) as closed:
         port = closed.getsockname()[1]
     account = Account(settings)
     account.log_in()
-    gone = Errand("glance", f"http://127.0.0.1:{port}/", settings, account)
+    gone = ServiceCheck("glance", f"http://127.0.0.1:{port}/", settings, account)
     gone.run_once()
     gone.run_once()
     assert not gone.served
@@ -208,7 +209,7 @@ def test_without_a_token_no_service_is_taken_out(cloud: Cloud, settings: Setting
     cloud.logins = 500
     account = Account(settings)
     assert not account.log_in()
-    assert outcomes(cloud, Errand("glance", cloud.url, settings, account), 500, 500, 500) == [True] * 3
+    assert outcomes(cloud, ServiceCheck("glance", cloud.url, settings, account), 500, 500, 500) == [True] * 3
     assert not cloud.asked
 
 
@@ -221,9 +222,9 @@ def test_a_failed_login_keeps_the_old_token(cloud: Cloud, settings: Settings) ->
     assert account.token is before
 
 
-def test_the_agent_check_returns_a_weight(cloud: Cloud, errand: Errand) -> None:
+def test_the_agent_check_returns_a_weight(cloud: Cloud, check: ServiceCheck) -> None:
     """For the named service, in the format that HAProxy expects."""
-    server = Server(("127.0.0.1", 0), check_script.handler({"cinder": errand}))
+    server = Server(("127.0.0.1", 0), check_script.handler({"cinder": check}))
     thread = threading.Thread(target=server.serve_forever, args=(0.01,))
     thread.start()
 
@@ -234,7 +235,7 @@ def test_the_agent_check_returns_a_weight(cloud: Cloud, errand: Errand) -> None:
 
     try:
         assert told("cinder") == b"100%\n"
-        outcomes(cloud, errand, 500, 500)
+        outcomes(cloud, check, 500, 500)
         assert told("cinder") == b"0%\n"
         assert told("nova") == b"", "which changes nothing"
     finally:
@@ -249,7 +250,7 @@ def test_the_daemon_loads_the_rendered_settings(
     (tmp_path / "settings").write_bytes(files[rendered.SETTINGS].content)
     monkeypatch.setenv("CREDENTIALS_DIRECTORY", str(tmp_path))
     settings = Settings.load()
-    assert settings.errands == {
+    assert settings.checks == {
         "keystone": "http://192.168.42.12:5000/v3/users/{user}/application_credentials",
         "glance": "http://192.168.42.12:9292/v2/images?limit=1"}
     assert settings.password not in repr(settings)

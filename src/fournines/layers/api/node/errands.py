@@ -60,7 +60,7 @@ class Settings:
     user: str
     password: str = field(repr=False)
     project: str
-    errands: Mapping[str, str]
+    checks: Mapping[str, str]
     """Each service's URL to GET. ``{user}`` and ``{project}`` stand for the caller's IDs."""
     stores: Mapping[str, tuple[str, str]] = field(default_factory=dict)
     """A service's store directory, and the unit that writes there."""
@@ -191,7 +191,7 @@ class Account:
                 self._renew.wait(TOKEN_LIVES_S)
 
 
-class Errand:
+class ServiceCheck:
     """The check of one service, which is up until it has failed ``fall`` times in a row."""
 
     def __init__(self, name: str, url: str, settings: Settings, account: Account) -> None:
@@ -266,7 +266,7 @@ class Server(ThreadingTCPServer):
     request_queue_size = 128
 
 
-def handler(errands: Mapping[str, Errand]) -> type[StreamRequestHandler]:
+def handler(checks: Mapping[str, ServiceCheck]) -> type[StreamRequestHandler]:
     """A handler that responds with the named service's weight. An unknown name gets no response."""
 
     class Handler(StreamRequestHandler):
@@ -274,9 +274,9 @@ def handler(errands: Mapping[str, Errand]) -> type[StreamRequestHandler]:
 
         def handle(self) -> None:
             with suppress(ConnectionError, TimeoutError):   # HAProxy may be reloaded during a check
-                errand = errands.get(self.rfile.readline(100).decode("ascii", "replace").strip())
-                if errand is not None:
-                    self.wfile.write(f"{errand.weight()}\n".encode())
+                check = checks.get(self.rfile.readline(100).decode("ascii", "replace").strip())
+                if check is not None:
+                    self.wfile.write(f"{check.weight()}\n".encode())
 
     return Handler
 
@@ -285,10 +285,10 @@ def main() -> None:
     """Run the checks and the server until stopped."""
     settings = Settings.load()
     account = Account(settings)
-    errands = {name: Errand(name, url, settings, account) for name, url in settings.errands.items()}
-    for run in (account.run, *(errand.run for errand in errands.values())):
+    checks = {name: ServiceCheck(name, url, settings, account) for name, url in settings.checks.items()}
+    for run in (account.run, *(check.run for check in checks.values())):
         threading.Thread(target=run, daemon=True).start()
-    Server((settings.address, settings.port), handler(errands)).serve_forever()
+    Server((settings.address, settings.port), handler(checks)).serve_forever()
 
 
 if __name__ == "__main__":
