@@ -82,14 +82,14 @@ def test_members_that_pass_their_health_check_but_cannot_work_are_unhealthy(clou
     state = cloud([row], changes)
     (members,) = state.members
     assert (state.state, members.well) == (State.OUTAGE, ())
-    assert all(reason in each for each in members.unwell.values())
+    assert all(reason in each for each in members.unhealthy.values())
 
 
 def test_a_haproxy_is_unhealthy_if_only_it_reaches_no_server(cloud):
     changes = {"loadbalancer.haproxy": Balancer((), ("keystone",), {})}
-    assert cloud(["loadbalancer"], changes, ["ctl2"]).members[0].unwell == {
+    assert cloud(["loadbalancer"], changes, ["ctl2"]).members[0].unhealthy == {
         "ctl2": "ctl2: HAProxy reaches no server of keystone, although others do"}
-    assert cloud(["loadbalancer"], changes).members[0].unwell == {}
+    assert cloud(["loadbalancer"], changes).members[0].unhealthy == {}
 
 
 @pytest.mark.parametrize(("service", "changes", "reason"), [

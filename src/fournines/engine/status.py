@@ -55,7 +55,7 @@ class MembersStatus:
     layer: str
     well: tuple[str, ...]
     """The healthy members."""
-    unwell: Mapping[str, str]
+    unhealthy: Mapping[str, str]
     """The members that are unhealthy or unknown, with the reason."""
     needs: int
     """The fewest healthy members with which the layer works."""
@@ -190,8 +190,8 @@ def _members(item: Members, snapshot: Snapshot) -> MembersStatus:
     if item.works is not None:   # the health check's reason is the more basic one
         judged |= {node: item.works.judge(snapshot, node) for node in item.nodes if judged[node].truth}
     well = tuple(node for node, judgement in judged.items() if judgement.truth)
-    unwell = {node: judgement.because for node, judgement in judged.items() if not judgement.truth}
-    return MembersStatus(item.layer, well, unwell, item.needs)
+    unhealthy = {node: judgement.because for node, judgement in judged.items() if not judgement.truth}
+    return MembersStatus(item.layer, well, unhealthy, item.needs)
 
 
 def _losses(cluster: Cluster, members: Iterable[MembersStatus]) -> Iterable[Loss]:

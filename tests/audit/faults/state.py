@@ -59,7 +59,7 @@ def member(**changed: str) -> str:
     return rows + "Uptime\t86400\n"
 
 
-def unwell(**changed: str) -> Fault:
+def unhealthy(**changed: str) -> Fault:
     return Fault("GAL014", {"ctl2 wsrep": member(), "wsrep": member(**changed)},
                  {"wsrep": member(), "ctl2 wsrep": member()})
 
@@ -99,8 +99,8 @@ FAULTS = (
     replica("Primary", "UpToDate", "Connected", "Primary", "UpToDate", "0"),
     replica("Primary", "UpToDate", "Connected", "Secondary", "Inconsistent", "0"),
     replica("Primary", "UpToDate", "Connected", "Secondary", "UpToDate", "4096"),
-    unwell(cluster_status="non-Primary"), unwell(ready="OFF", connected="OFF", local_state="0"),
-    unwell(cluster_size="1"), unwell(cluster_state_uuid="b"), unwell(flow_control_paused="0.25"),
+    unhealthy(cluster_status="non-Primary"), unhealthy(ready="OFF", connected="OFF", local_state="0"),
+    unhealthy(cluster_size="1"), unhealthy(cluster_state_uuid="b"), unhealthy(flow_control_paused="0.25"),
     Fault("GAL014", {"wsrep": member(cluster_size="2"),
                      "galera.cnf": "[mysqld]\nwsrep_cluster_address = gcomm://a,b,c\n"},
           {"wsrep": member().replace("Galera", ""),

@@ -123,7 +123,7 @@ def _members(cloud: Cloud) -> list[tuple[File, wsrep_status.Document]]:
       consequence="Redundancy is reduced, so the next failure can stop the database.",
       fix="find the cause in its error log, and let it rejoin",
       source="Galera manual, monitoring the cluster")
-def unwell_member(cloud: Cloud) -> Hits:
+def unhealthy_member(cloud: Cloud) -> Hits:
     members = _members(cloud)
     expected = max((len(server.members) for server in servers(cloud)), default=0)
     uuids = Counter(entry.value for _, state in members if (entry := state.entry("wsrep_cluster_state_uuid")))

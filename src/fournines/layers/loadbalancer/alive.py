@@ -75,12 +75,12 @@ def _partitioned(site: Site, node: Node) -> Iterator[Line]:
     Neither would hear the other's adverts, so the lower priority must yield. All nodes detect a dead one
     within the recovery target, so only a disagreement that lasts that long counts. To time it, HAProxy runs a
     health check against itself."""
-    seniors = _higher_priorities(site, node)
-    for higher in seniors:
+    higher_priority = _higher_priorities(site, node)
+    for higher in higher_priority:
         yield ("acl", f"others_reach_{higher}", f"nbsrv(reached_{higher})", "gt", 0)
         yield ("acl", f"with_{higher}", f"srv_is_up(with_{higher}/{higher})")
         yield ("monitor", "fail", "if", f"!with_{higher}")
-    for higher in seniors:
+    for higher in higher_priority:
         yield ("http-request", "return", "status", 404, "if", "{", "path", f"/with/{higher}", "}",
                f"!reaches_{higher}", f"others_reach_{higher}")
         yield ("http-request", "return", "status", 200, "if", "{", "path", f"/with/{higher}", "}")

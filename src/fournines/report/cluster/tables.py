@@ -133,8 +133,8 @@ def _holders(singleton: SingletonStatus) -> Text:
 
 def _unhealthy(members: MembersStatus) -> Text:
     reasons = [reason if reason.startswith(node) else f"{node}: {reason}"
-               for node, reason in members.unwell.items()]
-    return Text("\n".join(grouped(reasons, members.unwell)), style=DOUBTFUL)
+               for node, reason in members.unhealthy.items()]
+    return Text("\n".join(grouped(reasons, members.unhealthy)), style=DOUBTFUL)
 
 
 def _margin(members: MembersStatus) -> Text:
