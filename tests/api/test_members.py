@@ -55,7 +55,7 @@ def ring(site: Site) -> Contribution:
 def forget(site: Site, departure: Departure) -> Work:
     members = departure.split(departure.before.controllers)
     steps = (members.step(f"ring: forget {at}", "", lambda _, at=at: (Run(("ring", "forget", at)),),
-                          done=Not(Fact("ring.members", test=predicate.Test.HAS, wanted=at)), well=RUNS)
+                          done=Not(Fact("ring.members", test=predicate.Test.HAS, wanted=at)), healthy=RUNS)
              for at in (str(node.management) for node in members.leaving))
     return Work(tuple(steps), requires=(members.majority("the ring", RUNS),))
 

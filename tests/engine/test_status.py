@@ -81,7 +81,7 @@ def test_members_that_pass_their_health_check_but_cannot_work_are_unhealthy(clou
     assert cloud([row]).state is State.AVAILABLE
     state = cloud([row], changes)
     (members,) = state.members
-    assert (state.state, members.well) == (State.OUTAGE, ())
+    assert (state.state, members.healthy) == (State.OUTAGE, ())
     assert all(reason in each for each in members.unhealthy.values())
 
 

@@ -85,7 +85,7 @@ async def test_status_names_role_holders_and_the_failure_tolerance(world: World)
     await build(world)
     state = await seen(world)
     assert [(singleton.name, singleton.holders) for singleton in state.singletons] == [("account", ("ctl1",))]
-    assert [(item.layer, item.well, item.margin) for item in state.members] == [
+    assert [(item.layer, item.healthy, item.margin) for item in state.members] == [
         ("store", ("ctl1", "ctl2", "ctl3"), 1)]
     assert state.serves
 

@@ -165,7 +165,7 @@ class Members:
     """A layer's members, shown by ``status``."""
 
     layer: str
-    well: Predicate
+    healthy: Predicate
     """True on a healthy member."""
     nodes: tuple[str, ...]
     needs: int

@@ -47,7 +47,7 @@ def can_spare(members: Iterable[Members], node: str) -> tuple[Invariant, ...]:
     """For each layer that has the node as a member: its other members are enough, and healthy."""
     return tuple(
         Invariant(f"{each.layer} keeps working without {node}",
-                  OnAtLeast(each.needs, tuple(name for name in each.nodes if name != node), each.well),
+                  OnAtLeast(each.needs, tuple(name for name in each.nodes if name != node), each.healthy),
                   "bring the other members back first; see fournines status" if len(each.nodes) > each.needs
                   else f"{each.layer} needs all its members: add a node, or plan an outage")
         for each in members if node in each.nodes)

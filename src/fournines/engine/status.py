@@ -53,7 +53,7 @@ class MembersStatus:
     """The health of one layer's members."""
 
     layer: str
-    well: tuple[str, ...]
+    healthy: tuple[str, ...]
     """The healthy members."""
     unhealthy: Mapping[str, str]
     """The members that are unhealthy or unknown, with the reason."""
@@ -63,7 +63,7 @@ class MembersStatus:
     @property
     def margin(self) -> int:
         """How many more members may fail. Negative if the layer has too few."""
-        return len(self.well) - self.needs
+        return len(self.healthy) - self.needs
 
 
 @dataclass(frozen=True, slots=True)
@@ -186,12 +186,12 @@ def _singleton(singleton: Singleton, snapshot: Snapshot) -> SingletonStatus:
 
 
 def _members(item: Members, snapshot: Snapshot) -> MembersStatus:
-    judged = {node: item.well.judge(snapshot, node) for node in item.nodes}
+    judged = {node: item.healthy.judge(snapshot, node) for node in item.nodes}
     if item.works is not None:   # the health check's reason is the more basic one
         judged |= {node: item.works.judge(snapshot, node) for node in item.nodes if judged[node].truth}
-    well = tuple(node for node, judgement in judged.items() if judgement.truth)
+    healthy = tuple(node for node, judgement in judged.items() if judgement.truth)
     unhealthy = {node: judgement.because for node, judgement in judged.items() if not judgement.truth}
-    return MembersStatus(item.layer, well, unhealthy, item.needs)
+    return MembersStatus(item.layer, healthy, unhealthy, item.needs)
 
 
 def _losses(cluster: Cluster, members: Iterable[MembersStatus]) -> Iterable[Loss]:
@@ -202,8 +202,8 @@ def _losses(cluster: Cluster, members: Iterable[MembersStatus]) -> Iterable[Loss
             domains.setdefault(f"{domain} {name}", []).append(node.name)
     things = {f"node {node.name}": [node.name] for node in cluster.nodes}
     things |= {what: nodes for what, nodes in domains.items() if len(nodes) > 1}
-    by_layer = [(item, frozenset(item.well)) for item in members]
+    by_layer = [(item, frozenset(item.healthy)) for item in members]
     for what, nodes in things.items():
-        stops = [item.layer for item, well in by_layer
-                 if len(well) - len(well.intersection(nodes)) < item.needs]
+        stops = [item.layer for item, healthy in by_layer
+                 if len(healthy) - len(healthy.intersection(nodes)) < item.needs]
         yield Loss(what, tuple(nodes), tuple(dict.fromkeys(stops)))

@@ -59,19 +59,20 @@ class Split:
         """The names of those that leave."""
         return tuple(node.name for node in self.leaving)
 
-    def majority(self, what: str, well: Predicate) -> Invariant:
+    def majority(self, what: str, healthy: Predicate) -> Invariant:
         """The healthy members that stay are a majority of the former ones."""
         needed = self.count // 2 + 1
         return Invariant(
-            f"{what} keeps its quorum without {name_list(self.names)}", OnAtLeast(needed, self.staying, well),
+            f"{what} keeps its quorum without {name_list(self.names)}",
+            OnAtLeast(needed, self.staying, healthy),
             "bring the other members back first; see fournines status" if len(self.staying) >= needed else
             f"{len(self.staying)} of {self.count} members would remain. Remove fewer nodes at a time; if "
             "most members have lost their data, restore a backup")
 
     def step(self, name: str, why: str, requests: Callable[[str], tuple[Request, ...]], *, done: Predicate,
-             well: Predicate, needs: tuple[str, ...] = (), within_s: float = _SEEN_S,
+             healthy: Predicate, needs: tuple[str, ...] = (), within_s: float = _SEEN_S,
              meter: Meter | None = None) -> Step:
-        """A step for any one staying member on which ``well`` holds. ``requests`` gets its name."""
+        """A step for any one staying member on which ``healthy`` holds. ``requests`` gets its name."""
         return Step(name, On.FIRST, {node: requests(node) for node in self.staying}, why, unless=done,
-                    only_if=well, refusal="bring the other members back, then run the command again",
+                    only_if=healthy, refusal="bring the other members back, then run the command again",
                     until=Gate(done, within_s, meter), needs=needs)

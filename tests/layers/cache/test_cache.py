@@ -77,7 +77,7 @@ def test_an_unresponsive_instance_is_unhealthy_and_fails_the_invariant(site: Sit
     look = Snapshot({name: {health.MEMCACHED: answers if name != "ctl2" else Absent("refused")}
                      for name in site.controllers}, {})
     members = health.members(site)
-    assert holders(members.well, look, members.nodes) == ("ctl1", "ctl3")
+    assert holders(members.healthy, look, members.nodes) == ("ctl1", "ctl3")
     assert [item.holds.judge(look, "").truth for item in health.invariants(site)] == [False]
 
 

@@ -246,14 +246,14 @@ def failing(states: dict[str, health.DatabaseState], *, guard: bool = True, free
 
 
 def test_every_invariant_can_fail(site: Site) -> None:
-    well = health.parse_state(answer())
-    assert failing(dict.fromkeys(MEMBERS, well)) == set()
-    assert failing(dict.fromkeys(MEMBERS, well), guard=False) == {
+    healthy = health.parse_state(answer())
+    assert failing(dict.fromkeys(MEMBERS, healthy)) == set()
+    assert failing(dict.fromkeys(MEMBERS, healthy), guard=False) == {
         "the recovery daemon runs beside every database member"}
-    assert failing(dict.fromkeys(MEMBERS, well), free=0) == {
+    assert failing(dict.fromkeys(MEMBERS, healthy), free=0) == {
         "every database member takes a new connection and a query"}
     split = health.parse_state(answer(wsrep_cluster_conf_id="8", wsrep_cluster_size="1"))
-    assert failing({"ctl1": split, "ctl2": well, "ctl3": well}) == {
+    assert failing({"ctl1": split, "ctl2": healthy, "ctl3": healthy}) == {
         "the database is one primary component of 3", "all database members are in the same component"}
     halves = [health.parse_state(answer(wsrep_cluster_conf_id="8", wsrep_incoming_addresses=members))
               for members in ("a:0", "c:0,b:0", "b:0,c:0")]   # each counts on from 7
@@ -262,14 +262,15 @@ def test_every_invariant_can_fail(site: Site) -> None:
     assert halves[1] == halves[2]
     snapshot = Snapshot({node: {health.STATE: replace(half, size=size)}
                          for node, half, size in zip(MEMBERS, halves, (1, 2, 2), strict=True)}, {})
-    assert holders(health.membership(MEMBERS).well, snapshot, MEMBERS) == ("ctl2", "ctl3")
+    assert holders(health.membership(MEMBERS).healthy, snapshot, MEMBERS) == ("ctl2", "ctl3")
     stranger = health.parse_state(answer(wsrep_cluster_state_uuid="v"))
     assert "every database member holds data of the same cluster" in failing(
-        {"ctl1": stranger, "ctl2": well, "ctl3": well})
+        {"ctl1": stranger, "ctl2": healthy, "ctl3": healthy})
     frozen = health.parse_state(answer(read_only="ON"))
-    assert "every database member accepts writes" in failing({"ctl1": frozen, "ctl2": well, "ctl3": well})
+    assert "every database member accepts writes" in failing({"ctl1": frozen, "ctl2": healthy,
+                                                              "ctl3": healthy})
     down = health.DatabaseState(serving=False, reason="stopped")
-    assert len(failing({"ctl1": down, "ctl2": well, "ctl3": well})) == 7
+    assert len(failing({"ctl1": down, "ctl2": healthy, "ctl3": healthy})) == 7
 
 
 def test_a_member_that_is_not_serving_says_why() -> None:

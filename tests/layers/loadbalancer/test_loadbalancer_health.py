@@ -186,7 +186,7 @@ def test_a_node_outside_vrrp_is_unhealthy(site: Site) -> None:
     look = snapshot(site)
     look.values["ctl3"][f"{health.VRRP}.internal"] = "FAULT"  # type: ignore[index]
     members = health.members(site)
-    assert holders(members.well, look, members.nodes) == ("ctl1", "ctl2")
+    assert holders(members.healthy, look, members.nodes) == ("ctl1", "ctl2")
 
 
 class TestGate:

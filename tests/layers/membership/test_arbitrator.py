@@ -168,16 +168,16 @@ def seen(**quorums: Quorum | None) -> Snapshot:
 WHOLE, WITHOUT = Quorum(True, 3, 3, 2, Vote.GIVEN), Quorum(True, 3, 2, 2, Vote.WITHHELD)
 
 
-@pytest.mark.parametrize(("snapshot", "well", "margin"), [
+@pytest.mark.parametrize(("snapshot", "healthy", "margin"), [
     (seen(node1=WHOLE, node2=WHOLE), ("node1", "node2", "arbiter"), 1),
     (seen(node1=WITHOUT, node2=WITHOUT), ("node1", "node2"), 0),
     (seen(node1=Quorum(True, 3, 2, 2, Vote.GIVEN), node2=None), ("node1", "arbiter"), 0),
     (seen(node1=Quorum(False, 3, 1, 2, Vote.WITHHELD), node2=None), (), -2)])
 def test_status_counts_the_arbitrator_as_a_voter(
-        own: Site, snapshot: Snapshot, well: tuple[str, ...], margin: int) -> None:
+        own: Site, snapshot: Snapshot, healthy: tuple[str, ...], margin: int) -> None:
     blueprint = Blueprint("demo", MEMBERS, {}, {}, {}, (), (), members=(health.members(own),))
     (shown,) = status(own.cluster, blueprint, snapshot).members
-    assert (shown.well, shown.margin) == (well, margin)
+    assert (shown.healthy, shown.margin) == (healthy, margin)
 
 
 @pytest.mark.parametrize(("other", "device", "allowed"), [

@@ -280,10 +280,10 @@ def test_a_node_without_quorum_still_reports_its_own_resources() -> None:
 
 def test_a_failed_resource_is_unknown() -> None:
     """It has neither started successfully, nor is it known to be stopped."""
-    failed, well = Placed("p", "ctl1", "Started", failed=True), Placed("p", "ctl2", "Started")
+    failed, healthy = Placed("p", "ctl1", "Started", failed=True), Placed("p", "ctl2", "Started")
     assert judged(dict.fromkeys(NODES, view(failed))) is None
-    assert judged(dict.fromkeys(NODES, view(failed, well))) is None
-    assert judged(dict.fromkeys(NODES, view(well))) is True
+    assert judged(dict.fromkeys(NODES, view(failed, healthy))) is None
+    assert judged(dict.fromkeys(NODES, view(healthy))) is True
 
 
 def test_a_role_is_told_apart() -> None:

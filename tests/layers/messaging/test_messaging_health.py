@@ -92,7 +92,7 @@ def test_each_defect_breaks_its_invariant(site: Site, changed: dict[str, object]
 def test_only_healthy_brokers_count_as_members(site: Site) -> None:
     members = health.members(site)
     state = snapshot(ctl2=seen(BOOTING), ctl3=Absent("refused"))
-    assert holders(members.well, state, members.nodes) == ("ctl1",)
+    assert holders(members.healthy, state, members.nodes) == ("ctl1",)
     assert members.needs == 2
 
 

@@ -129,7 +129,7 @@ def _cycle(context: Context, node: str, boot_id: str, within_s: float, *, resume
 
 def _can_spare(context: Context, node: str) -> tuple[Invariant, ...]:
     """Another drained node does not count, because it may be stopped at any time."""
-    return can_spare((replace(each, well=All((mark.InService(), each.well)))
+    return can_spare((replace(each, healthy=All((mark.InService(), each.healthy)))
                       for each in context.blueprint.members), node)
 
 

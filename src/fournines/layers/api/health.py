@@ -186,7 +186,7 @@ def probes(site: Site) -> tuple[Probe, ...]:
             Probe(REQUESTS, checks, parse_requests, costly=True))
 
 
-def well(service: ApiService) -> Predicate:
+def healthy(service: ApiService) -> Predicate:
     """The service's health page returns 200 on this node."""
     return Fact(health_probe(service), wanted=_OK)
 
@@ -199,7 +199,7 @@ def runs(unit: str) -> Predicate:
 def ready(service: ApiService, unit: str) -> Predicate:
     """The readiness condition of one of a service's units, if systemd runs it."""
     if unit not in service.daemons:
-        return well(service)
+        return healthy(service)
     ports = tuple(Fact(frontend_probe(each)) for each in service.frontends if each.unit == unit)
     return All((runs(unit), *ports)) if ports else runs(unit)
 
@@ -246,7 +246,7 @@ def _of_service(site: Site, service: ApiService) -> Iterator[Invariant]:
     """One service's invariants: its health page, its other units and its schemas."""
     if service.port:
         where = "to every controller" if settings.is_active_passive(site.cluster) else "on every controller"
-        yield Invariant(f"{service.name} answers {where}", OnEvery(site.controllers, well(service)),
+        yield Invariant(f"{service.name} answers {where}", OnEvery(site.controllers, healthy(service)),
                         f"see journalctl -u {service.unit} on that node; then: fournines apply")
     for unit in () if settings.is_active_passive(site.cluster) else service.daemons:
         yield Invariant(f"{unit} runs on every controller", OnEvery(site.controllers, ready(service, unit)),

@@ -116,7 +116,7 @@ def steps(site: Site) -> tuple[Step, ...]:
         account.create_administrator(site, BOOTSTRAP),
         Step(RECORD, On.FIRST, applying,
              why="each service logs in with its own account, and clients find it in the catalog",
-             unless=complete, only_if=health.well(KEYSTONE),
+             unless=complete, only_if=health.healthy(KEYSTONE),
              refusal="Keystone must respond on the node that creates the records",
              until=Gate(complete, _SEEN_S), needs=(keystone_runs, account.CREATE_ADMINISTRATOR)),
         *(active_passive.steps(site, RECORD) if is_active_passive else ()),

@@ -107,7 +107,7 @@ def _empty(monitors: Split, node: str) -> Work:
                    unless=Fact(lost_osds.host_name(node), "osds", wanted=()), only_if=health.IN_QUORUM,
                    refusal=f"ceph config-key get fournines/weights/{node} has them")
     return Work((monitors.step(f"ceph: move the data off {node}", "every object keeps all its replicas",
-                               lambda _: weights("empty"), done=_is_emptied(node), well=health.IN_QUORUM,
+                               lambda _: weights("empty"), done=_is_emptied(node), healthy=health.IN_QUORUM,
                                within_s=lost_osds.RECOVERY_S, meter=health.recovery(monitors.staying)),),
                 (Probe(f"ceph.safe to destroy {node}", dict.fromkeys(monitors.staying, safe), parse_safe),),
                 undo=(restore,))
@@ -140,11 +140,11 @@ def _remove_monitor(monitors: Split, node: str) -> Step:
     return monitors.step(
         f"ceph: remove the monitor of {node}", "the others count it towards their majority",
         lambda _: (Run(("ceph", "mon", "remove", node), timeout_s=COMMAND_S),),
-        done=Not(Fact(MONITOR_NAMES, test=Test.HAS, wanted=node)), well=Answers(health.MONITOR))
+        done=Not(Fact(MONITOR_NAMES, test=Test.HAS, wanted=node)), healthy=Answers(health.MONITOR))
 
 
 def _purge(monitors: Split, node: str) -> Step:
     return monitors.step(
         f"ceph: purge the OSDs of {node}", "the other OSDs have all their data",
         lambda _: (Run(("sh", "-c", _PURGE, "sh", node), timeout_s=START_S),),
-        done=Fact(lost_osds.host_name(node), "exists", wanted=False), well=Answers(health.MONITOR))
+        done=Fact(lost_osds.host_name(node), "exists", wanted=False), healthy=Answers(health.MONITOR))

@@ -50,4 +50,4 @@ def _remove(site: Site, members: Split, node: Node) -> Step:
 
     return members.step(f"etcd: remove the member {node.name}", "the others count it towards their majority",
                         requests, done=Not(Fact(ADDRESSES, test=Test.HAS, wanted=str(node.replication))),
-                        well=health.HEALTHY)
+                        healthy=health.HEALTHY)

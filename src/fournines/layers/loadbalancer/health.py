@@ -287,8 +287,8 @@ def singletons(site: Site) -> tuple[Singleton, ...]:
 def members(site: Site) -> Members:
     """One controller can carry all traffic."""
     vips = tuple(instance_vips(site))
-    well = All((Answers(HAPROXY), takes_part(site, vips)))
-    return Members("loadbalancer", well, site.controllers, needs=1, works=ReachesServers(site.controllers))
+    healthy = All((Answers(HAPROXY), takes_part(site, vips)))
+    return Members("loadbalancer", healthy, site.controllers, needs=1, works=ReachesServers(site.controllers))
 
 
 def _together(site: Site) -> tuple[Invariant, ...]:

@@ -121,14 +121,14 @@ def _bundle(site: Site, role: str) -> str:
     return both.arbitrator if role == "arbitrator" else both.member
 
 
-def services(site: Site, members_well: Predicate) -> tuple[Service, ...]:
-    """``members_well`` must hold on every member before the arbitrator is restarted."""
+def services(site: Site, members_healthy: Predicate) -> tuple[Service, ...]:
+    """``members_healthy`` must hold on every member before the arbitrator is restarted."""
     if not site.cluster.arbitrated:
         return ()
     here, members = nodes(site), site.controllers
     started, new = (START_QNETD,) if here else (), units.joining(site)
     own = (Service(QNETD_UNIT, here, (BUNDLE, units.drop_in(QNETD_UNIT)), Gate(Answers(ARBITRATOR), _READY_S),
-                   others_ok=OnEvery(members, members_well), needs=(GIVE_ARBITRATOR,)),) if here else ()
+                   others_ok=OnEvery(members, members_healthy), needs=(GIVE_ARBITRATOR,)),) if here else ()
     return (*own, Service(
         QDEVICE_UNIT, members, (BUNDLE, units.drop_in(QDEVICE_UNIT)), Gate(VOTED, _READY_S),
         needs=(GIVE_MEMBERS, start_of("membership", units.COROSYNC_UNIT), *started), starts_last=new,

@@ -146,6 +146,86 @@ def probes(site: Site, wanted: str) -> tuple[Probe, ...]:
         
         
         
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
+        
         Probe(VERIFIED, dict.fromkeys(names, Run(("crm_verify", "--live-check", "-V"), check=False,
                                                  timeout_s=_PROBE_S)), answers.parse_verified),
         authkey.probe(site),
@@ -279,7 +359,7 @@ def linked(site: Site) -> Predicate:
                 Fact(LINKS, "connected", Test.EQ, links * (len(site.controllers) - 1))))
 
 
-def well(site: Site) -> Predicate:
+def healthy(site: Site) -> Predicate:
     """What must hold on every other member before one is restarted."""
     return All((QUORATE, Online(nobody_lost=True), linked(site), arbitrator.SPARE))
 

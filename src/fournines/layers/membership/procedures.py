@@ -43,12 +43,12 @@ def services(site: Site) -> tuple[Service, ...]:
     A joining member starts last, because Pacemaker at once runs the cluster's resources on it."""
     names, new = site.controllers, units.joining(site)
     loaded = LOAD_SERVICES if site.exchange.service_resources else LOAD_RESOURCES
-    well = health.well(site)
-    others, guarded = OnOthers(names, well), [each.path for each in watchdog.files(site)]
+    healthy = health.healthy(site)
+    others, guarded = OnOthers(names, healthy), [each.path for each in watchdog.files(site)]
     cached = [each.path for each in fencing.cib_secrets(site)]   # the fencer keeps the values it has read
     joined = All((*_joined(site), *((watchdog.HELD,) if guarded else ())))
     return (
-        *arbitrator.services(site, well),
+        *arbitrator.services(site, healthy),
         Service(artifacts.COROSYNC_UNIT, names, (*artifacts.COROSYNC_FILES, *guarded), Gate(joined, _READY_S),
                 others_ok=others, former_files=(artifacts.AUTHKEY,),
                 needs=(CHECK_COROSYNC, authkey.LOAD, watchdog.ARM if guarded else watchdog.DISARM,
@@ -89,7 +89,7 @@ def steps(site: Site) -> tuple[Step, ...]:
     before = (*arbitrator.steps(site), *watchdog.steps(site), _check_corosync(site), _try_fencing(site),
               authkey.step(site), _seed(site),
               nodelist.purge(site, (restart_of("membership", artifacts.COROSYNC_UNIT),)),
-              *watchdog.disarming(site, OnOthers(site.controllers, health.well(site)), Gate(
+              *watchdog.disarming(site, OnOthers(site.controllers, health.healthy(site)), Gate(
                   All((*_joined(site), health.Online())), _READY_S)))
     if not exchange.service_resources:
         return (*before, first)

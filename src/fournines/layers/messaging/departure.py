@@ -98,10 +98,10 @@ def _steps(members: Split, name: str) -> tuple[Step, ...]:
                           "a queue would wait for that replica to catch up",
                           lambda _: (Run((*RETRIED, "rabbitmq-queues", "shrink", broker),
                                          timeout_s=_TOOL_S),),
-                          done=Not(Fact(PLACEMENT, "hosts", Test.HAS, name)), well=health.SERVES)
+                          done=Not(Fact(PLACEMENT, "hosts", Test.HAS, name)), healthy=health.SERVES)
     command = RunInUnit("fournines-forget-broker.service", ("rabbitmqctl", "forget_cluster_node", broker),
                         timeout_s=_TOOL_S)
     return shrink, members.step(
         f"messaging: forget the broker of {name}", "the others count it towards their majority",
         lambda _: (command,), done=All((health.SERVES, Not(Fact(health.BROKER, "members", Test.HAS, name)))),
-        well=health.SERVES, needs=(shrink.name,))
+        healthy=health.SERVES, needs=(shrink.name,))

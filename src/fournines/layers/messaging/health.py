@@ -131,7 +131,7 @@ def probes(site: Site) -> tuple[Probe, ...]:
     )
 
 
-def well(site: Site) -> Predicate:
+def healthy(site: Site) -> Predicate:
     """This broker is ready, has all members and no partition, and all its replicas are serving."""
     return All((Fact(BROKER, "state", wanted="ready"), Fact(BROKER, "members", wanted=everybody(site)),
                 Fact(BROKER, "partitions", wanted=()), Fact(BROKER, "silent", wanted=())))
@@ -188,7 +188,7 @@ def serves_if_any(site: Site) -> Predicate:
 def others_enough(site: Site) -> Predicate:
     """The other brokers are healthy, and stopping this one costs no queue its majority: all replicas exist,
     or this broker is known not to be ready."""
-    return All((OnOthers(site.controllers, well(site)),
+    return All((OnOthers(site.controllers, healthy(site)),
                 Either((OnOthers(site.controllers, Complete()),
                         Surely(Fact(BROKER, "state", Test.NE, "ready"))))))
 
@@ -196,7 +196,7 @@ def others_enough(site: Site) -> Predicate:
 def members(site: Site) -> Members:
     """A majority must stay up. A minority pauses, and quorum queues need a majority to confirm messages.
     A broker with a resource alarm is ready, but blocks its publishers."""
-    return Members("messaging", well(site), site.controllers, needs=len(site.controllers) // 2 + 1,
+    return Members("messaging", healthy(site), site.controllers, needs=len(site.controllers) // 2 + 1,
                    works=Fact(BROKER, "alarms", wanted=()))
 
 

@@ -30,7 +30,7 @@ def services(site: Site) -> tuple[Service, ...]:
                 ready=Gate(Fact(health.PORT_MAPPER), timeout_s=10.0)),
         Service(artifacts.BROKER_UNIT, site.controllers,
                 (*artifacts.BROKER_FILES, *artifacts.patches(site), *artifacts.plugin_files(site)),
-                ready=Gate(health.well(site), timeout_s=_START_S),
+                ready=Gate(health.healthy(site), timeout_s=_START_S),
                 others_ok=health.others_enough(site),
                 needs=(restart_of("messaging", artifacts.EPMD_UNIT),
                        *(step.name for step in _announce(site))),

@@ -43,7 +43,7 @@ def forget(site: Site, departure: Departure) -> Work:
         f"ovn: delete the chassis of {name_list(removed)}", "the other chassis keep tunnels to it",
         lambda _: tuple(Run((*_SBCTL, "--if-exists", "chassis-del", name)) for name in removed),
         done=All(tuple(Not(Fact(CHASSIS, test=Test.HAS, wanted=name)) for name in removed)),
-        well=health.is_member(SOUTHBOUND))
+        healthy=health.is_member(SOUTHBOUND))
     return work.then(Work((delete,), (Probe(CHASSIS, dict.fromkeys(members.staying, _LIST), parse_chassis),)))
 
 
@@ -64,4 +64,4 @@ def _kick(site: Site, members: Split, database: OvnDatabase, node: Node) -> Step
         f"ovn: remove {node.name} from the {database.title} database",
         "the others count it towards their majority, and refuse another member at its address",
         lambda _: (kick,), done=OnEvery(members.staying, Not(health.lists(database, address))),
-        well=All((health.is_member(database), health.lists(database, address))))
+        healthy=All((health.is_member(database), health.lists(database, address))))

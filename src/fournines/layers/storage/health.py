@@ -147,5 +147,5 @@ def singletons(volumes: tuple[MirroredVolume, ...], nodes: tuple[str, ...]) -> t
 
 def members(volumes: tuple[MirroredVolume, ...], nodes: tuple[str, ...]) -> Members:
     """One up-to-date replica is enough."""
-    well = All(tuple(each.has_data for each in volumes))
-    return Members("storage", well, nodes, 1)
+    healthy = All(tuple(each.has_data for each in volumes))
+    return Members("storage", healthy, nodes, 1)

@@ -97,7 +97,7 @@ class Metrics(Collector):
         yield self._gauge("member_healthy", "1 if the layer's member is healthy, 0 if unhealthy or unknown.",
                           ("layer", "node"), (((item.layer, node), node not in item.unhealthy)
                                               for item in status.members
-                                              for node in (*item.well, *item.unhealthy)))
+                                              for node in (*item.healthy, *item.unhealthy)))
         yield self._gauge("layer_failure_tolerance", "Members that may still fail. Negative if too few work.",
                           ("layer",), (((item.layer,), item.margin) for item in status.members))
         yield self._gauge("loss_stopped_layers", "Layers that losing this node or failure domain would stop.",

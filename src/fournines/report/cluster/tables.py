@@ -78,7 +78,8 @@ def show_status(console: Console, status: Status) -> None:
         console.print()
     table = _table("layer", "healthy", "unhealthy", "may still lose")
     for members in status.members:
-        table.add_row(members.layer, name_list(members.well) or "none", _unhealthy(members), _margin(members))
+        table.add_row(members.layer, name_list(members.healthy) or "none", _unhealthy(members),
+                      _margin(members))
     console.print(table)
     console.print()
     if status.self_tests:

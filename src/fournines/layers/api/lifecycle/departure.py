@@ -48,7 +48,7 @@ def prepare(site: Site, departure: Departure) -> Work:
     disable = controllers.step(
         f"api: disable {name_list(computes)} in Nova", "the scheduler must place no more instances there",
         partial(host_records.requests, site, "disable", hosts=computes),
-        done=Fact(_ENABLED.probe, wanted=()), well=health.well(keystone.SERVICE))
+        done=Fact(_ENABLED.probe, wanted=()), healthy=health.healthy(keystone.SERVICE))
     again = Step(f"api: check again for instances on {name_list(computes)}", On.FIRST,
                  dict.fromkeys(controllers.staying, ()), "one may just have been scheduled", only_if=empty,
                  refusal=_MOVE, needs=(disable.name,))
@@ -70,7 +70,8 @@ def forget(site: Site, departure: Departure) -> Work:
         f"api: delete the records of {name_list(departure.names)}",
         "its services, agents and resource providers would be listed as down",
         partial(host_records.requests, site, "delete", hosts=departure.names),
-        done=All(tuple(Fact(probe.name, wanted=()) for probe in probes)), well=health.well(keystone.SERVICE))
+        done=All(tuple(Fact(probe.name, wanted=()) for probe in probes)),
+        healthy=health.healthy(keystone.SERVICE))
     return Work((step,), probes)
 
 

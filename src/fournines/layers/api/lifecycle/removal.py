@@ -55,7 +55,7 @@ def after_change(site: Site, former: Sequence[Cluster]) -> Work:
     requests = {node.name: run_once("api", "unlist_services.py", stdin=json.dumps(
         {"login": cloud.login(site, node), "entries": entries})) for node in site.cluster.controllers}
     work = Work((Step(UNLIST, On.FIRST, requests, "clients would still find them", unless=gone,
-                      only_if=health.well(keystone.SERVICE), refusal="Keystone must respond on that node",
+                      only_if=health.healthy(keystone.SERVICE), refusal="Keystone must respond on that node",
                       until=Gate(gone, 60.0), needs=(procedures.RECORD,)),) if entries else ())
     if settings.is_active_passive(site.cluster):
         return work
