@@ -12,7 +12,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from fournines.drills.analysis.evaluate import WHOLE_AGAIN
+from fournines.drills.analysis.evaluate import HEALTHY_AGAIN
 from fournines.drills.checkers.instances import MOVES, RUNS_ONCE
 from fournines.layers.instances.artifacts import BANS
 from lab.cloud import host_of, in_guest, openstack
@@ -158,5 +158,5 @@ def test_a_fenced_compute_can_be_replaced(plane: ControlPlane, address: str) -> 
 def test_the_drills_find_no_violation(plane: ControlPlane, fault: str) -> None:
     said = plane.run("drill", "run", f"{fault}-instance-host", plane.file, "--json", timeout_s=3600.0)
     verdicts = {each["question"]: each["truth"] for each in said.data["verdicts"]}
-    for question in (MOVES, RUNS_ONCE, WHOLE_AGAIN):
+    for question in (MOVES, RUNS_ONCE, HEALTHY_AGAIN):
         assert verdicts[question] == "true", said.out
