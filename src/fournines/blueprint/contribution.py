@@ -46,7 +46,7 @@ class Listener:
     """The systemd unit that serves it on each member."""
     repeatable_post: str = ""
     """The path of a POST without side effects, which may be retried on another member."""
-    errand_port: int = 0
+    agent_port: int = 0
     """HAProxy's agent-check port, or 0. A member that fails it gets no requests while another passes."""
     at_once: int = 0
     """The most concurrent requests per member, or 0 for no limit. Others queue for the first free member."""

@@ -38,14 +38,14 @@ class ApiAgent(ServiceAgent):
     ``port``: the service's default port.
     ``versions``: the path of its version document, which must contain ``mark``.
     ``bind``: the address and port options in ``[DEFAULT]``, or empty strings.
-    ``errand``: the path of the authenticated request, in which ``{project}`` is the project id.
+    ``synthetic_path``: the path of the authenticated request, in which ``{project}`` is the project id.
     """
 
     port = 0
     versions = "/"
     mark = b'"versions"'
     bind = ("", "")
-    errand = ""
+    synthetic_path = ""
 
     @property
     def url(self) -> str:
@@ -86,17 +86,17 @@ class ApiAgent(ServiceAgent):
             note(f"no token for the authenticated check, which does not count against {self.name}: {problem}")
             return
         try:
-            answer = self._errand(token)
+            answer = self._synthetic_check(token)
         except NoAnswer as problem:
             return self.blame(str(problem))
         if answer.status >= OWN_FAILURE or answer.status == MISSING:
-            self.blame(f"GET {self.url}{self.errand}: answered {answer.status}")
+            self.blame(f"GET {self.url}{self.synthetic_path}: answered {answer.status}")
         elif answer.status != 200:
-            note(f"GET {self.url}{self.errand}: answered {answer.status}; may {self.value('os_username')} "
+            note(f"GET {self.url}{self.synthetic_path}: answered {answer.status}; may {self.value('os_username')} "
                  "read it?")
 
-    def _errand(self, token: Token) -> HttpReply:
-        return web.ask(f"{self.url}{self.errand.format(project=token.project)}",
+    def _synthetic_check(self, token: Token) -> HttpReply:
+        return web.ask(f"{self.url}{self.synthetic_path.format(project=token.project)}",
                        self.seconds("answer_within"), headers={"X-Auth-Token": token.secret})
 
     def blame(self, reason: str) -> None:

@@ -200,9 +200,10 @@ def test_permanent_errors_are_not_retried(keystone: Keystone, monkeypatch: pytes
 
 
 def test_each_service_gets_an_authenticated_request(keystone: Keystone) -> None:
-    errands = {"keystone": f"{keystone.url}/users/{{user}}/application_credentials",
-               "cinder": f"{keystone.url}/{{project}}/types?limit=1"}
-    asked = {"url": keystone.url, "user": "admin", "password": "root", "project": "admin", "errands": errands}
+    check_urls = {"keystone": f"{keystone.url}/users/{{user}}/application_credentials",
+                  "cinder": f"{keystone.url}/{{project}}/types?limit=1"}
+    asked = {"url": keystone.url, "user": "admin", "password": "root", "project": "admin",
+             "errands": check_urls}
     assert set(serve(asked)) == {"token", "keystone", "cinder"}
     assert keystone.asked == ["/v3/users/u1/application_credentials", "/v3/p1/types?limit=1"]
 

@@ -79,7 +79,7 @@ def poll(site, server, tmp_path):
                               capture_output=True, env={"FOURNINES_CHECK": json.dumps(settings)}, timeout=120)
         assert site.secret(records.DRILL_SECRET) not in done.stdout + done.stderr + request.describe()
         values = {probe.name: probe.parse({"stdout": done.stdout}) for probe in health.probes(site)
-                  if probe.name in (health.REQUESTS, health.ERRANDS)}
+                  if probe.name in (health.REQUESTS, health.AGENT_CHECK)}
         return status_of(site, values, gone)
 
     return run

@@ -29,12 +29,12 @@ class Keystone(Player):
     """Always serves its health check and logins. Returns 500 for the rest while it is ``ill``."""
 
     ill: tuple[str, ...] = ()
-    errands: frozenset[str] = frozenset()   # the servers that got a request
+    check_urls: frozenset[str] = frozenset()   # the servers that got a request
 
     def do_GET(self) -> None:
         me = str(self.server.server_address[0])
         if self.path.startswith(f"{USERS}/u1"):
-            Keystone.errands |= {me}
+            Keystone.check_urls |= {me}
         fails = self.path == BUG or (me in Keystone.ill and self.path != "/healthcheck")
         self.say(500 if fails else 404 if self.path == NOTHING else 200, me.encode())
 
@@ -69,7 +69,7 @@ def attack(over: threading.Event) -> None:
 
 
 @contextmanager
-def errands(folder: Path) -> Iterator[subprocess.Popen[bytes]]:
+def check_urls(folder: Path) -> Iterator[subprocess.Popen[bytes]]:
     """One node's synthetic checks, as systemd starts them."""
     program = subprocess.Popen([sys.executable, "-m", "fournines.layers.api.node.errands"],
                                stdout=subprocess.DEVNULL,
@@ -87,9 +87,9 @@ def main() -> None:
         listen(address, 5000, Keystone)
     told: dict[str, Told] = {}
     with haproxy(2.0), ExitStack() as running:
-        programs = [running.enter_context(errands(folder))
+        programs = [running.enter_context(check_urls(folder))
                     for folder in sorted(Path(sys.argv[1]).parent.glob("ctl*"))]
-        while Keystone.errands != {*MEMBERS}:
+        while Keystone.check_urls != {*MEMBERS}:
             time.sleep(0.1)
         Keystone.ill = MEMBERS[:1]
         told["one fails"] = asking(7.0)

@@ -32,7 +32,7 @@ def served(site: Site) -> Site:
     """The database, and Keystone with an agent-check."""
     database, *_, keystone = site.exchange.listeners
     return replace(site, exchange=replace(site.exchange,
-                                          listeners=(database, replace(keystone, errand_port=9201))))
+                                          listeners=(database, replace(keystone, agent_port=9201))))
 
 
 def settings_text(site: Site) -> str:

@@ -9,7 +9,7 @@ from fournines.cluster.timers import (
     clients,
     corosync,
     drbd,
-    errand,
+    synthetic_path,
     galera,
     haproxy,
     kernel,
@@ -28,7 +28,7 @@ from fournines.cluster.topology import Cluster
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 
-DEFINITIONS: tuple[Definition, ...] = (*vrrp.DEFINITIONS, *haproxy.DEFINITIONS, *errand.DEFINITIONS,
+DEFINITIONS: tuple[Definition, ...] = (*vrrp.DEFINITIONS, *haproxy.DEFINITIONS, *synthetic_path.DEFINITIONS,
                                        *galera.DEFINITIONS, *rabbitmq.DEFINITIONS, *kernel.DEFINITIONS,
                                        *clients.DEFINITIONS, *corosync.DEFINITIONS, *sbd.DEFINITIONS,
                                        *pacemaker.DEFINITIONS, *drbd.DEFINITIONS)

@@ -9,7 +9,7 @@ from fournines.cluster.timers.chains import ACTIVE_ACTIVE
 from fournines.drills.catalog.processes import Process
 from fournines.drills.faults.kinds import hang, kill
 from fournines.drills.model.drill import Drill, Target
-from fournines.layers.api.agent_check import UNIT as ERRANDS
+from fournines.layers.api.agent_check import UNIT as AGENT_CHECK
 from fournines.layers.api.services.telemetry.ceilometer import UNIT as CEILOMETER
 from fournines.layers.cache.artifacts import GUARD_UNIT as CACHE_GUARD
 from fournines.layers.database.artifacts import GUARD_UNIT as DATABASE_GUARD
@@ -38,7 +38,7 @@ _AUXILIARY = (
     Process("epmd", "Erlang's port mapper on one controller", Target.ONE, _PORT_MAPPER, "messaging",
             pattern=ACTIVE_ACTIVE),
     Process("api-errands", "the API agent-check on one controller", Target.ONE,
-            ERRANDS, "api", pattern=ACTIVE_ACTIVE),
+            AGENT_CHECK, "api", pattern=ACTIVE_ACTIVE),
     Process("glusterd", "glusterd on one controller", Target.ONE, GLUSTERD_UNIT, "images"),
     Process("copy-guard", "the watchdog that restarts a dead brick", Target.ONE, COPY_GUARD,
             "images"),

@@ -25,7 +25,7 @@ def probe(site: Site) -> Probe:
     """Whether each controller's Keystone lets Fournines's user log in."""
     own = records.own_login(site)
     users = {own.user: {"project": records.ADMIN_PROJECT, "password": own.password}}
-    requests = {KEYSTONE.name: {"path": KEYSTONE.errand, "headers": {}, "user": own.user}}
+    requests = {KEYSTONE.name: {"path": KEYSTONE.synthetic_path, "headers": {}, "user": own.user}}
     return Probe(ACCEPTED, {
         node.name: records.check_of({records.MEMBER: {KEYSTONE.name: KEYSTONE.member_url(site, node)}},
                                     requests, users) for node in site.cluster.controllers},

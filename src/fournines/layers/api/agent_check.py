@@ -45,7 +45,7 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
         "user": records.DRILL_USER,
         "password": site.secret(records.DRILL_SECRET),
         "project": records.DRILL_PROJECT,
-        "errands": records.errands(site, node),
+        "errands": records.check_urls(site, node),
         "headers": records.headers(site),
         "marks": {service.name: drain.mark(service.user) for service in chosen(site.cluster)},
         "stores": {service.name: (store, service.unit) for service in chosen(site.cluster)

@@ -16,7 +16,7 @@ from fournines.layers.api.services import chosen
 from fournines.layers.api.services.service import ApiService, Database, Frontend
 from fournines.layers.layer import Site
 
-ERRANDS, REQUESTS = "api.served", "api.requests"
+AGENT_CHECK, REQUESTS = "api.served", "api.requests"
 _OK = 200
 _PAGE_S = 5.0   # all workers of a busy server may be occupied
 
@@ -149,7 +149,7 @@ def _all_served(reply: JsonValue) -> bool | Absent:
     return Absent("; ".join(each.reason for each in failed)) if failed else True
 
 
-def parse_errands(reply: JsonValue) -> dict[str, float]:
+def parse_agent_check(reply: JsonValue) -> dict[str, float]:
     """Parse the output of ``identity_records.py serve``: the seconds for a token and for each service's
     check."""
     try:
@@ -182,7 +182,7 @@ def probes(site: Site) -> tuple[Probe, ...]:
     checks = {node.name: records.check_request(site, node) for node in nodes}
     return (*pages, *others, *frontends, *own,
             Probe(records.FACTS, {node.name: facts for node in nodes}, parse_records, costly=True),
-            Probe(ERRANDS, checks, _all_served, costly=True),
+            Probe(AGENT_CHECK, checks, _all_served, costly=True),
             Probe(REQUESTS, checks, parse_requests, costly=True))
 
 
@@ -237,7 +237,7 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
                         Either((records.complete(site), records.complete(site, former=True)))),
                   "fournines apply"),
         Invariant("every API on every controller passes its synthetic check",
-                  OnEvery(site.controllers, Answers(ERRANDS)),
+                  OnEvery(site.controllers, Answers(AGENT_CHECK)),
                   "see the journal of the named service on that node"),
     )
 

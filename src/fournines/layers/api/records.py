@@ -90,7 +90,8 @@ def serve_request(site: Site, node: Node) -> Run:
     """Run the synthetic checks against this node's APIs until one fails. Kept for callers of the released
     Python interface; the probes use ``check_request``."""
     asked = {"url": f"{KEYSTONE.member_url(site, node)}/v3", "user": DRILL_USER, "project": DRILL_PROJECT,
-             "password": site.secret(DRILL_SECRET), "errands": errands(site, node), "headers": headers(site)}
+             "password": site.secret(DRILL_SECRET), "errands": check_urls(site, node),
+             "headers": headers(site)}
     return Run((*NODE_PYTHON, SCRIPT, "serve"), stdin=json.dumps(asked), timeout_s=30.0)
 
 
@@ -105,7 +106,7 @@ def check_request(site: Site, node: Node) -> Run:
     if any(each.admin_check for each in services):
         users[ADMIN] = privileged_login(site)
     return check_of(origins, {
-        each.name: {"path": each.admin_check or each.errand, "headers": dict(each.headers),
+        each.name: {"path": each.admin_check or each.synthetic_path, "headers": dict(each.headers),
                     "user": ADMIN if each.admin_check else DRILL_USER} for each in services}, users)
 
 
@@ -122,13 +123,13 @@ def check_of(origins: Mapping[str, Mapping[str, str]], requests: Mapping[str, ob
 
 def checked(site: Site) -> tuple[ApiService, ...]:
     """The services that have a synthetic check."""
-    return tuple(service for service in chosen(site.cluster) if service.errand or service.admin_check)
+    return tuple(service for service in chosen(site.cluster) if service.synthetic_path or service.admin_check)
 
 
-def errands(site: Site, node: Node) -> dict[str, str]:
+def check_urls(site: Site, node: Node) -> dict[str, str]:
     """The URL of each service's synthetic check on this node."""
-    return {service.name: f"{service.member_url(site, node)}{service.errand}"
-            for service in chosen(site.cluster) if service.errand}
+    return {service.name: f"{service.member_url(site, node)}{service.synthetic_path}"
+            for service in chosen(site.cluster) if service.synthetic_path}
 
 
 def headers(site: Site) -> dict[str, dict[str, str]]:

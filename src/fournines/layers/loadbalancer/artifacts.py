@@ -104,7 +104,8 @@ def _keepalived_drop_in(site: Site, node: Node) -> systemd.Document:
                            "/bin/kill -HUP $MAINPID"],
             "ExecStopPost": release,
             "NotifyAccess": "all",
-            "WatchdogSec": site.timers.seconds("vrrp.watchdog_witnessed" if has_quorum_daemon else "vrrp.watchdog"),
+            "WatchdogSec": site.timers.seconds("vrrp.watchdog_witnessed" if has_quorum_daemon
+                                               else "vrrp.watchdog"),
             "WatchdogSignal": "SIGKILL",   # a stopped process handles no other signal
             "Restart": "always",
             "RestartSec": site.timers.seconds("systemd.restart_delay"),

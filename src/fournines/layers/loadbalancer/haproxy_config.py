@@ -118,7 +118,7 @@ def _sections(site: Site, listener: Listener, node: Node) -> Iterator[haproxy.Se
     yield haproxy.section("listen", listener.name, _listener(site, listener, node))
     if checked_by(site, listener) != listener.name:
         yield haproxy.section("backend", checked_by(site, listener), _checking_backend(site, listener, node))
-    if listener.errand_port:
+    if listener.agent_port:
         yield haproxy.section("backend", running(listener), _members_running(site, listener, node))
     yield from member_tls.tunnels(site, listener, _user_timeout(site.timers))
     yield from tls_config.sections(site, listener, node, _user_timeout(site.timers))
@@ -140,7 +140,7 @@ def _listener(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
         yield ("filter", "trace", "quiet")
     yield from tls_config.http_lines(site, listener)
     yield from _spread(listener, site.cluster.spec(LoadbalancerSpec) or LoadbalancerSpec())
-    if listener.errand_port:
+    if listener.agent_port:
         # If no server passes its synthetic check, the fault is in something that all depend on, and refusing
         # every request would only prolong it.
         yield ("use_backend", running(listener), "if", "{", f"nbsrv({listener.name})", "eq", 0, "}")
@@ -258,9 +258,9 @@ def _check_options(timers: Timers, listener: Listener) -> Line:
 def _agent_check(timers: Timers, listener: Listener) -> Line:
     """5.2 agent-check: the agent returns a weight. Requests in flight continue at weight 0, and an
     unreachable agent changes nothing."""
-    if not listener.errand_port:
+    if not listener.agent_port:
         return ()
-    return ("agent-check", "agent-port", listener.errand_port,
+    return ("agent-check", "agent-port", listener.agent_port,
             "agent-inter", _ms(timers, f"haproxy.{listener.kind}.inter"), "agent-send", f"{listener.name}\n")
 
 

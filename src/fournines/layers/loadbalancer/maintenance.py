@@ -75,7 +75,7 @@ def _handover(site: Site, single: list[Listener], *arguments: str) -> tuple[Requ
     settings = {
         "vips": vips,
         "inside": [*vips, *(str(each) for node in site.cluster.nodes for each in node.addresses.values())],
-        "apis": {backend: each.port for each in site.exchange.listeners if each.errand_port
+        "apis": {backend: each.port for each in site.exchange.listeners if each.agent_port
                  for backend in (each.name, haproxy_config.running(each))},
         "single": {each.name: (str(site.cluster.vips[each.vip].address), each.port) for each in single},
         "streams": {each.name: each.port for each in site.exchange.listeners if each.mode == "tcp"}}
@@ -88,7 +88,7 @@ def _handover(site: Site, single: list[Listener], *arguments: str) -> tuple[Requ
 def drain(site: Site, node: str) -> Work:
     """Wait until the running HAProxies have noticed that the node is marked."""
     told = [each for each in site.exchange.listeners
-            if node in each.members and (each.errand_port or each.kind == "database")]
+            if node in each.members and (each.agent_port or each.kind == "database")]
     if not told:
         return Work()
     avoided = All(tuple(Fact(health.HAPROXY, "down", Test.HAS, f"{each.name}/{node}") for each in told))

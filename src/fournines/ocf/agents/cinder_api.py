@@ -19,7 +19,7 @@ class CinderApi(ApiAgent):
                   *identity.PARAMETERS, PATIENCE)
     port = 8776
     bind = ("osapi_volume_listen", "osapi_volume_listen_port")
-    errand = "/v3/{project}/volumes?limit=1"
+    synthetic_path = "/v3/{project}/volumes?limit=1"
 
 
 AGENT = CinderApi()

@@ -19,7 +19,7 @@ class GlanceApi(ApiAgent):
                   *identity.PARAMETERS, PATIENCE)
     port = 9292
     bind = ("bind_host", "bind_port")
-    errand = "/v2/images?limit=1"
+    synthetic_path = "/v2/images?limit=1"
 
 
 AGENT = GlanceApi()

@@ -23,7 +23,7 @@ class NeutronServer(ApiAgent, ReportingAgent):
                   *identity.PARAMETERS, PATIENCE, SILENCE)
     port = 9696
     bind = ("bind_host", "bind_port")
-    errand = "/v2.0/networks?limit=1&fields=id"
+    synthetic_path = "/v2.0/networks?limit=1&fields=id"
 
     def well(self, running: dict[str, list[Process]]) -> None:
         ApiAgent.well(self, running)

@@ -57,7 +57,7 @@ SERVICE = ApiService(
     name="cinder", unit=UNIT, agent="cinder-api", port=PORT, packages=("cinder-api",),
     hosts=Registry("api.former hosts in cinder", "/v3/{project}/os-services", "services", ("host",)),
     endpoint=Endpoint("volumev3", "OpenStack Block Storage", "/v3/%(project_id)s"),
-    errand="/v3/{project}/types?limit=1", config=CONFIG,
+    synthetic_path="/v3/{project}/types?limit=1", config=CONFIG,
     migrate=Run(("cinder-manage", "db", "sync"), user="cinder", timeout_s=600.0),
     migrate_data=Run(("cinder-manage", "db", "online_data_migrations"), user="cinder", timeout_s=3600.0),
     migrations="db/migrations/versions", files=files, wsgi=CINDER_WSGI, identity_secret=IDENTITY_SECRET,

@@ -82,7 +82,7 @@ def sections(site: Site, node: Node) -> dict[str, Section]:
 SERVICE = ApiService(
     name="glance", unit=UNIT, agent="glance-api", port=PORT, packages=("glance-api",),
     migrates=(("zed", "2025.1"),), uses_layers=("images",),
-    endpoint=Endpoint("image", "OpenStack Image"), errand="/v2/images?limit=1", config=CONFIG,
+    endpoint=Endpoint("image", "OpenStack Image"), synthetic_path="/v2/images?limit=1", config=CONFIG,
     migrate=Run(("glance-manage", "db", "sync"), user="glance", timeout_s=600.0),
     expand=tuple(Run(("glance-manage", "db", phase), user="glance", timeout_s=600.0)
                  for phase in ("expand", "migrate")),

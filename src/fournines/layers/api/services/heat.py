@@ -129,6 +129,6 @@ SERVICE = ApiService(
     databases=(Database("heat", (Run(("heat-manage", "db_sync"), user="heat", timeout_s=600.0),),
                         "db/migrations/versions"),),
     identity_secret=IDENTITY_SECRET, keeps_user=True, domain=STACK_DOMAIN,
-    secrets=(SecretNeed(KEY_SECRET, SecretKind.PASSWORD),), errand=_STACKS, listing=_STACKS,
+    secrets=(SecretNeed(KEY_SECRET, SecretKind.PASSWORD),), synthetic_path=_STACKS, listing=_STACKS,
     registries=(Registry("api.heat_services", "/v1/{project}/services", "services",
                          ("binary", "host", "status"), programs=("heat-engine",)),))

@@ -124,5 +124,5 @@ SERVICE = ApiService(
     adapt=_with_plugins, unit=UNIT, agent="", port=PORT, website=True, config=CONFIG, files=files,
     wsgi=HORIZON_WSGI, uses_broker=False, secrets=(SecretNeed(KEY_SECRET, SecretKind.PASSWORD),),
     databases=(Database("horizon", (_MIGRATE,), "contrib/sessions/migrations", package="django"),),
-    check_path=LOGIN_PAGE, errand=LOGIN_PAGE, headers={"Cookie": "sessionid=syntheticcheck"},
+    check_path=LOGIN_PAGE, synthetic_path=LOGIN_PAGE, headers={"Cookie": "sessionid=syntheticcheck"},
     listing="/api/keystone/svc-catalog/")

@@ -97,7 +97,7 @@ def _config(site: Site) -> ini.Document:
 SERVICE = ApiService(
     name="keystone", unit=UNIT, agent="keystone", port=settings.IDENTITY_PORT,
     migrates=(("zed", "2025.1"),),
-    repeatable_post="/v3/auth/tokens", errand="/v3/users/{user}/application_credentials",
+    repeatable_post="/v3/auth/tokens", synthetic_path="/v3/users/{user}/application_credentials",
     packages=("keystone",), releases=("2025.1", "zed"),
     endpoint=Endpoint("identity", "OpenStack Identity", "/v3"), config=CONFIG,
     migrate=Run(("keystone-manage", "db_sync"), user="keystone", timeout_s=600.0),

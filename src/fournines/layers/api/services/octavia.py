@@ -84,5 +84,5 @@ SERVICE = ApiService(
     migrate=Run(("octavia-db-manage", "upgrade", "head"), user="octavia", timeout_s=900.0),
     migrations="db/migration/alembic_migrations/versions", uses_broker=False,
     endpoint=Endpoint("load-balancer", "OpenStack Load Balancing"), identity_secret=IDENTITY_SECRET,
-    administrator=True, client_certificate=True, check_path="/", errand=_LOAD_BALANCERS,
+    administrator=True, client_certificate=True, check_path="/", synthetic_path=_LOAD_BALANCERS,
     listing=_LOAD_BALANCERS)

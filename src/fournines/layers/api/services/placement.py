@@ -49,4 +49,5 @@ SERVICE = ApiService(
     migrate_data=Run(("placement-manage", "db", "online_data_migrations"), user="placement",
                      timeout_s=3600.0),
     endpoint=Endpoint("placement", "OpenStack Placement"), identity_secret=IDENTITY_SECRET,
-    check_path="/", errand=_USAGES, listing=_USAGES, headers={"OpenStack-API-Version": "placement 1.9"})
+    check_path="/", synthetic_path=_USAGES, listing=_USAGES,
+    headers={"OpenStack-API-Version": "placement 1.9"})

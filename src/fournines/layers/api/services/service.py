@@ -148,7 +148,7 @@ class ApiService:
     """A path that answers 200 without a token, for HAProxy's health check."""
     repeatable_post: str = ""
     """The path of a POST that HAProxy may send to a second member."""
-    errand: str = ""
+    synthetic_path: str = ""
     """The path for the agent check: a GET that reads the database and that any project member may send.
     ``{user}`` and ``{project}`` stand for the caller's IDs."""
     store: Callable[[Site], str] = lambda site: ""
@@ -160,9 +160,9 @@ class ApiService:
     releases: tuple[str, ...] = ("zed",)
     """The OpenStack releases on which it is supported."""
     listing: str = ""
-    """The path that drills GET through the VIP, with ``{project}`` as in ``errand``. Empty for none."""
+    """The path that drills GET through the VIP, with ``{project}`` as in ``synthetic_path``. Empty for none."""
     headers: Mapping[str, str] = field(default_factory=dict, hash=False)
-    """HTTP headers that ``errand`` and ``listing`` need, such as a microversion."""
+    """HTTP headers that ``synthetic_path`` and ``listing`` need, such as a microversion."""
     uses_broker: bool = True
     needs_layers: tuple[str, ...] = ()
     needs_services: tuple[str, ...] = ()
@@ -185,7 +185,7 @@ class ApiService:
     adapt: Callable[[ApiService, Cluster], ApiService] = lambda service, cluster: service
     """The description for one cluster, if its units, ports or packages depend on the cluster file."""
     admin_check: str = ""
-    """For an API that only administrators may use: the path that ``status`` GETs instead of ``errand``."""
+    """For an API that only administrators may use: the path that ``status`` GETs instead of ``synthetic_path``."""
     uses_layers: tuple[str, ...] = ()
     """The layers that it depends on if the cluster has them, besides ``needs_layers``."""
     hosts: Registry | None = None

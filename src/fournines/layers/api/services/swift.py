@@ -81,4 +81,4 @@ SERVICE = ApiService(
     packages=("python3-keystonemiddleware", "swift-object-expirer", "swift-proxy"), on_demand=True,
     companions=(EXPIRER_UNIT,), needs_layers=("swift", "cache"), uses_broker=False,
     endpoint=Endpoint("object-store", "OpenStack Object Storage", "/v1/AUTH_%(project_id)s"),
-    identity_secret=IDENTITY_SECRET, errand=_CONTAINERS, listing=_CONTAINERS)
+    identity_secret=IDENTITY_SECRET, synthetic_path=_CONTAINERS, listing=_CONTAINERS)

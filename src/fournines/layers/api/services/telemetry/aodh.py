@@ -86,4 +86,4 @@ SERVICE = ApiService(
     databases=(Database("aodh", (Run(("aodh-dbsync",), user="aodh", timeout_s=600.0),),
                         "storage/sqlalchemy/alembic/versions"),),
     endpoint=Endpoint("alarming", "OpenStack Alarming"), identity_secret=IDENTITY_SECRET, administrator=True,
-    keeps_user=True, client_certificate=True, errand=_ALARMS, listing=_ALARMS)
+    keeps_user=True, client_certificate=True, synthetic_path=_ALARMS, listing=_ALARMS)
