@@ -92,7 +92,7 @@ def modelled(layer: Layer, gate_s: float = 30.0) -> Layer:
     def contribute(site):
         real = layer.contribute(site)
         services = tuple(replace(each, ready=Gate(All((UnitUp(each.unit), *reaches)), gate_s),
-                                 others_ok=None, may_start=None, in_force=None, joint_restart=None,
+                                 others_ok=None, may_start=None, effective=None, joint_restart=None,
                                  live_change=None) for each in real.services)
         return Contribution(
             real.packages, real.directories, real.files, services, before_packages=real.before_packages,

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from fournines.artifacts.keepalived import Document, emit, parse
-from fournines.audit.systems.keepalived_expansion import in_force
+from fournines.audit.systems.keepalived_expansion import effective
 
 from .planting import fired
 
@@ -41,7 +41,7 @@ NODES = ("ctl1.example.net", "ctl2")
 
 def said(text: str, node: str) -> str:
     """The expanded text, without the header notice."""
-    (document,) = in_force([parse(text)], node, NODES)
+    (document,) = effective([parse(text)], node, NODES)
     return "\n".join(" ".join(line.split()) for line in emit(document).splitlines()[2:])
 
 
@@ -65,17 +65,18 @@ notify /bin/tell
 
 
 def test_an_undefined_parameter_stays() -> None:
-    (document,) = in_force([parse("a ${B} $C $D.x\n")], "ctl1", NODES)
+    (document,) = effective([parse("a ${B} $C $D.x\n")], "ctl1", NODES)
     assert document == parse("a ${B} $C $D.x\n")
 
 
 def test_conditionals_are_not_evaluated_for_an_unknown_config_id() -> None:
-    (document,) = in_force([parse("@main a\n@^main b\n")], "ctl1", NODES)
+    (document,) = effective([parse("@main a\n@^main b\n")], "ctl1", NODES)
     assert document == parse("@main a\n@^main b\n")
 
 
 def test_definitions_carry_over_to_later_files() -> None:
-    assert in_force([parse("$A=b c\n"), parse("a $A d\n")], "ctl1", NODES) == (Document(), parse("a b c d\n"))
+    assert effective([parse("$A=b c\n"), parse("a $A d\n")], "ctl1", NODES) == (Document(),
+                                                                                parse("a b c d\n"))
 
 
 IN_LINES = r"""
@@ -161,12 +162,12 @@ NESTED = "".join(f"${name}= \\\n" + f"${inner} \\\n" * 99 + "x\n" for name, inne
     NESTED + "$A\n",
 ])
 def test_an_endless_repetition_is_cut_off(text: str) -> None:
-    assert len(in_force([parse(text)], "ctl1", NODES)[0].items) <= 200_000
+    assert len(effective([parse(text)], "ctl1", NODES)[0].items) <= 200_000
 
 
 @pytest.mark.parametrize("text", ["$A=$A\na $A\n", "$A=${A}${A}\na $A\n", "$A=x$B\n$B=y$A\na $A\n"])
 def test_a_recursive_definition_is_cut_off(text: str) -> None:
-    assert len(in_force([parse(text)], "ctl1", NODES)[0].items) == 1
+    assert len(effective([parse(text)], "ctl1", NODES)[0].items) == 1
 
 
 def test_priorities_that_only_look_the_same_are_no_fault() -> None:

@@ -82,7 +82,7 @@ def telling(config: bytes) -> Blueprint:
         return replace(
             whole, files=dict.fromkeys(NODES, (NodeFile(CONFIG, config),)),
             probes=(Probe("front.loaded", dict.fromkeys(NODES, LOADED), text_at("loaded")),),
-            services=(replace(service, on_change=OnChange.RELOAD, in_force=told,
+            services=(replace(service, on_change=OnChange.RELOAD, effective=told,
                               others_ok=OnOthers(NODES, service.ready.holds),
                               ready=replace(service.ready, timeout_s=0.3)),))
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from fournines.lab.requirements import findings
-from lab.agents_on_node import given, left_alone, runs_the_real_service
+from lab.agents_on_node import given, disabled_at_boot, runs_the_real_service
 from lab.both_loads import BothLoads, lose_all_power
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, up_and_applied
@@ -130,7 +130,7 @@ def test_a_resource_stopped_by_hand_is_reported_and_started(plane: ControlPlane)
 def test_an_agent_runs_the_real_service(plane: ControlPlane, agent: str, singleton: str, unit: str) -> None:
     """The other agents are tested in test_services_together.py."""
     (node,) = holders(plane, singleton)
-    with left_alone(plane, node):
+    with disabled_at_boot(plane, node):
         runs_the_real_service(plane.lab, node, agent, {"unit": unit, **given(plane, agent)})
     plane.wait_healthy()
 

@@ -16,7 +16,7 @@ from fournines.engine.compile import exchange
 from fournines.layers import LAYERS
 from fournines.layers.network.artifacts import AGENTS as NETWORK_AGENTS
 from fournines.layers.network.artifacts import CONFIG
-from lab.agents_on_node import given, left_alone, runs_the_real_service
+from lab.agents_on_node import given, disabled_at_boot, runs_the_real_service
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, up_and_applied
 from lab.router import make_router
@@ -73,7 +73,7 @@ def test_pacemaker_finds_nothing_wrong(plane: ControlPlane) -> None:
 @pytest.mark.parametrize("agent", AGENTS)
 def test_an_agent_runs_the_real_service(plane: ControlPlane, agent: str) -> None:
     node = where(plane, AGENTS[agent])
-    with left_alone(plane, node):
+    with disabled_at_boot(plane, node):
         runs_the_real_service(plane.lab, node, agent, given(plane, agent))
     plane.wait_healthy()
 

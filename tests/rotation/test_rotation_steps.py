@@ -11,7 +11,7 @@ import pytest
 from fournines import api
 from fournines.api.context import _placeholder
 from fournines.blueprint.files import NodeFile
-from fournines.blueprint.in_force import Configuration, changed, parse_configuration
+from fournines.blueprint.running_config import Configuration, changed, parse_configuration
 from fournines.blueprint.snapshot import Absent, Snapshot
 from fournines.engine.compile import exchange
 from fournines.layers import LAYERS

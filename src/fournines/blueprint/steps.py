@@ -168,7 +168,7 @@ class Service:
     refusal: str = ""
     """The remedy if one of those two fails, other than bringing members back."""
     on_change: OnChange = OnChange.RESTART
-    in_force: Predicate | None = None
+    effective: Predicate | None = None
     """The member reports the current configuration as effective. It is awaited after a change. Where it is
     false, the member is changed regardless of its stamp."""
     start_rolling: bool = False

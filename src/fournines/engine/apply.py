@@ -54,7 +54,7 @@ class ActionOutcome(StrEnum):
     """How an action or an apply ended. The values appear in JSON and in journals."""
 
     DONE = "done"
-    NOT_WHOLE = "not whole"
+    NOT_HEALTHY = "not whole"
     PARTIAL = "partial"
     ALREADY = "already so"
     FAILED = "failed"
@@ -116,7 +116,7 @@ class _Run:
             elif self._failed_steps:
                 outcome = ActionOutcome.FAILED
             elif unmet := await self._unmet_invariants(comes_late_s, without, paced):
-                outcome = ActionOutcome.NOT_WHOLE
+                outcome = ActionOutcome.NOT_HEALTHY
             else:
                 outcome = ActionOutcome.PARTIAL if self._skipped_nodes else ActionOutcome.DONE
         except Interrupted:   # during the final check

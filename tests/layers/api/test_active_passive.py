@@ -10,7 +10,7 @@ import pytest
 
 from fournines.artifacts import cib, systemd
 from fournines.artifacts.pacemaker import Configuration
-from fournines.blueprint.left_alone import Boot, parse_boot
+from fournines.blueprint.boot_disabled import Boot, parse_boot
 from fournines.blueprint.requests import Run, RunInUnit
 from fournines.blueprint.resources import LOAD_SERVICES, RESOURCES, Placed, Placements
 from fournines.blueprint.snapshot import Snapshot

@@ -236,11 +236,11 @@ def test_a_file_that_is_not_installed_yet_does_not_fail_the_invariant(site: Site
 
 def test_a_reload_is_done_only_when_each_runs_its_own_file(site: Site) -> None:
     service = procedures.services(site)[0]
-    assert service.in_force is not None
+    assert service.effective is not None
     ctl2 = running(site, "ctl2")
     look = snapshot(site, ctl1=ctl2, ctl2=ctl2)
-    assert [service.in_force.judge(look, name).truth for name in EVERYBODY] == [False, True, True]
-    assert service.in_force.judge(snapshot(site, ctl1=Absent("refused")), "ctl1").truth is None
+    assert [service.effective.judge(look, name).truth for name in EVERYBODY] == [False, True, True]
+    assert service.effective.judge(snapshot(site, ctl1=Absent("refused")), "ctl1").truth is None
     assert service.others_ok is not None   # while the others still run the old configuration
     assert service.others_ok.judge(snapshot(site, ctl2=balancer(site)), "ctl1").truth is True
 

@@ -34,16 +34,16 @@ IN_FORCE = """
 </configuration><status/></cib>"""
 
 
-def in_force(constraint: str = "") -> cib_load.Element:
+def effective(constraint: str = "") -> cib_load.Element:
     return cib_load.read(IN_FORCE % constraint)
 
 
 def test_order_and_ids_that_only_xml_needs_make_no_difference() -> None:
-    assert cib_load.differences(in_force(), WANTED) == []
+    assert cib_load.differences(effective(), WANTED) == []
 
 
 def test_the_digest_is_of_all_that_is_configured_and_of_nothing_else() -> None:
-    digest = cib_load.digest(in_force())
+    digest = cib_load.digest(effective())
     later = (IN_FORCE % "").replace('num_updates="3"', 'num_updates="4"').replace("\n", "\n  ")
     assert cib_load.digest(cib_load.read(later)) == digest
     assert cib_load.digest(cib_load.read(later.replace('node="ctl2"', 'node="ctl1"'))) != digest
@@ -62,17 +62,17 @@ def test_a_set_that_crm_resource_has_emptied_makes_no_difference() -> None:
 
 def test_what_differs_is_named() -> None:
     left_over = '<rsc_location id="cli-ban-g-on-ctl1" rsc="g" node="ctl1" score="-INFINITY"/>'
-    assert cib_load.differences(in_force(left_over), WANTED) == ["cli-ban-g-on-ctl1 is left over"]
+    assert cib_load.differences(effective(left_over), WANTED) == ["cli-ban-g-on-ctl1 is left over"]
     other = Resources(primitives=(RESOURCES.primitives[1], RESOURCES.primitives[0]),
                       groups=(Group("g", ("p_b", "p_a")),))
     swapped = cib_load.read(cib.emit(Configuration((Property("no-quorum-policy", "stop"),), other)))
-    assert cib_load.differences(in_force(), swapped) == [
+    assert cib_load.differences(effective(), swapped) == [
         "crm_config no-quorum-policy is new", "crm_config stonith-enabled is left over", "g differs"]
 
 
 def test_what_others_wrote_stays() -> None:
     """A standby, Pacemaker's own properties, and the mark that keeps old data from being promoted."""
-    made = cib_load.merged(in_force('<rsc_location id="old" rsc="g" node="ctl1" score="1"/>'), WANTED)
+    made = cib_load.merged(effective('<rsc_location id="old" rsc="g" node="ctl1" score="1"/>'), WANTED)
     found = {each.get("id") for each in made.iter() if each.get("id")}
     assert {"drbd-fence-by-handler-mysql-ms", "nodes-1-standby", "x1"} <= found
     assert "old" not in found

@@ -84,11 +84,11 @@ def test_a_node_without_a_watchdog_is_refused_with_a_remedy(
 
 def test_release_removes_the_watchdog_from_the_cib(guarded: Site) -> None:
     """Everything else is unchanged."""
-    in_force = cib_load.read(cib.emit(configuration.whole(guarded)))
-    released = cib_load.without_watchdog(in_force)
+    effective = cib_load.read(cib.emit(configuration.whole(guarded)))
+    released = cib_load.without_watchdog(effective)
     assert released is not None
     taken_out = ("crm_config stonith-watchdog-timeout", "watchdog", "fl_node1_2", "fl_node2_2")
-    assert cib_load.differences(released, in_force) == [f"{each} is new" for each in taken_out]
+    assert cib_load.differences(released, effective) == [f"{each} is new" for each in taken_out]
     assert cib_load.without_watchdog(released) is None
 
 

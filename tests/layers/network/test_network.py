@@ -9,7 +9,7 @@ import pytest
 
 from fournines.artifacts import cib, systemd
 from fournines.artifacts.pacemaker import Configuration
-from fournines.blueprint.left_alone import parse_boot
+from fournines.blueprint.boot_disabled import parse_boot
 from fournines.blueprint.requests import Run
 from fournines.blueprint.resources import LOAD_SERVICES
 from fournines.cluster.notation import Wrong
@@ -114,8 +114,8 @@ def test_a_settings_change_keeps_the_routers(site: Site) -> None:
 
 def test_the_unit_state_is_parsed() -> None:
     a = {"a.service": {"enabled": "static"}}
-    assert parse_boot({**a, "b.service": {"enabled": "disabled"}}).left_alone
-    assert not parse_boot({**a, "b.service": {"enabled": "enabled"}}).left_alone
+    assert parse_boot({**a, "b.service": {"enabled": "disabled"}}).disabled_at_boot
+    assert not parse_boot({**a, "b.service": {"enabled": "enabled"}}).disabled_at_boot
 
 
 @pytest.mark.parametrize("wrong", [{"host": ""}, {"host": "two words"}, {"external_interface": "eth0:1"},

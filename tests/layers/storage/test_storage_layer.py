@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from fournines.artifacts import drbd
-from fournines.blueprint.left_alone import Boot
+from fournines.blueprint.boot_disabled import Boot
 from fournines.blueprint.resources import RESOURCES, Placed, Placements
 from fournines.blueprint.snapshot import Snapshot, Unreadable
 from fournines.blueprint.volumes import MirroredVolume, volume_named

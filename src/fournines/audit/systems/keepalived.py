@@ -13,7 +13,7 @@ from functools import lru_cache
 from fournines.artifacts import keepalived
 from fournines.artifacts.keepalived import Block, Item, Line
 from fournines.audit.cloud import Cloud, File
-from fournines.audit.systems.keepalived_expansion import in_force
+from fournines.audit.systems.keepalived_expansion import effective
 from fournines.findings import Place
 
 DEFAULT_PRIORITY = 100
@@ -145,8 +145,8 @@ def vips(cloud: Cloud) -> frozenset[str]:
 
 
 def _router(node: str, files: list[tuple[File, keepalived.Document]], nodes: Iterable[str]) -> Router:
-    in_force_there = in_force([document for _, document in files], node, nodes)
-    blocks = [_instance(node, file, item) for (file, _), document in zip(files, in_force_there, strict=True)
+    effective_there = effective([document for _, document in files], node, nodes)
+    blocks = [_instance(node, file, item) for (file, _), document in zip(files, effective_there, strict=True)
               for item in document.items if isinstance(item, Block)]
     includes = any(isinstance(item, Line) and item.words[0] == "include"
                    for _, document in files for item in document.items)

@@ -25,7 +25,7 @@ _DEEPEST, _LONGEST = 10, 1024   # nested parameters; Keepalived's line length
 _MOST = 100_000                 # expanded lines; any further ones are ignored
 
 
-def in_force(documents: Sequence[Document], node: str, nodes: Iterable[str]) -> tuple[Document, ...]:
+def effective(documents: Sequence[Document], node: str, nodes: Iterable[str]) -> tuple[Document, ...]:
     """The expanded files of a node, in order. Each line keeps the number of its source line.
 
     Keepalived's config id is the host name, unless ``--config-id`` sets another. So if no conditional names

@@ -238,10 +238,10 @@ def _change(layer: str, service: Service, wanted: _StartFiles, owned: Mapping[st
     for_unit_files = wanted.name != service.unit
     guards = tuple(guard for guard in (service.others_ok, service.may_start) if guard is not None)
     current, until = wanted.current, ready
-    if service.in_force is not None:
-        until = replace(ready, holds=All((ready.holds, service.in_force)))
+    if service.effective is not None:
+        until = replace(ready, holds=All((ready.holds, service.effective)))
         if not for_unit_files:   # an unknown running configuration is no reason to restart
-            current = All((current, Not(Surely(Not(service.in_force)))))
+            current = All((current, Not(Surely(Not(service.effective)))))
     if service.live_change is not None:
         current = Either((current, _is_live(service.live_change, wanted)))
     verb = "reload" if service.on_change is OnChange.RELOAD and not for_unit_files else "restart"

@@ -7,8 +7,8 @@ service is recovered alone. The services run in systemd units, but systemd start
 from __future__ import annotations
 
 from fournines.blueprint.contribution import Invariant
-from fournines.blueprint.in_force import InForce
-from fournines.blueprint.left_alone import LeftAlone, on_one_node
+from fournines.blueprint.running_config import RunningConfig
+from fournines.blueprint.boot_disabled import BootDisabled, on_one_node
 from fournines.blueprint.resources import (
     LOAD_SERVICES,
     Order,
@@ -59,14 +59,14 @@ def _primitive(service: ApiService, cluster: Cluster, timers: Timers) -> Primiti
                    stop_s=_STOP_S))
 
 
-def _left(site: Site) -> LeftAlone:
-    return LeftAlone(BOOT, tuple(name for service in chosen(site.cluster) for name in service.units),
-                           site.controllers)
+def _left(site: Site) -> BootDisabled:
+    return BootDisabled(BOOT, tuple(name for service in chosen(site.cluster) for name in service.units),
+                              site.controllers)
 
 
-def _in_force(site: Site) -> tuple[InForce, ...]:
+def _effective(site: Site) -> tuple[RunningConfig, ...]:
     return tuple(
-        InForce("api", service.name, resource(service), service.units, site.controllers)
+        RunningConfig("api", service.name, resource(service), service.units, site.controllers)
         for service in chosen(site.cluster))
 
 
@@ -81,18 +81,19 @@ def steps(site: Site, record: str) -> tuple[Step, ...]:
                      "twice")
     return (disable, *(each.restart("requests are refused until it has restarted",
                                     (LOAD_SERVICES if each.service == KEYSTONE.name else record,))
-                       for each in _in_force(site)))
+                       for each in _effective(site)))
 
 
 def probes(site: Site) -> tuple[Probe, ...]:
     """Whether the units are enabled at boot, and which files the services started with."""
     return (_left(site).asked(), *(
         each.asked({node.name: service.files(site, node) for node in site.cluster.controllers})
-        for service, each in zip(chosen(site.cluster), _in_force(site), strict=True)))
+        for service, each in zip(chosen(site.cluster), _effective(site), strict=True)))
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
     """Each service runs on one node, is started only by Pacemaker, and has its current configuration."""
-    each = (item for service, started in zip(chosen(site.cluster), _in_force(site), strict=True) for item in (
+    each = (item for service, started in zip(chosen(site.cluster), _effective(site), strict=True)
+            for item in (
         on_one_node(service.name, resource(service), site.controllers), started.invariant()))
     return (*each, _left(site).invariant("systemd starts no service that Pacemaker runs"))

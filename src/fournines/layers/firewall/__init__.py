@@ -34,7 +34,7 @@ def _contribute(site: Site) -> Contribution:
                                           NodeDirectory("/usr/lib/fournines"))),
         files={node: (NodeFile(RULESET, text.encode()), *shared) for node, text in rulesets.items()},
         services=(Service(UNIT, nodes, (RULESET, SCRIPT, UNIT_FILE), ready=Gate(Fact(ACTIVE), 30.0),
-                          on_change=OnChange.RELOAD, in_force=loaded),),
+                          on_change=OnChange.RELOAD, effective=loaded),),
         probes=(unit_active.active(ACTIVE, UNIT, nodes),
                 Probe(TABLE, dict.fromkeys(nodes, Run(_command("check"), timeout_s=10)), _parse_state)),
         invariants=(Invariant(f"every node has the nftables table {ruleset.TABLE}, unchanged",

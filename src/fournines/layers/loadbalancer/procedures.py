@@ -119,7 +119,7 @@ def services(site: Site) -> tuple[Service, ...]:
     return (
         Service(artifacts.HAPROXY_UNIT, names, artifacts.HAPROXY_FILES, Gate(balances, _READY_S),
                 others_ok=OnOthers(names, balances), on_change=OnChange.RELOAD,
-                in_force=health.runs_with_wanted(site), needs=(_HAPROXY_ACCEPTS,)),
+                effective=health.runs_with_wanted(site), needs=(_HAPROXY_ACCEPTS,)),
         Service(artifacts.KEEPALIVED_UNIT, names, artifacts.KEEPALIVED_FILES, Gate(takes_part, _READY_S),
                 others_ok=OnOthers(site.established, takes_part), on_change=OnChange.RELOAD,
                 starts_last=tuple(name for name in names if name in site.joining),

@@ -13,7 +13,7 @@ from fournines.artifacts.corosync import Section
 from fournines.artifacts.document import Scalar
 from fournines.blueprint.contribution import Invariant, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
-from fournines.blueprint.left_alone import LeftAlone
+from fournines.blueprint.boot_disabled import BootDisabled
 from fournines.blueprint.predicate import All, Answers, Either, Fact, OnEvery, Predicate, Test
 from fournines.blueprint.requests import FileFacts, Run
 from fournines.blueprint.snapshot import Probe
@@ -158,9 +158,9 @@ def steps(site: Site) -> tuple[Step, ...]:
                  for name, role, where in given)
 
 
-def _removed_client(site: Site) -> LeftAlone:
+def _removed_client(site: Site) -> BootDisabled:
     """The client of a removed arbitrator."""
-    return LeftAlone(BOOT, (QDEVICE_UNIT,), site.controllers)
+    return BootDisabled(BOOT, (QDEVICE_UNIT,), site.controllers)
 
 
 def _marker_digest(site: Site, role: str) -> str:

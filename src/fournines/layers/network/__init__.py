@@ -7,8 +7,8 @@ stopped for another, so routers and networks stay up while one is recovered or r
 from __future__ import annotations
 
 from fournines.blueprint.contribution import Contribution, Exchange
-from fournines.blueprint.in_force import InForce
-from fournines.blueprint.left_alone import LeftAlone, on_one_node
+from fournines.blueprint.running_config import RunningConfig
+from fournines.blueprint.boot_disabled import BootDisabled, on_one_node
 from fournines.blueprint.resources import LOAD_SERVICES, Primitive, Resources, beside, operations
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
@@ -52,9 +52,9 @@ def _primitive(agent: Agent, timers: Timers) -> Primitive:
 def _contribute(site: Site) -> Contribution:
     units = tuple(agent.unit for agent in AGENTS)
     agents = shipped(agent.ocf for agent in AGENTS)
-    left = LeftAlone(BOOT, units, site.controllers)
-    in_force = tuple(InForce("network", agent.name, agent.resource, (agent.unit,), site.controllers)
-                     for agent in AGENTS)
+    left = BootDisabled(BOOT, units, site.controllers)
+    effective = tuple(RunningConfig("network", agent.name, agent.resource, (agent.unit,), site.controllers)
+                      for agent in AGENTS)
     files = {node.name: artifacts.files(site, node) for node in site.cluster.controllers}
     return Contribution(
         packages=dict.fromkeys(site.controllers, tuple(agent.name for agent in AGENTS)),
@@ -64,13 +64,13 @@ def _contribute(site: Site) -> Contribution:
                *(each.restart_in_place("its routers, networks and ports keep working "
                                        "meanwhile", (LOAD_SERVICES,)) if agent.carries
                  else each.restart("its clients wait meanwhile", (LOAD_SERVICES,))
-                 for agent, each in zip(AGENTS, in_force, strict=True))),
+                 for agent, each in zip(AGENTS, effective, strict=True))),
         probes=(left.asked(), *(each.asked(files, agent.reads)
-                                for agent, each in zip(AGENTS, in_force, strict=True))),
+                                for agent, each in zip(AGENTS, effective, strict=True))),
         invariants=(
             *(on_one_node(f"the {agent.description} agent", agent.resource, site.controllers)
               for agent in AGENTS),
-            *(each.invariant() for each in in_force),
+            *(each.invariant() for each in effective),
             left.invariant("the network agents are disabled at boot")))
 
 

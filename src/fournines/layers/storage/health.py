@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from fournines.blueprint.contribution import Members, Singleton
-from fournines.blueprint.left_alone import LeftAlone
+from fournines.blueprint.boot_disabled import BootDisabled
 from fournines.blueprint.predicate import All, Either, Fact, Not, OnAny, Predicate, Surely, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.blueprint.resources import Runs
@@ -83,9 +83,9 @@ def _device(said: dict[str, JsonValue]) -> Device:
                   history=tuple(each for each in history if each), **texts)
 
 
-def left(nodes: tuple[str, ...]) -> LeftAlone:
+def left(nodes: tuple[str, ...]) -> BootDisabled:
     """DRBD's own unit."""
-    return LeftAlone(BOOT, (UNIT,), nodes)
+    return BootDisabled(BOOT, (UNIT,), nodes)
 
 
 def probes(nodes: tuple[str, ...]) -> tuple[Probe, ...]:
@@ -113,7 +113,7 @@ def talking(volume: MirroredVolume) -> Predicate:
     return fact(volume, "connection", Test.IN, TALKING)
 
 
-def in_force(volume: MirroredVolume, settings: Mapping[str, str]) -> Predicate:
+def effective(volume: MirroredVolume, settings: Mapping[str, str]) -> Predicate:
     """The running volume has these settings. One that is down reads them when it comes up. A diskless one is
     skipped, because adjusting it would attach the failed disk."""
     wanted = (fact(volume, f"settings.{keyword}", Test.EQ, value) for keyword, value in settings.items())

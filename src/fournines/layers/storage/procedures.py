@@ -54,7 +54,7 @@ def _adjust(volume: MirroredVolume, nodes: tuple[str, ...], settings: Mapping[st
     return Step(f"storage: put the settings of {volume.name} in force", On.EACH,
                 _script(volume, nodes, "adjust"),
                 why="DRBD reads its configuration only when a volume comes up",
-                unless=health.in_force(volume, settings),
+                unless=health.effective(volume, settings),
                 only_if=fact(volume, "connection", Test.NE, "StandAlone"),
                 refusal="the replicas are disconnected after a split-brain, and this would reconnect them: "
                         "run fournines recover split-brain first", needs=(_check_name(volume),))

@@ -9,7 +9,7 @@ from functools import partial
 from typing import TypeVar
 
 from fournines.blueprint.contribution import Invariant, Members
-from fournines.blueprint.left_alone import LeftAlone
+from fournines.blueprint.boot_disabled import BootDisabled
 from fournines.blueprint.predicate import Agree, All, Fact, Judgement, OnEvery, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, HttpGet, JsonValue, Run, TcpConnect, UnitFacts
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
@@ -121,9 +121,9 @@ def no_other_cluster(site: Site) -> Predicate:
     return Fact(OWNER, test=Test.IN, wanted=(NO_RINGS, ours))
 
 
-def unused_units(swift: Topology) -> LeftAlone:
+def unused_units(swift: Topology) -> BootDisabled:
     """The packaged daemons that this configuration has no work for."""
-    return LeftAlone("swift.unused", artifacts.UNUSED_UNITS, names(swift.storage))
+    return BootDisabled("swift.unused", artifacts.UNUSED_UNITS, names(swift.storage))
 
 
 def handoffs_probe(name: str, nodes: tuple[str, ...]) -> Probe:

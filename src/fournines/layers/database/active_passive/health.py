@@ -8,8 +8,8 @@ from dataclasses import dataclass
 
 from fournines.blueprint.contribution import Invariant, Members, Singleton
 from fournines.blueprint.files import NodeFile
-from fournines.blueprint.in_force import InForce
-from fournines.blueprint.left_alone import LeftAlone, on_one_node
+from fournines.blueprint.running_config import RunningConfig
+from fournines.blueprint.boot_disabled import BootDisabled, on_one_node
 from fournines.blueprint.predicate import Answers, Either, Fact, Not, OnAny, OnEvery
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.blueprint.resources import Runs
@@ -50,14 +50,14 @@ def parse_data(reply: JsonValue) -> Data:
         raise Unreadable(f"unexpected output of mysql_data.py: {error}") from None
 
 
-def left(nodes: tuple[str, ...]) -> LeftAlone:
+def left(nodes: tuple[str, ...]) -> BootDisabled:
     """MariaDB's unit."""
-    return LeftAlone(BOOT, (MARIADB_UNIT,), nodes)
+    return BootDisabled(BOOT, (MARIADB_UNIT,), nodes)
 
 
-def in_force(nodes: tuple[str, ...]) -> InForce:
+def effective(nodes: tuple[str, ...]) -> RunningConfig:
     """The configuration that MariaDB was started with."""
-    return InForce("database", "mariadb", MARIADB, (MARIADB_UNIT,), nodes)
+    return RunningConfig("database", "mariadb", MARIADB, (MARIADB_UNIT,), nodes)
 
 
 def probes(nodes: tuple[str, ...], files: Mapping[str, Sequence[NodeFile]]) -> tuple[Probe, ...]:
@@ -67,7 +67,7 @@ def probes(nodes: tuple[str, ...], files: Mapping[str, Sequence[NodeFile]]) -> t
 
     return (Probe(ACCOUNTS, run(ACCOUNTS_SCRIPT), parse_accounts), Probe(DATA, run(DATA_SCRIPT), parse_data),
             active(READY, MARIADB_UNIT, nodes),
-            left(nodes).asked(), in_force(nodes).asked(files, (SERVER_FILE, DROP_IN)))
+            left(nodes).asked(), effective(nodes).asked(files, (SERVER_FILE, DROP_IN)))
 
 
 def invariants(nodes: tuple[str, ...]) -> tuple[Invariant, ...]:
@@ -79,7 +79,7 @@ def invariants(nodes: tuple[str, ...]) -> tuple[Invariant, ...]:
                   f"see crm_mon -1, and journalctl -u {MARIADB_UNIT} on the node that runs it",
                   service="database"),
         left(nodes).invariant("mariadb.service is disabled at boot"),
-        in_force(nodes).invariant(),
+        effective(nodes).invariant(),
         # The monitor then accepts any response, because that is no reason to restart a serving database.
         Invariant("root can log in through the socket where MariaDB runs",
                   OnEvery(nodes, Either((Not(Runs(MARIADB, nodes)), Answers(ACCOUNTS)))),

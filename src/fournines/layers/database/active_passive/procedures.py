@@ -46,8 +46,8 @@ def steps(site: Site, spec: DatabaseSpec, volume: Volume) -> tuple[Step, ...]:
         health.left(nodes).stop(STOP, MARIADB),
         health.left(nodes).let_go(LEAVE, why="systemd would start it at boot, on both nodes", needs=(STOP,)),
         _move(spec, volume, nodes) if spec.existing_data else _make(volume, nodes),
-        health.in_force(nodes).restart("clients wait while it stops and starts",
-                                       (LOAD_RESOURCES,)),
+        health.effective(nodes).restart("clients wait while it stops and starts",
+                                        (LOAD_RESOURCES,)),
         _accounts(site),
         *retirement.steps(site, On.FIRST, Runs(MARIADB, nodes), ACCOUNTS),
     )

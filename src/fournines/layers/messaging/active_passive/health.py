@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 
 from fournines.blueprint.contribution import Invariant, Members, Singleton
 from fournines.blueprint.files import NodeFile
-from fournines.blueprint.in_force import InForce
-from fournines.blueprint.left_alone import LeftAlone, on_one_node
+from fournines.blueprint.running_config import RunningConfig
+from fournines.blueprint.boot_disabled import BootDisabled, on_one_node
 from fournines.blueprint.preconditions import first_entry
 from fournines.blueprint.predicate import Fact, FirstKnown
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, TcpConnect
@@ -32,14 +32,14 @@ def parse_code(reply: JsonValue) -> bool:
     return reply["rc"] == 0
 
 
-def left(nodes: tuple[str, ...]) -> LeftAlone:
+def left(nodes: tuple[str, ...]) -> BootDisabled:
     """The broker's unit, which only Pacemaker may start."""
-    return LeftAlone(BOOT, (BROKER_UNIT,), nodes)
+    return BootDisabled(BOOT, (BROKER_UNIT,), nodes)
 
 
-def in_force(nodes: tuple[str, ...]) -> InForce:
+def effective(nodes: tuple[str, ...]) -> RunningConfig:
     """The configuration that the broker started with."""
-    return InForce("messaging", "rabbitmq", RABBITMQ, (BROKER_UNIT,), nodes)
+    return RunningConfig("messaging", "rabbitmq", RABBITMQ, (BROKER_UNIT,), nodes)
 
 
 def probes(site: Site, files: Mapping[str, Sequence[NodeFile]]) -> tuple[Probe, ...]:
@@ -52,7 +52,7 @@ def probes(site: Site, files: Mapping[str, Sequence[NodeFile]]) -> tuple[Probe, 
         left(nodes).asked(),
         first_entry(LOCAL_QUEUES, nodes, DATADIR, unless_mounted="xfs", matching=_QUEUE_DIRECTORY),
         Probe(CODE, dict.fromkeys(nodes, current), parse_code),
-        in_force(nodes).asked(files, (*BROKER_FILES, *patches(site))),
+        effective(nodes).asked(files, (*BROKER_FILES, *patches(site))),
     )
 
 
@@ -72,7 +72,7 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
         where_it_runs("the broker has no guest account", "guest", False,
                       "rabbitmqctl delete_user guest, on the node that runs it"),
         left(nodes).invariant("systemd does not start the broker"),
-        in_force(nodes).invariant(),
+        effective(nodes).invariant(),
     )
 
 

@@ -44,6 +44,6 @@ def steps(nodes: tuple[str, ...]) -> tuple[Step, ...]:
              why="searching ninety directories for each of a thousand modules takes most of the broker's "
                  "start time",
              unless=Fact(health.CODE), until=Gate(Fact(health.CODE), SEEN_S)),
-        health.in_force(nodes).restart("clients wait until the broker has restarted",
-                                       (LOAD_RESOURCES,)),
+        health.effective(nodes).restart("clients wait until the broker has restarted",
+                                        (LOAD_RESOURCES,)),
     )

@@ -84,7 +84,7 @@ def changed(units: Sequence[str], files: Sequence[NodeFile], reloaded: str = "")
 
 
 @dataclass(frozen=True, slots=True)
-class InForce:
+class RunningConfig:
     """The effective configuration of one service that Pacemaker runs."""
 
     layer: str

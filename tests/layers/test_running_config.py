@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from fournines.blueprint.files import NodeFile
-from fournines.blueprint.in_force import Configuration, InForce, changed, parse_configuration
+from fournines.blueprint.running_config import Configuration, RunningConfig, changed, parse_configuration
 from fournines.blueprint.requests import Run, RunInUnit
 from fournines.blueprint.resources import LOAD_SERVICES, RESOURCES, Placed, Placements
 from fournines.blueprint.snapshot import Gone, Snapshot, Unreadable
@@ -65,7 +65,7 @@ def test_written_and_pending_changes_are_reported_where_the_service_runs(says: P
 
 
 def test_pacemaker_restarts_the_resource_after_its_files_are_written() -> None:
-    glance = InForce("api", "glance", "p_glance-api", ("glance-api.service",), NODES)
+    glance = RunningConfig("api", "glance", "p_glance-api", ("glance-api.service",), NODES)
     step = glance.restart("its clients wait", (LOAD_SERVICES,))
     assert step.name == "api: restart p_glance-api" == restart_of("api", "p_glance-api")
     assert step.needs == (LOAD_SERVICES,)
@@ -90,7 +90,7 @@ def test_pacemaker_restarts_the_resource_after_its_files_are_written() -> None:
 
 
 def test_systemd_restarts_in_place_if_a_pacemaker_stop_would_remove_state() -> None:
-    routers = InForce("network", "l3", "p_l3", ("l3.service",), NODES)
+    routers = RunningConfig("network", "l3", "p_l3", ("l3.service",), NODES)
     step = routers.restart_in_place("routers go on", (LOAD_SERVICES,))
     assert step.do["ctl2"] == (Run(("systemctl", "try-restart", "l3.service"), timeout_s=120.0),)
     told = {"ctl1": Configuration(()), "ctl2": Configuration(("/etc/l3.ini",)), "ctl3": Configuration(())}
@@ -101,7 +101,7 @@ def test_systemd_restarts_in_place_if_a_pacemaker_stop_would_remove_state() -> N
 @pytest.mark.parametrize(("runs_on", "done"), [("ctl2", True), ("", False)])
 def test_a_restart_is_done_once_the_resource_runs_again(runs_on: str, done: bool) -> None:
     """A stopped resource also has no outdated files, so that alone is not enough."""
-    glance = InForce("api", "glance", "p_glance-api", ("glance-api.service",), NODES)
+    glance = RunningConfig("api", "glance", "p_glance-api", ("glance-api.service",), NODES)
     gate = glance.restart("its clients wait", ()).until
     assert gate is not None
     placed = (Placed("p_glance-api", runs_on, "Started"),) if runs_on else ()

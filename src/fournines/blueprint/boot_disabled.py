@@ -30,7 +30,7 @@ class Boot:
     """Pacemaker's unit is not inactive. If it has failed, its resources may still be running."""
 
     @property
-    def left_alone(self) -> bool:
+    def disabled_at_boot(self) -> bool:
         return not self.starts
 
 
@@ -50,7 +50,7 @@ def parse_boot(reply: JsonValue) -> Boot:
 
 
 @dataclass(frozen=True, slots=True)
-class LeftAlone:
+class BootDisabled:
     """Units of one layer that are disabled at boot on ``nodes``."""
 
     probe: str

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from fournines.blueprint.left_alone import Boot, LeftAlone, parse_boot
+from fournines.blueprint.boot_disabled import Boot, BootDisabled, parse_boot
 from fournines.blueprint.requests import Unit
 from fournines.blueprint.resources import RESOURCES, Placed, Placements
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 from fournines.engine.steps.decide import DecisionKind, decide_for
 
 NODES, UNIT = ("node1", "node2"), "mariadb.service"
-STOP = LeftAlone("database.boot", (UNIT,), NODES).stop("database: stop it", "p_mysql")
+STOP = BootDisabled("database.boot", (UNIT,), NODES).stop("database: stop it", "p_mysql")
 SILENT = Absent("timed out")
 
 
