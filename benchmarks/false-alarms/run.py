@@ -38,7 +38,7 @@ from fournines.lab.lab import Lab
 from fournines.layers.api.agent_check import UNIT as AGENT_CHECK
 from fournines.layers.cache.artifacts import GUARD_UNIT as CACHE_GUARD
 from fournines.layers.loadbalancer.haproxy_config import SOCKET
-from fournines.layers.loadbalancer.witness import UNIT as VRRP_QUORUM
+from fournines.layers.loadbalancer.vrrp_quorum import UNIT as VRRP_QUORUM
 from fournines.layers.messaging.artifacts import GUARD_UNIT as BROKER_GUARD
 from fournines.nodes.node import Node
 

@@ -43,9 +43,10 @@ def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[
         yield made
 
 
-def where(plane: ControlPlane, together: tuple[str, ...], witness: str = NODES[0]) -> str:
+def where(plane: ControlPlane, together: tuple[str, ...], vrrp_quorum: str = NODES[0]) -> str:
     """The node that runs all of these resources, or empty if no single node does."""
-    told = on(plane.lab, witness, "sh", "-c", 'for each; do crm_resource --resource "$each" --locate; done',
+    told = on(plane.lab, vrrp_quorum, "sh", "-c",
+              'for each; do crm_resource --resource "$each" --locate; done',
               "sh", *together)
     nodes = [line.rpartition(": ")[2].split()[0] for line in told.splitlines() if " is running on: " in line]
     return nodes[0] if len(nodes) == len(together) and len({*nodes}) == 1 else ""
@@ -53,10 +54,10 @@ def where(plane: ControlPlane, together: tuple[str, ...], witness: str = NODES[0
 
 def taken_over(plane: ControlPlane, together: tuple[str, ...], lost: str) -> str:
     """Wait until another node than ``lost`` runs all of them, and return it."""
-    (witness, *_) = [name for name in NODES if name != lost]
-    eventually(lambda: where(plane, together, witness) not in ("", lost),
+    (vrrp_quorum, *_) = [name for name in NODES if name != lost]
+    eventually(lambda: where(plane, together, vrrp_quorum) not in ("", lost),
                f"another node has {', '.join(together)}", TAKEOVER_S)
-    return where(plane, together, witness)
+    return where(plane, together, vrrp_quorum)
 
 
 def test_every_invariant_holds_and_a_second_apply_changes_nothing(plane: ControlPlane) -> None:

@@ -15,9 +15,9 @@ from pathlib import Path
 
 from fournines.cluster.topology import Node
 from fournines.layers.layer import Site
-from fournines.layers.loadbalancer import artifacts, keepalived_config, witness
+from fournines.layers.loadbalancer import artifacts, keepalived_config, vrrp_quorum
 
-SCRIPTS = Path(witness.__file__).with_name("node")
+SCRIPTS = Path(vrrp_quorum.__file__).with_name("node")
 TIMEOUT_S = 30
 
 
@@ -76,9 +76,9 @@ class Router(Namespaces):
         configuration, settings = self.folder / "keepalived.conf", self.folder / "witness.json"
         configuration.write_text(re.sub(r"/usr/lib/fournines/\w+", "/usr/bin/true",
                                         artifacts.keepalived_text(site, node)))
-        settings.write_text(witness.settings_text(site, node))
+        settings.write_text(vrrp_quorum.settings_text(site, node))
         self.start("addresses", "ip", "-4", "-oneline", "-tshort", "monitor", "address")
-        self.witness = self.start("witness", sys.executable, SCRIPTS / "vip_witness.py", settings)
+        self.vrrp_quorum = self.start("witness", sys.executable, SCRIPTS / "vip_witness.py", settings)
         self.keepalived = self.start("keepalived", "keepalived", "--dont-fork", "--vrrp", "--log-console",
                                      "--no-syslog", f"--use-file={configuration}")
 
@@ -97,7 +97,7 @@ class Router(Namespaces):
 
     def note(self, name: str) -> str | None:
         """A state file of its quorum daemon."""
-        file = Path(f"/proc/{self.pid}/root{keepalived_config.WITNESS_NOTES}/{name}")
+        file = Path(f"/proc/{self.pid}/root{keepalived_config.QUORUM_NOTES}/{name}")
         return file.read_text().strip() if file.exists() else None
 
     def part_from(self, *others: Router, networks: tuple[str, ...] = ("management", "replication")) -> None:

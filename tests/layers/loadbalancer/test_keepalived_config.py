@@ -11,7 +11,7 @@ from fournines.artifacts.keepalived import Block, Line
 from fournines.blueprint.resources import Primitive, Resources
 from fournines.cluster.topology import Network, Vip
 from fournines.layers.layer import Site
-from fournines.layers.loadbalancer import LAYER, artifacts, keepalived_config, witness
+from fournines.layers.loadbalancer import LAYER, artifacts, keepalived_config, vrrp_quorum
 
 
 def instance(site: Site, node: str, name: str = "internal") -> Block:
@@ -105,7 +105,7 @@ def test_what_keepalived_runs_is_shipped_and_only_root_can_change_it(site: Site)
     scripts = {item.path: item for item in LAYER.contribute(site).files["ctl1"]
                if os.path.dirname(item.path) == "/usr/lib/fournines" and not item.path.endswith(".lua")}
     assert set(scripts) == {artifacts.ADDRESSES_SCRIPT, keepalived_config.ALIVE_SCRIPT,
-                            keepalived_config.STATE_SCRIPT, witness.SCRIPT}
+                            keepalived_config.STATE_SCRIPT, vrrp_quorum.SCRIPT}
     assert {(item.mode, item.owner) for item in scripts.values()} == {(0o755, "root")}
 
 

@@ -14,7 +14,7 @@ from fournines.blueprint.predicate import holders
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot, Unreadable
 from fournines.engine.observe import consulted
 from fournines.layers.layer import Site
-from fournines.layers.loadbalancer import LAYER, artifacts, haproxy_config, health, procedures, witness
+from fournines.layers.loadbalancer import LAYER, artifacts, haproxy_config, health, procedures, vrrp_quorum
 
 ANSWER = (Path(__file__).parent / "outputs" / "haproxy-2.6-answer.txt").read_text(encoding="utf-8")
 SCENE = Path(__file__).with_name("reload_scene.py")
@@ -48,7 +48,7 @@ def snapshot(site: Site, vips: dict[str, tuple[str, ...]] | None = None, gone: t
     held = {"ctl2": ("internal",)} if vips is None else vips
     text = {name: artifacts.haproxy_text(site, site.cluster.node(name)).encode() for name in EVERYBODY}
     values = {name: {health.HAPROXY: balancers.get(name, running(site, name)),
-                     health.VIPS: held.get(name, ()), witness.UNHEARD: (),
+                     health.VIPS: held.get(name, ()), vrrp_quorum.UNHEARD: (),
                      f"{health.VRRP}.internal": "MASTER" if "internal" in held.get(name, ()) else "BACKUP",
                      procedures.CONFIGURATIONS: procedures.Configurations(
                          hashlib.sha256(text[name]).hexdigest(), "")}
@@ -137,9 +137,10 @@ def test_a_healthy_cluster_satisfies_every_invariant(site: Site) -> None:
 
 @pytest.mark.parametrize(("note", "truth"), [(b"\n", True), (b"ctl2 ctl3\n", False)])
 def test_quorum_daemons_must_hear_each_other(site: Site, note: bytes, truth: bool) -> None:
-    (probe,) = witness.probes(site)
+    (probe,) = vrrp_quorum.probes(site)
     unheard = probe.parse({"content": base64.b64encode(note).decode()})
-    look = Snapshot({name: {witness.UNHEARD: unheard if name == "ctl1" else ()} for name in EVERYBODY}, {})
+    look = Snapshot({name: {vrrp_quorum.UNHEARD: unheard if name == "ctl1" else ()} for name in EVERYBODY},
+                    {})
     assert judged(site, look)["the VRRP quorum daemons hear each other"] is truth
 
 

@@ -93,7 +93,7 @@ def test_a_backup_that_is_cut_off_takes_nothing(three: Three, from_both: bool) -
 def test_without_quorum_daemons_a_cut_gives_two_holders(three: Three) -> None:
     before = three.holder.changes()
     for each in three.backups:
-        os.kill(each.witness, signal.SIGTERM)
+        os.kill(each.vrrp_quorum, signal.SIGTERM)
     three.holder.part_from(*three.backups, networks=("management",))
     until(three.moved, True)
     assert three.most_owners() == 2

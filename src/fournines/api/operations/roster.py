@@ -208,8 +208,8 @@ async def survey(cluster: Cluster, blueprint: Blueprint, nodes: Mapping[str, Con
     copies = found.known(PROBE)
     valid = max((each for name, each in copies.items() if name in deployed and isinstance(each, Roster)),
                 key=lambda each: each.serial, default=Roster())
-    if not valid.serial and (witnesses := [name for name in voters if name in deployed]):
-        valid = await _unrecorded(cluster, {name: nodes[name] for name in witnesses})
+    if not valid.serial and (observers := [name for name in voters if name in deployed]):
+        valid = await _unrecorded(cluster, {name: nodes[name] for name in observers})
     # A node without services may never get a mark.
     stamped = {name for by_node in blueprint.stamps.values() for name in by_node}
     blank = frozenset(name for name, mark in marks.items() if mark == BLANK and name in stamped)
@@ -232,15 +232,15 @@ def marks_probe(blueprint: Blueprint, nodes: Collection[str]) -> Probe:
     return Probe(_MARKS, dict.fromkeys(nodes, FileFacts((*ours, STAMPS))), parse)
 
 
-async def _unrecorded(cluster: Cluster, witnesses: Mapping[str, Connection]) -> Roster:
+async def _unrecorded(cluster: Cluster, observers: Mapping[str, Connection]) -> Roster:
     """The members of a cluster that an earlier version deployed: the nodes in a controller's /etc/hosts."""
     def parse(reply: JsonValue) -> frozenset[str]:
         content = str(reply["content"]) if isinstance(reply, dict) else ""
         text = base64.b64decode(content).decode(errors="replace")
         return frozenset(text.split() if text.startswith(notice()) else ())
 
-    hosts = Probe(_NAMES, dict.fromkeys(witnesses, ReadFile(HOSTS_FILE)), parse)
-    found = await observe_twice(witnesses, (hosts,))
+    hosts = Probe(_NAMES, dict.fromkeys(observers, ReadFile(HOSTS_FILE)), parse)
+    found = await observe_twice(observers, (hosts,))
     listed = [each for each in found.known(_NAMES).values() if isinstance(each, frozenset)]
     members = [node for node in cluster.nodes if any(node.name in each for each in listed)]
     return replace(Roster().next(members, ()), serial=0)

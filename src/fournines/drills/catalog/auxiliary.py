@@ -17,7 +17,7 @@ from fournines.layers.database.artifacts import HEALTH_UNIT as DATABASE_HEALTH
 from fournines.layers.host.artifacts import CHRONY_UNIT
 from fournines.layers.images.artifacts import GLUSTERD_UNIT, MOUNT_UNIT
 from fournines.layers.images.artifacts import GUARD_UNIT as COPY_GUARD
-from fournines.layers.loadbalancer.witness import UNIT as VIP_WITNESS
+from fournines.layers.loadbalancer.vrrp_quorum import UNIT as VRRP_QUORUM
 from fournines.layers.messaging.artifacts import GUARD_UNIT as BROKER_GUARD
 from fournines.layers.network.artifacts import AGENTS
 
@@ -34,7 +34,7 @@ _AUXILIARY = (
     Process("cache-guard", "the watchdog that flushes a standby cache", Target.ONE, CACHE_GUARD, "cache",
             service="cache-guard"),
     Process("vip-witness", "the VRRP quorum daemon on the VIP holder",
-            Target.VIP_HOLDER, VIP_WITNESS, "loadbalancer", service="vip-witness", watched=True),
+            Target.VIP_HOLDER, VRRP_QUORUM, "loadbalancer", service="vip-witness", watched=True),
     Process("epmd", "Erlang's port mapper on one controller", Target.ONE, _PORT_MAPPER, "messaging",
             pattern=ACTIVE_ACTIVE),
     Process("api-errands", "the API agent-check on one controller", Target.ONE,

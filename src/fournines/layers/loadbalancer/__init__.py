@@ -16,7 +16,7 @@ from fournines.layers.loadbalancer import (
     ports,
     procedures,
     tls_config,
-    witness,
+    vrrp_quorum,
 )
 from fournines.layers.loadbalancer.spec import LoadbalancerSpec
 
@@ -29,16 +29,16 @@ def _contribute(site: Site) -> Contribution:
     reloads = tls_config.reloads(site, restart_of("loadbalancer", artifacts.HAPROXY_UNIT))
     return Contribution(
         packages=dict.fromkeys(site.controllers, site.distro.layers["loadbalancer"]),
-        files={node.name: (*artifacts.files(site, node), *witness.files(site, node),
+        files={node.name: (*artifacts.files(site, node), *vrrp_quorum.files(site, node),
                            *tls_config.files(site, node))
                for node in site.cluster.controllers},
-        services=(*procedures.services(site), *witness.services(site)),
+        services=(*procedures.services(site), *vrrp_quorum.services(site)),
         gates=health.gates(site),
         handovers=maintenance.before_restart(site),
         steps=(*procedures.steps(site), *(each.step(site) for each in reloads)),
-        probes=(*health.probes(site), procedures.probe(site), *witness.probes(site),
+        probes=(*health.probes(site), procedures.probe(site), *vrrp_quorum.probes(site),
                 *(each.probe() for each in reloads)),
-        invariants=(*health.invariants(site), *procedures.invariants(site), *witness.invariants(site)),
+        invariants=(*health.invariants(site), *procedures.invariants(site), *vrrp_quorum.invariants(site)),
         singletons=health.singletons(site),
         members=(health.members(site),))
 

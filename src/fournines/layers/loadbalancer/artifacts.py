@@ -92,7 +92,7 @@ def _keepalived_drop_in(site: Site, node: Node) -> systemd.Document:
     so a hung Keepalived, which starts no checks, is killed."""
     vips = [str(vip.address) for vip in _all_vips(site, node)]
     release = systemd.command((ADDRESSES_SCRIPT, "release", *vips))
-    has_quorum_daemon = keepalived_config.witnessed(site, node) == keepalived_config.vips_of(site, node)
+    has_quorum_daemon = keepalived_config.quorum_vips(site, node) == keepalived_config.vips_of(site, node)
     return systemd.document({
         "Unit": {"StartLimitIntervalSec": 0},
         "Service": {

@@ -20,7 +20,7 @@ from fournines.layers.layer import Site
 
 ALIVE_SCRIPT = "/usr/lib/fournines/haproxy_alive"
 STATE_SCRIPT = "/usr/lib/fournines/vrrp_state"
-STATES, WITNESS_NOTES = "/run/fournines/vrrp", "/run/fournines/witness"
+STATES, QUORUM_NOTES = "/run/fournines/vrrp", "/run/fournines/witness"
 _SCRIPT_USER = ("nobody", "nogroup")
 _SCRIPT = "haproxy"
 
@@ -42,9 +42,9 @@ def document(site: Site, node: Node) -> keepalived.Document:
             ("fall", site.timers.count("vrrp.check_fall")), ("rise", 2),
             "init_fail"]),                     # no VIP before HAProxy has answered
         *(block("track_file", f"{vip.name}_aside", [
-            ("file", f"{WITNESS_NOTES}/{vip.name}.aside"),
+            ("file", f"{QUORUM_NOTES}/{vip.name}.aside"),
             ("weight", 0)])                    # any value but 0 is a fault; a missing file is not
-          for vip in witnessed(site, node)),
+          for vip in quorum_vips(site, node)),
         *(_instance(site, node, vip, routers[vip.name]) for vip in vips_of(site, node)))
 
 
@@ -72,7 +72,7 @@ def peers_of(site: Site, node: Node, vip: Vip) -> tuple[Node, ...]:
                  if vip.network in each.addresses and each.name != node.name)
 
 
-def witnessed(site: Site, node: Node) -> tuple[Vip, ...]:
+def quorum_vips(site: Site, node: Node) -> tuple[Vip, ...]:
     """The VIPs of ``node`` that at least three controllers can hold, so that there is a majority."""
     return tuple(vip for vip in vips_of(site, node) if len(peers_of(site, node, vip)) > 1)
 
@@ -102,7 +102,7 @@ def _instance(site: Site, node: Node, vip: Vip, router_id: int) -> Block:
     turn = holders.index(node)
     priority = site.timers.count("vrrp.first_priority") - turn * site.timers.count("vrrp.priority_step")
     peers = [str(each.addresses[vip.network]) for each in peers_of(site, node, vip)]
-    aside = [block("track_file", "", [f"{vip.name}_aside"])] if vip in witnessed(site, node) else []
+    aside = [block("track_file", "", [f"{vip.name}_aside"])] if vip in quorum_vips(site, node) else []
     return block("vrrp_instance", vip.name, [
         ("include", interface_file(vip.network)),
         ("state", "BACKUP"), "nopreempt",

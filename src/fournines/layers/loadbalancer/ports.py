@@ -8,7 +8,7 @@ from fournines.blueprint.contribution import Exchange
 from fournines.blueprint.ports import LOOPBACK, Port, Source, replication
 from fournines.cluster.topology import Cluster
 from fournines.layers import tls
-from fournines.layers.loadbalancer import alive, haproxy_config, metrics, witness
+from fournines.layers.loadbalancer import alive, haproxy_config, metrics, vrrp_quorum
 
 
 def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
@@ -17,7 +17,7 @@ def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
     for network in dict.fromkeys(vip.network for vip in cluster.vips.values()):
         yield Port(0, "VRRP", nodes, network, peers, protocol="vrrp")
     for network in dict.fromkeys(("management", replication(cluster))):
-        yield Port(witness.PORT, "VRRP quorum daemon", nodes, network, peers, protocol="udp")
+        yield Port(vrrp_quorum.PORT, "VRRP quorum daemon", nodes, network, peers, protocol="udp")
     yield Port(haproxy_config.PEERS_PORT, "HAProxy peers", nodes, replication(cluster), peers)
     yield Port(alive.REACH_PORT, "HAProxy reachability check", nodes, "management", peers)
     yield Port(alive.ALIVE_PORT, "HAProxy health check", nodes, LOOPBACK, ())

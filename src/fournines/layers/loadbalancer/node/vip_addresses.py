@@ -18,7 +18,7 @@ from pathlib import Path
 
 INTERFACES = Path("/run/fournines/interfaces")
 STATES = Path("/run/fournines/vrrp")
-WITNESS_NOTES = Path("/run/fournines/witness")   # Keepalived cannot track a file in a missing directory
+QUORUM_NOTES = Path("/run/fournines/witness")   # Keepalived cannot track a file in a missing directory
 IP_TIMEOUT_S = 5
 
 
@@ -40,7 +40,7 @@ def prepare(networks: dict[str, str]) -> int:
     if missing:
         print(f"no interface has {', '.join(missing)}", file=sys.stderr)
         return 1
-    for folder in (STATES, INTERFACES, WITNESS_NOTES):
+    for folder in (STATES, INTERFACES, QUORUM_NOTES):
         folder.mkdir(parents=True, exist_ok=True)
     for network, address in networks.items():
         interface = known[address][0][0]

@@ -153,7 +153,7 @@ def waiting(link: socket.socket) -> Iterator[tuple[bytes, str]]:
         yield content, sender
 
 
-class Witness:
+class QuorumDaemon:
     """The daemon's sockets and files. The layer's vrrp_quorum.py renders ``settings``."""
 
     def __init__(self, settings: Mapping[str, Any]) -> None:
@@ -261,7 +261,7 @@ def main(arguments: list[str]) -> int:
     if len(arguments) != 1:
         print(__doc__, file=sys.stderr)
         return 2
-    daemon = Witness(json.loads(Path(arguments[0]).read_bytes()))
+    daemon = QuorumDaemon(json.loads(Path(arguments[0]).read_bytes()))
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     try:   # only now: Python's start-up needs no real-time priority
         os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(PRIORITY))

@@ -20,12 +20,12 @@ from fournines.layers.layer import Site
 from fournines.layers.loadbalancer.artifacts import KEEPALIVED_UNIT
 from fournines.layers.loadbalancer.health import noted
 from fournines.layers.loadbalancer.keepalived_config import (
-    WITNESS_NOTES,
+    QUORUM_NOTES,
     followers,
     instance_vips,
     peers_of,
     router_ids,
-    witnessed,
+    quorum_vips,
 )
 from fournines.layers.shipped_library import script
 
@@ -38,7 +38,7 @@ _READY_S = 30.0
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """The daemon's files, if it runs on the node."""
-    if not witnessed(site, node):
+    if not quorum_vips(site, node):
         return ()
     return (NodeFile(SETTINGS, settings_text(site, node).encode()),
             NodeFile(_UNIT_FILE, systemd.emit(_unit(site)).encode()), script("loadbalancer", SCRIPT))
@@ -47,7 +47,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 def settings_text(site: Site, node: Node) -> str:
     """The daemon's settings as JSON. Reports use both management and replication, so one failed link silences
     no node. ``links`` maps each local address to the peers' addresses and names."""
-    vips, routers = witnessed(site, node), router_ids(tuple(instance_vips(site).values()))
+    vips, routers = quorum_vips(site, node), router_ids(tuple(instance_vips(site).values()))
     links: dict[str, dict[str, str]] = {}
     for peer in (peer for vip in vips for peer in peers_of(site, node, vip)):
         for own, theirs in ((node.management, peer.management), (node.replication, peer.replication)):
@@ -74,8 +74,8 @@ def _unit(site: Site) -> systemd.Document:
         "Service": {
             "Type": "notify",
             "ExecStart": systemd.command((SCRIPT, SETTINGS)),
-            "ExecStopPost": systemd.command(("/usr/bin/find", WITNESS_NOTES, "-type", "f", "-delete")),
-            "RuntimeDirectory": WITNESS_NOTES.removeprefix("/run/"), "RuntimeDirectoryPreserve": "yes",
+            "ExecStopPost": systemd.command(("/usr/bin/find", QUORUM_NOTES, "-type", "f", "-delete")),
+            "RuntimeDirectory": QUORUM_NOTES.removeprefix("/run/"), "RuntimeDirectoryPreserve": "yes",
             "WatchdogSec": site.timers.seconds("vrrp.watchdog"), "WatchdogSignal": "SIGKILL",
             "Restart": "always", "RestartSec": site.timers.seconds("systemd.restart_delay"),
             "CapabilityBoundingSet": "CAP_NET_ADMIN CAP_NET_RAW CAP_SYS_NICE",
@@ -96,7 +96,7 @@ def services(site: Site) -> tuple[Service, ...]:
 
 def probes(site: Site) -> tuple[Probe, ...]:
     """The peers that each daemon has not heard from."""
-    asked = {name: ReadFile(f"{WITNESS_NOTES}/unheard") for name in _nodes(site)}
+    asked = {name: ReadFile(f"{QUORUM_NOTES}/unheard") for name in _nodes(site)}
     probe = Probe(UNHEARD, asked, lambda reply: tuple(noted(reply, "the VRRP quorum daemon is not "
                                                             "running").split()))
     return (probe,) if asked else ()
@@ -112,4 +112,4 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
 
 
 def _nodes(site: Site) -> tuple[str, ...]:
-    return tuple(node.name for node in site.cluster.controllers if witnessed(site, node))
+    return tuple(node.name for node in site.cluster.controllers if quorum_vips(site, node))

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from fournines.layers.layer import Site
-from fournines.layers.loadbalancer import LAYER, artifacts, witness
+from fournines.layers.loadbalancer import LAYER, artifacts, vrrp_quorum
 from fournines.layers.loadbalancer.node.vip_witness import Stance, advert_of, report_of
 
 
@@ -85,6 +85,6 @@ def test_endless_leases_are_ignored() -> None:
 def test_two_controllers_have_no_quorum_daemon(site: Site, controllers: int) -> None:
     site = replace(site, cluster=replace(site.cluster, nodes=site.cluster.nodes[:controllers]),
                    exchange=replace(site.exchange, listeners=()))
-    runs = witness.UNIT in [service.unit for service in LAYER.contribute(site).services]
+    runs = vrrp_quorum.UNIT in [service.unit for service in LAYER.contribute(site).services]
     tracked = "track_file" in artifacts.keepalived_text(site, site.cluster.nodes[0])
     assert runs is tracked is (controllers == 3)
