@@ -112,6 +112,8 @@ class _WithOldNames:
                 setattr(home, name, _OldAttribute(f"{module.__name__}.{old}", new))
                 if new in getattr(home, "__members__", ()):   # an enum, which is also indexed by name
                     home._member_map_[name] = home[new]
+                else:
+                    _forward_overrides(home, name, new)
 
 
 class _OldAttribute:
@@ -127,6 +129,18 @@ class _OldAttribute:
     def __set__(self, instance: object, value: object) -> None:
         _warn(self._old, self._new)
         setattr(instance, self._new, value)
+
+
+def _forward_overrides(home: Any, old: str, new: str) -> None:
+    """A subclass may set a class attribute under its old name."""
+    earlier = vars(home).get("__init_subclass__")
+
+    def init_subclass(kind: Any, **keywords: object) -> None:
+        (earlier.__get__(None, kind) if earlier else super(home, kind).__init_subclass__)(**keywords)
+        if old in vars(kind) and not callable(vars(kind)[old]):
+            setattr(kind, new, vars(kind)[old])
+
+    home.__init_subclass__ = classmethod(init_subclass)
 
 
 def _with_old_keyword(function: Callable[..., object], old: str, new: str) -> object:

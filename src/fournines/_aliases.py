@@ -14,6 +14,8 @@ MODULES = {
     "audit.spof.plant": "audit.spof.model",
     "audit.systems.keepalived_in_force": "audit.systems.keepalived_expansion",
     # blueprint
+    "blueprint.in_force": "blueprint.running_config",
+    "blueprint.left_alone": "blueprint.boot_disabled",
     # cli
     "cli.auditing": "cli.audit",
     "cli.changing": "cli.apply",
@@ -32,6 +34,7 @@ MODULES = {
     "cli.stopping": "api.signals",
     # cluster
     "cluster.member_rules": "cluster.rules.membership",
+    "cluster.timers.errand": "cluster.timers.synthetic_check",
     # distros
     # drills
     "drills.acting": "drills.run.actions",
@@ -132,6 +135,7 @@ MODULES = {
     "lab.uml_start": "lab.drivers.uml_start",
     "lab.wires": "lab.network.bridges",
     # layers
+    "layers.loadbalancer.witness": "layers.loadbalancer.vrrp_quorum",
     "layers.api.departure": "layers.api.lifecycle.departure",
     "layers.api.instances": "layers.api.lifecycle.instances",
     "layers.api.rolling_upgrade": "layers.api.lifecycle.rolling_upgrade",

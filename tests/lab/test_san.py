@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from fournines.lab.requirements import findings
-from lab.agents_on_node import given, disabled_at_boot, runs_the_real_service
+from lab.agents_on_node import disabled_at_boot, given, runs_the_real_service
 from lab.both_loads import BothLoads, lose_all_power
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, up_and_applied

@@ -16,7 +16,7 @@ from fournines.engine.compile import exchange
 from fournines.layers import LAYERS
 from fournines.layers.network.artifacts import AGENTS as NETWORK_AGENTS
 from fournines.layers.network.artifacts import CONFIG
-from lab.agents_on_node import given, disabled_at_boot, runs_the_real_service
+from lab.agents_on_node import disabled_at_boot, given, runs_the_real_service
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, up_and_applied
 from lab.router import make_router

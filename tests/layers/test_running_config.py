@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from fournines.blueprint.files import NodeFile
-from fournines.blueprint.running_config import Configuration, RunningConfig, changed, parse_configuration
 from fournines.blueprint.requests import Run, RunInUnit
 from fournines.blueprint.resources import LOAD_SERVICES, RESOURCES, Placed, Placements
+from fournines.blueprint.running_config import Configuration, RunningConfig, changed, parse_configuration
 from fournines.blueprint.snapshot import Gone, Snapshot, Unreadable
 from fournines.blueprint.steps import restart_of
 from fournines.engine.steps.decide import DecisionKind, decide

@@ -102,6 +102,15 @@ def test_an_old_field_is_given_read_and_replaced(recwarn):
     assert [(each.category, each.filename) for each in recwarn] == [(DeprecationWarning, __file__)] * 5
 
 
+def test_a_subclass_may_set_an_old_class_attribute():
+    from fournines.ocf.api import ApiAgent
+
+    class Agent(ApiAgent):
+        errand = "/v1/things"
+
+    assert Agent.synthetic_path == "/v1/things"
+
+
 def test_an_old_enum_member_is_the_new_one():
     from fournines.drills.model.drill import Act
 

@@ -13,8 +13,8 @@ from pathlib import Path
 import pytest
 
 from fournines.layers.api import agent_check as rendered
-from fournines.layers.api.node import ERR_MOD as check_script
-from fournines.layers.api.node.errands import Account, ServiceCheck, Server, Settings, Store
+from fournines.layers.api.node import errands as check_script
+from fournines.layers.api.node.errands import Account, Server, ServiceCheck, Settings, Store
 from fournines.layers.layer import Site
 
 TOKEN = {"token": {"user": {"id": "u1"}, "project": {"id": "p1"}}}

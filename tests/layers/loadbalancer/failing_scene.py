@@ -29,12 +29,12 @@ class Keystone(Player):
     """Always serves its health check and logins. Returns 500 for the rest while it is ``ill``."""
 
     ill: tuple[str, ...] = ()
-    check_urls: frozenset[str] = frozenset()   # the servers that got a request
+    checked: frozenset[str] = frozenset()   # the servers that got a request
 
     def do_GET(self) -> None:
         me = str(self.server.server_address[0])
         if self.path.startswith(f"{USERS}/u1"):
-            Keystone.check_urls |= {me}
+            Keystone.checked |= {me}
         fails = self.path == BUG or (me in Keystone.ill and self.path != "/healthcheck")
         self.say(500 if fails else 404 if self.path == NOTHING else 200, me.encode())
 
@@ -69,7 +69,7 @@ def attack(over: threading.Event) -> None:
 
 
 @contextmanager
-def check_urls(folder: Path) -> Iterator[subprocess.Popen[bytes]]:
+def agent_check(folder: Path) -> Iterator[subprocess.Popen[bytes]]:
     """One node's synthetic checks, as systemd starts them."""
     program = subprocess.Popen([sys.executable, "-m", "fournines.layers.api.node.errands"],
                                stdout=subprocess.DEVNULL,
@@ -87,9 +87,9 @@ def main() -> None:
         listen(address, 5000, Keystone)
     told: dict[str, Told] = {}
     with haproxy(2.0), ExitStack() as running:
-        programs = [running.enter_context(check_urls(folder))
+        programs = [running.enter_context(agent_check(folder))
                     for folder in sorted(Path(sys.argv[1]).parent.glob("ctl*"))]
-        while Keystone.check_urls != {*MEMBERS}:
+        while Keystone.checked != {*MEMBERS}:
             time.sleep(0.1)
         Keystone.ill = MEMBERS[:1]
         told["one fails"] = asking(7.0)

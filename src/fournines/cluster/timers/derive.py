@@ -9,13 +9,13 @@ from fournines.cluster.timers import (
     clients,
     corosync,
     drbd,
-    synthetic_path,
     galera,
     haproxy,
     kernel,
     pacemaker,
     rabbitmq,
     sbd,
+    synthetic_check,
     vrrp,
 )
 from fournines.cluster.timers.chain import Chain
@@ -28,7 +28,7 @@ from fournines.cluster.topology import Cluster
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 
-DEFINITIONS: tuple[Definition, ...] = (*vrrp.DEFINITIONS, *haproxy.DEFINITIONS, *synthetic_path.DEFINITIONS,
+DEFINITIONS: tuple[Definition, ...] = (*vrrp.DEFINITIONS, *haproxy.DEFINITIONS, *synthetic_check.DEFINITIONS,
                                        *galera.DEFINITIONS, *rabbitmq.DEFINITIONS, *kernel.DEFINITIONS,
                                        *clients.DEFINITIONS, *corosync.DEFINITIONS, *sbd.DEFINITIONS,
                                        *pacemaker.DEFINITIONS, *drbd.DEFINITIONS)

@@ -6,9 +6,8 @@ service is recovered alone. The services run in systemd units, but systemd start
 
 from __future__ import annotations
 
-from fournines.blueprint.contribution import Invariant
-from fournines.blueprint.running_config import RunningConfig
 from fournines.blueprint.boot_disabled import BootDisabled, on_one_node
+from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.resources import (
     LOAD_SERVICES,
     Order,
@@ -18,6 +17,7 @@ from fournines.blueprint.resources import (
     beside,
     operations,
 )
+from fournines.blueprint.running_config import RunningConfig
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Step
 from fournines.cluster.timers import Timers

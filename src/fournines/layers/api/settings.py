@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 from ipaddress import IPv4Address
-from typing import TYPE_CHECKING
+from typing import Annotated, Literal
 from urllib.parse import urlencode
 
 from fournines.blueprint.contribution import BrokerAccount, SecretKind, SecretNeed, SqlAccount
+from fournines.cluster.changes.impact import REBUILD, Harmless, disruptive, impossible
 from fournines.cluster.topology import Cluster, Node, Stage, Vip
 from fournines.layers import backends, oslo, tls
 from fournines.layers.backends import CACHE_PORT as CACHE_PORT
@@ -17,19 +19,33 @@ from fournines.layers.oslo import IDENTITY_PORT as IDENTITY_PORT
 from fournines.layers.oslo import SERVICE_PROJECT as SERVICE_PROJECT
 from fournines.layers.oslo import Section
 
-if TYPE_CHECKING:
-    from fournines.layers.api.spec import ApiSpec
-
 SQL_PORT = 3306
 MOST_IMAGE_GIB = 1 << 20
 TOKEN_CACHE_SECRET = "api.token-cache"  # noqa: S105 - its name in the secret store
+DEFAULT_SERVICES = ("keystone", "glance")
+_PLACED = impossible("Pacemaker and systemd would both run the services", REBUILD)
+_REGION = disruptive("the former region's endpoints stay in the catalog, and are no longer updated",
+                     "then run fournines credentials again")
+_UPLOAD_MIB = 1024
 
 
-def spec_of(cluster: Cluster) -> ApiSpec:
+@dataclass(frozen=True, slots=True)
+class ApiSettings:
+    """What the services read. ``ApiSpec`` documents these fields, and checks them against the services."""
+
+    services: tuple[str, ...] = DEFAULT_SERVICES
+    pattern: Annotated[Literal["active-active", "active-passive"], _PLACED] = "active-active"
+    vip: Annotated[str, _PLACED] = ""
+    workers: Harmless[int] = 2
+    region: Annotated[str, _REGION] = "RegionOne"
+    notifications: Harmless[bool] = False
+    max_image_gib: Harmless[int] = 0
+    dashboard_upload_mib: Harmless[int] = _UPLOAD_MIB
+
+
+def spec_of(cluster: Cluster) -> ApiSettings:
     """The settings of this layer."""
-    from fournines.layers.api.spec import ApiSpec  # it imports the services, which import this module
-
-    return cluster.spec(ApiSpec) or ApiSpec()
+    return cluster.spec(ApiSettings) or ApiSettings()
 
 
 def is_active_passive(cluster: Cluster) -> bool:

@@ -6,12 +6,12 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Annotated, Literal
 
-from fournines.cluster.changes.impact import NEEDED, REBUILD, SHRINKS, Harmless, disruptive, impossible
+from fournines.cluster.changes.impact import NEEDED, SHRINKS, disruptive
 from fournines.cluster.document import Problem
 from fournines.cluster.notation import Wrong
 from fournines.distros import Distro
 from fournines.layers.api.services import SERVICES, descriptions
-from fournines.layers.api.settings import MOST_IMAGE_GIB
+from fournines.layers.api.settings import DEFAULT_SERVICES, MOST_IMAGE_GIB, ApiSettings
 
 if TYPE_CHECKING:
     ServiceName = str
@@ -21,14 +21,10 @@ else:
 ONCE_ONLY = ("ceilometer-central",)   # two instances would record every sample twice
 _RETIRED = disruptive("its API and daemons stop, and it leaves the catalog. Its data stay",
                       "add it again to get it back", SHRINKS)
-_PLACED = impossible("Pacemaker and systemd would both run the services", REBUILD)
-_REGION = disruptive("the former region's endpoints stay in the catalog, and are no longer updated",
-                     "then run fournines credentials again")
-_UPLOAD_MIB = 1024
 
 
 @dataclass(frozen=True, slots=True)
-class ApiSpec:
+class ApiSpec(ApiSettings):
     """The OpenStack services.
 
     pattern: active-active runs each service on every controller, behind the load balancer. active-passive
@@ -45,14 +41,7 @@ class ApiSpec:
 
     CHANGES = NEEDED
 
-    services: Annotated[tuple[ServiceName, ...], _RETIRED] = ("keystone", "glance")
-    pattern: Annotated[Literal["active-active", "active-passive"], _PLACED] = "active-active"
-    vip: Annotated[str, _PLACED] = ""
-    workers: Harmless[int] = 2
-    region: Annotated[str, _REGION] = "RegionOne"
-    notifications: Harmless[bool] = False
-    max_image_gib: Harmless[int] = 0
-    dashboard_upload_mib: Harmless[int] = _UPLOAD_MIB
+    services: Annotated[tuple[ServiceName, ...], _RETIRED] = DEFAULT_SERVICES
 
     def __post_init__(self) -> None:
         if not self.services:

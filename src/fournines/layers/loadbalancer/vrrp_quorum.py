@@ -24,8 +24,8 @@ from fournines.layers.loadbalancer.keepalived_config import (
     followers,
     instance_vips,
     peers_of,
-    router_ids,
     quorum_vips,
+    router_ids,
 )
 from fournines.layers.shipped_library import script
 

@@ -11,9 +11,9 @@ import hashlib
 
 from fournines.artifacts.corosync import Section
 from fournines.artifacts.document import Scalar
+from fournines.blueprint.boot_disabled import BootDisabled
 from fournines.blueprint.contribution import Invariant, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
-from fournines.blueprint.boot_disabled import BootDisabled
 from fournines.blueprint.predicate import All, Answers, Either, Fact, OnEvery, Predicate, Test
 from fournines.blueprint.requests import FileFacts, Run
 from fournines.blueprint.snapshot import Probe

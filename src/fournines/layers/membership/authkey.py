@@ -7,9 +7,9 @@ the file first. Corosync 3.1 then switches the whole cluster at a reload, and ac
 from __future__ import annotations
 
 from fournines.blueprint.contribution import Invariant
-from fournines.blueprint.running_config import changed, parse_configuration
 from fournines.blueprint.predicate import Fact, OnEvery
 from fournines.blueprint.requests import Run
+from fournines.blueprint.running_config import changed, parse_configuration
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.layers.layer import Site

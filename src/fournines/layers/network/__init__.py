@@ -6,10 +6,10 @@ stopped for another, so routers and networks stay up while one is recovered or r
 
 from __future__ import annotations
 
-from fournines.blueprint.contribution import Contribution, Exchange
-from fournines.blueprint.running_config import RunningConfig
 from fournines.blueprint.boot_disabled import BootDisabled, on_one_node
+from fournines.blueprint.contribution import Contribution, Exchange
 from fournines.blueprint.resources import LOAD_SERVICES, Primitive, Resources, beside, operations
+from fournines.blueprint.running_config import RunningConfig
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.errors import ClusterFileError

@@ -6,8 +6,8 @@ import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from fournines.blueprint.contribution import Members, Singleton
 from fournines.blueprint.boot_disabled import BootDisabled
+from fournines.blueprint.contribution import Members, Singleton
 from fournines.blueprint.predicate import All, Either, Fact, Not, OnAny, Predicate, Surely, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.blueprint.resources import Runs

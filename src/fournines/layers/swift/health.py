@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TypeVar
 
-from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.boot_disabled import BootDisabled
+from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.predicate import Agree, All, Fact, Judgement, OnEvery, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, HttpGet, JsonValue, Run, TcpConnect, UnitFacts
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable

@@ -3,7 +3,7 @@
 
     leave.py MARK PORT
 
-While the file MARK exists, ``check_urls.py`` reports weight 0 to HAProxy. Once every HAProxy has polled, this
+While the file MARK exists, ``errands.py`` reports weight 0 to HAProxy. Once every HAProxy has polled, this
 script waits until the service on PORT has no connections. Each connection is one request.
 
 Installed as /usr/lib/fournines/leave.py. systemd runs it as the service's user (ExecStop).

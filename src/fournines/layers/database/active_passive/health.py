@@ -6,13 +6,13 @@ import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+from fournines.blueprint.boot_disabled import BootDisabled, on_one_node
 from fournines.blueprint.contribution import Invariant, Members, Singleton
 from fournines.blueprint.files import NodeFile
-from fournines.blueprint.running_config import RunningConfig
-from fournines.blueprint.boot_disabled import BootDisabled, on_one_node
 from fournines.blueprint.predicate import Answers, Either, Fact, Not, OnAny, OnEvery
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.blueprint.resources import Runs
+from fournines.blueprint.running_config import RunningConfig
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.unit_active import active
 from fournines.blueprint.volumes import Volume

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from fournines.blueprint.boot_disabled import BootDisabled, on_one_node
 from fournines.blueprint.contribution import Invariant, Members, Singleton
 from fournines.blueprint.files import NodeFile
-from fournines.blueprint.running_config import RunningConfig
-from fournines.blueprint.boot_disabled import BootDisabled, on_one_node
 from fournines.blueprint.preconditions import first_entry
 from fournines.blueprint.predicate import Fact, FirstKnown
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, TcpConnect
 from fournines.blueprint.resources import Runs
+from fournines.blueprint.running_config import RunningConfig
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.volumes import Volume
 from fournines.layers.layer import Site
