@@ -199,16 +199,26 @@ NAMES = {
     "layers.api.node.identity_records.issue": "layers.node.openstack_rest.issue",
     # artifacts
     # audit
+    "audit.commands.LOOKS": "audit.commands.COMMANDS",
+    "audit.commands.Look": "audit.commands.Command",
     "audit.evaluate.Verdict": "audit.evaluate.Violation",
+    "audit.live.LOOK_TIMEOUT_S": "audit.live.COMMAND_TIMEOUT_S",
     "audit.rules.addresses.EVERYWHERE": "audit.dependencies.machines.EVERYWHERE",
     "audit.rules.addresses.LOOPBACK": "audit.rules.memcached.LOOPBACK",
+    "audit.rules.constraints.LOOKS": "audit.rules.constraints.MONITORS",
+    "audit.rules.state.unwell_member": "audit.rules.state.unhealthy_member",
     "audit.spof.model.Plant": "audit.spof.model.DependencyModel",
     "audit.spof.model.Service": "audit.spof.model.ModelService",
     "audit.spof.model.plant_of": "audit.spof.model.model_of",
     "audit.spof.state.Outcome": "audit.spof.state.Impact",
+    "audit.systems.keepalived_expansion.in_force": "audit.systems.keepalived_expansion.effective",
     "audit.systems.services.Service": "audit.systems.services.Daemon",
     "audit.timing.chain.Step": "audit.timing.chain.Stage",
     # blueprint
+    "blueprint.boot_disabled.LeftAlone": "blueprint.boot_disabled.BootDisabled",
+    "blueprint.contribution.Proof": "blueprint.contribution.SelfTest",
+    "blueprint.contribution.Seat": "blueprint.contribution.Singleton",
+    "blueprint.running_config.InForce": "blueprint.running_config.RunningConfig",
     # cli
     "cli.apply.certificates": "cli.operations.rotate.certificates",
     "cli.apply.fernet": "cli.operations.rotate.fernet",
@@ -225,6 +235,8 @@ NAMES = {
     "cli.lab_faults.Cable": "cli.lab_faults.LinkAction",
     "cli.recover.TALK_WITHIN_S": "api.recovery.TALK_WITHIN_S",
     # cluster
+    "cluster.timers.derive.smallest_promise_s": "cluster.timers.derive.smallest_target_s",
+    "cluster.timers.smallest_promise_s": "cluster.timers.smallest_target_s",
     # distros
     # drills
     "drills.analysis.evaluate.WHOLE_AGAIN": "drills.analysis.evaluate.HEALTHY_AGAIN",
@@ -232,6 +244,7 @@ NAMES = {
     "drills.analysis.predicted_gap.foreseen_by": "drills.analysis.predicted_gap.gap_of_chain",
     "drills.analysis.predicted_gap.foreseen_from_data": "drills.analysis.predicted_gap.predicted_from_data",
     "drills.checkers.bank.Books": "drills.checkers.bank.BankState",
+    "drills.checkers.stalled.no_deaf_connection": "drills.checkers.stalled.no_stalled_connection",
     "drills.clients.AHEAD_OF_THE_CLUSTER": "drills.clients.probe_loop.AHEAD_OF_THE_CLUSTER",
     "drills.clients.FINISH_TIMEOUT_S": "drills.clients.probe_loop.FINISH_TIMEOUT_S",
     "drills.clients.LAST_PROBES_S": "drills.clients.probe_loop.LAST_PROBES_S",
@@ -249,6 +262,7 @@ NAMES = {
     "drills.clients.process.crowd": "drills.clients.process.client_process",
     "drills.clients.start": "drills.clients.probe_loop.start",
     "drills.clients.workloads.workload.Answer": "drills.clients.workloads.workload.Reply",
+    "drills.faults.certificate_expiry.LOOK": "drills.faults.certificate_expiry.EXPIRY_PROBE",
     "drills.faults.cut": "drills.faults.kinds.cut",
     "drills.faults.delay": "drills.faults.kinds.delay",
     "drills.faults.detach": "drills.faults.kinds.detach",
@@ -264,8 +278,10 @@ NAMES = {
     "drills.faults.kinds.swallow": "drills.faults.kinds.blackhole",
     "drills.faults.lose": "drills.faults.kinds.lose",
     "drills.faults.memory_alarm": "drills.faults.kinds.memory_alarm",
+    "drills.faults.memory_limit.LOOK": "drills.faults.memory_limit.PROBE",
     "drills.faults.misconfigure": "drills.faults.kinds.misconfigure",
     "drills.faults.no_memory": "drills.faults.kinds.no_memory",
+    "drills.faults.node_requests.look": "drills.faults.node_requests.probe",
     "drills.faults.power_off": "drills.faults.kinds.power_off",
     "drills.faults.read_only": "drills.faults.kinds.read_only",
     "drills.faults.restart": "drills.faults.kinds.restart",
@@ -282,11 +298,19 @@ NAMES = {
     "drills.model.drill.CABLE_ACTS": "drills.model.drill.LINK_ACTS",
     "drills.model.drill.MENDED_BY_PACEMAKER": "drills.model.drill.FIXED_BY_PACEMAKER",
     "drills.model.schedule.Deed": "drills.model.schedule.Injection",
+    "drills.observe.environment.LookAtHealth": "drills.observe.environment.HealthProbe",
+    "drills.observe.environment.Place": "drills.observe.environment.Environment",
     "drills.observe.host_cpu.watching_processors": "drills.observe.host_cpu.watching_cpus",
+    "drills.observe.liveness.LookAtWork": "drills.observe.liveness.WorkProbe",
+    "drills.observe.liveness.deaf": "drills.observe.liveness.unresponsive",
     "drills.observe.pacemaker_log.Step": "drills.observe.pacemaker_log.TakeoverStep",
     "drills.observe.readback.books": "drills.observe.readback.bank_state",
     "drills.observe.readback.books_everywhere": "drills.observe.readback.bank_state_everywhere",
+    "drills.observe.roles.SEATS": "drills.observe.roles.SINGLETONS",
+    "drills.run.actions.look": "drills.run.actions.probe",
+    "drills.run.convergence.LOOK_AGAIN_S": "drills.run.convergence.POLL_S",
     "drills.run.injector.Blow": "drills.run.injector.NodeFault",
+    "drills.run.injector.Look": "drills.run.injector.EffectProbe",
     "drills.run.injector.Striker": "drills.run.injector.Injector",
     "drills.run.preflight.wait_whole": "drills.run.preflight.wait_until_healthy",
     "drills.run.runner.AGAIN_LOOKS": "drills.run.targets.ATTEMPTS",
@@ -297,6 +321,8 @@ NAMES = {
     "drills.run.series_runner.become_whole": "drills.run.series_runner.become_healthy",
     # engine
     "engine.apply.Outcome": "engine.apply.ActionOutcome",
+    "engine.status.ProofStatus": "engine.status.SelfTestStatus",
+    "engine.status.SeatStatus": "engine.status.SingletonStatus",
     "engine.steps.decide.Verdict": "engine.steps.decide.DecisionKind",
     # lab
     "lab.bmc.Access": "lab.bmc.control.Access",
@@ -329,10 +355,41 @@ NAMES = {
     "lab.image.root_of": "lab.image.builder.root_of",
     "lab.network.bridges.Cables": "lab.network.bridges.LabLinks",
     # layers
+    "layers.api.health.ERRANDS": "layers.api.health.AGENT_CHECK",
+    "layers.api.health.parse_errands": "layers.api.health.parse_agent_check",
+    "layers.api.health.well": "layers.api.health.healthy",
+    "layers.api.node.errands.Errand": "layers.api.node.errands.ServiceCheck",
+    "layers.api.node.leave.LOOK_EVERY_S": "layers.api.node.leave.POLL_S",
+    "layers.api.records.errands": "layers.api.records.check_urls",
+    "layers.database.active_passive.health.in_force": "layers.database.active_passive.health.effective",
+    "layers.database.active_passive.health.seats": "layers.database.active_passive.health.singletons",
+    "layers.database.node.galera_health.PROOFS": "layers.database.node.galera_health.SELF_TESTS",
+    "layers.loadbalancer.health.seats": "layers.loadbalancer.health.singletons",
+    "layers.loadbalancer.keepalived_config.WITNESS_NOTES":
+        "layers.loadbalancer.keepalived_config.QUORUM_NOTES",
+    "layers.loadbalancer.keepalived_config.witnessed": "layers.loadbalancer.keepalived_config.quorum_vips",
+    "layers.loadbalancer.node.vip_addresses.WITNESS_NOTES":
+        "layers.loadbalancer.node.vip_addresses.QUORUM_NOTES",
+    "layers.loadbalancer.node.vip_witness.Witness": "layers.loadbalancer.node.vip_witness.QuorumDaemon",
+    "layers.membership.answers.Proofs": "layers.membership.answers.SelfTests",
+    "layers.membership.answers.parse_proofs": "layers.membership.answers.parse_self_tests",
+    "layers.membership.health.proofs": "layers.membership.health.self_tests",
+    "layers.membership.health.seats": "layers.membership.health.singletons",
+    "layers.membership.health.well": "layers.membership.health.healthy",
+    "layers.messaging.active_passive.health.in_force": "layers.messaging.active_passive.health.effective",
+    "layers.messaging.active_passive.health.seats": "layers.messaging.active_passive.health.singletons",
+    "layers.messaging.health.well": "layers.messaging.health.healthy",
     "layers.messaging.node.broker_guard.APART_S": "layers.messaging.node.broker_guard.PARTITIONED_S",
     "layers.messaging.node.broker_guard.STRIKES": "layers.messaging.node.broker_guard.CONFIRMATIONS",
     "layers.messaging.node.broker_guard.WAS_APART": "layers.messaging.node.broker_guard.WAS_PARTITIONED",
+    "layers.ovn.health.seats": "layers.ovn.health.singletons",
+    "layers.san.health.seats": "layers.san.health.singletons",
+    "layers.storage.health.in_force": "layers.storage.health.effective",
+    "layers.storage.health.seats": "layers.storage.health.singletons",
+    "layers.storage.node.fence_peer.LOOK_AGAIN_S": "layers.storage.node.fence_peer.POLL_S",
     # nodes
+    "nodes.agent.reading.look": "nodes.agent.reading.stat_facts",
+    "nodes.agent.transient_units.LOOK_EVERY_S": "nodes.agent.transient_units.POLL_S",
     "nodes.channel.Door": "nodes.channel.Transport",
     "nodes.fake.Answer": "nodes.fake.Responder",
     "nodes.hosts.SshDoor": "nodes.hosts.SshTransport",
@@ -343,12 +400,15 @@ NAMES = {
     # report
     "api.connection.doors_of": "api.connection.transports_of",
     "api.connection.doors_of_hosts": "api.connection.transports_of_hosts",
+    "report.drill.formatting.PROMISE": "report.drill.formatting.TARGET_VERDICT",
     "report.drill.formatting.served_and_whole": "report.drill.formatting.served_and_healthy",
+    "api.drill_environment.place_of": "api.drill_environment.environment_of",
+    "report.drill.role_history.Seat": "report.drill.role_history.Singleton",
+    "report.drill.role_history.seats": "report.drill.role_history.singletons",
 }
 
 # Current module: {"Class.old_attribute" or "function(old_keyword=)": new name}.
 MEMBERS: dict[str, dict[str, str]] = {
-    "inventory.variables": {"Variables.expand(value=)": "written"},
     "api.connection": {
         "leave(doors=)": "transports",
     },
@@ -365,6 +425,23 @@ MEMBERS: dict[str, dict[str, str]] = {
     },
     "audit.spof.state": {
         "outcomes(plant=)": "model",
+    },
+    "blueprint.boot_disabled": {
+        "Boot.left_alone": "disabled_at_boot",
+    },
+    "blueprint.contribution": {
+        "Contribution.__init__(proofs=)": "self_tests",
+        "Contribution.__init__(seats=)": "singletons",
+        "Contribution.proofs": "self_tests",
+        "Contribution.seats": "singletons",
+        "Listener.__init__(errand_port=)": "agent_port",
+        "Listener.errand_port": "agent_port",
+        "Members.__init__(well=)": "healthy",
+        "Members.well": "healthy",
+    },
+    "blueprint.steps": {
+        "Service.__init__(in_force=)": "effective",
+        "Service.in_force": "effective",
     },
     "drills.analysis.evaluate": {
         "judge(foreseen=)": "predicted",
@@ -393,12 +470,16 @@ MEMBERS: dict[str, dict[str, str]] = {
     "drills.checkers.bank": {
         "balanced(books=)": "bank_state",
     },
+    "drills.checkers.fencing": {
+        "Takeover.__init__(heir=)": "successor",
+        "Takeover.heir": "successor",
+    },
     "drills.faults.effects": {
         "of_text(deed=)": "injection",
     },
     "drills.faults.node_requests": {
-        "look(deed=)": "injection",
         "making_s(deed=)": "injection",
+        "probe(deed=)": "injection",
         "requests(deed=)": "injection",
         "rules(deed=)": "injection",
     },
@@ -409,8 +490,8 @@ MEMBERS: dict[str, dict[str, str]] = {
         "Drill.mended": "self_heals",
     },
     "drills.observe.environment": {
-        "Place.__init__(doors=)": "transports",
-        "Place.doors": "transports",
+        "Environment.__init__(doors=)": "transports",
+        "Environment.doors": "transports",
     },
     "drills.observe.rpc": {
         "RpcWorkload.__init__(door=)": "transport",
@@ -420,29 +501,82 @@ MEMBERS: dict[str, dict[str, str]] = {
         "sampling(doors=)": "transports",
     },
     "drills.run.actions": {
+        "arm(place=)": "env",
         "await_effect(deed=)": "injection",
+        "await_effect(place=)": "env",
+        "forgive(place=)": "env",
+        "heal(place=)": "env",
         "inject(deed=)": "injection",
-        "look(deed=)": "injection",
+        "inject(place=)": "env",
+        "probe(deed=)": "injection",
+        "probe(place=)": "env",
+        "resolve_unit(place=)": "env",
+        "unit_now(place=)": "env",
+    },
+    "drills.run.convergence": {
+        "Convergence.__init__(whole_s=)": "healthy_s",
+        "Convergence.whole_s": "healthy_s",
+        "confirm(place=)": "env",
+        "converge(place=)": "env",
     },
     "drills.run.injector": {
         "Injector.__init__(deeds=)": "injections",
+        "Injector.__init__(place=)": "env",
         "Injector.deeds": "injections",
         "Injector.inject(blows=)": "node_faults",
+        "Injector.place": "env",
         "Injector.strike": "inject",
         "NodeFault.__init__(deed=)": "injection",
         "NodeFault.deed": "injection",
     },
+    "drills.run.preflight": {
+        "heal_left_behind(place=)": "env",
+        "refuse_what_cannot_be(place=)": "env",
+        "wait_until_healthy(place=)": "env",
+    },
+    "drills.run.runner": {
+        "run(place=)": "env",
+    },
     "drills.run.series_runner": {
+        "become_healthy(place=)": "env",
+        "run_series(place=)": "env",
         "run_series(whole_within_s=)": "healthy_within_s",
     },
     "drills.run.targets": {
+        "Targets.__init__(place=)": "env",
         "Targets.blow": "node_fault",
+        "computes(place=)": "env",
+    },
+    "drills.run.tenant": {
+        "rpc_calls(place=)": "env",
     },
     "drills.store.reader": {
         "Record.__init__(deeds=)": "injections",
         "Record.deeds": "injections",
         "Recorded.__init__(deeds=)": "injections",
         "Recorded.deeds": "injections",
+    },
+    "engine.apply": {
+        "ActionOutcome.NOT_WHOLE": "NOT_HEALTHY",
+    },
+    "engine.compile": {
+        "Blueprint.__init__(proofs=)": "self_tests",
+        "Blueprint.__init__(seats=)": "singletons",
+        "Blueprint.proofs": "self_tests",
+        "Blueprint.seats": "singletons",
+    },
+    "engine.status": {
+        "MembersStatus.__init__(unwell=)": "unhealthy",
+        "MembersStatus.__init__(well=)": "healthy",
+        "MembersStatus.unwell": "unhealthy",
+        "MembersStatus.well": "healthy",
+        "Status.__init__(proofs=)": "self_tests",
+        "Status.__init__(seats=)": "singletons",
+        "Status.proofs": "self_tests",
+        "Status.seats": "singletons",
+    },
+    "inventory.variables": {
+        "Variables.expand(value=)": "written",
     },
     "lab.drivers.nspawn": {
         "NspawnMachine.__init__(cables=)": "lab_links",
@@ -462,6 +596,25 @@ MEMBERS: dict[str, dict[str, str]] = {
     },
     "lab.network.bridges": {
         "LabLinks.cable": "link_name",
+    },
+    "layers.api.node.errands": {
+        "Settings.__init__(errands=)": "checks",
+        "Settings.errands": "checks",
+        "handler(errands=)": "checks",
+    },
+    "layers.api.services.service": {
+        "ApiService.__init__(errand=)": "synthetic_path",
+        "ApiService.errand": "synthetic_path",
+    },
+    "layers.cache.node.cache_guard": {
+        "Guard.look": "poll",
+    },
+    "layers.departure": {
+        "Split.majority(well=)": "healthy",
+        "Split.step(well=)": "healthy",
+    },
+    "layers.membership.arbitrator": {
+        "services(members_well=)": "members_healthy",
     },
     "layers.messaging.node.broker_guard": {
         "Answer.__init__(agreeing=)": "syncing",
@@ -491,6 +644,9 @@ MEMBERS: dict[str, dict[str, str]] = {
         "Watch.wrong": "restart_reason",
         "restart(in_good_order=)": "gracefully",
     },
+    "layers.storage.node.drbd_device": {
+        "once_connected(look=)": "poll",
+    },
     "nodes.pipe": {
         "PipeNode.__init__(door=)": "transport",
         "send_program(door=)": "transport",
@@ -499,11 +655,27 @@ MEMBERS: dict[str, dict[str, str]] = {
         "Pool.door": "transport",
         "Pool.transport(door=)": "transport",
     },
+    "ocf.agents.cinder_api": {
+        "CinderApi.errand": "synthetic_path",
+    },
+    "ocf.agents.glance_api": {
+        "GlanceApi.errand": "synthetic_path",
+    },
+    "ocf.agents.neutron_server": {
+        "NeutronServer.errand": "synthetic_path",
+    },
+    "ocf.api": {
+        "ApiAgent.errand": "synthetic_path",
+    },
     "report.availability.failovers": {
         "failovers_a_year(plant=)": "model",
     },
     "report.drill.run_view": {
+        "Moments.__init__(whole_s=)": "healthy_s",
+        "Moments.whole_s": "healthy_s",
         "RunView.__init__(deeds=)": "injections",
+        "RunView.__init__(seats=)": "singletons",
         "RunView.deeds": "injections",
+        "RunView.seats": "singletons",
     },
 }

@@ -134,7 +134,7 @@ class Status:
 
     def as_data(self) -> dict[str, object]:
         """Plain data for ``--json``."""
-        members = [{**asdict(item), "margin": item.margin, "well": item.healthy, "unwell": dict(item.unhealthy)}
+        members = [{**asdict(item), "margin": item.margin, "well": item.healthy, "unwell": item.unhealthy}
                    for item in self.members]
         plain = asdict(self)
         return {**plain, "seats": plain["singletons"], "proofs": plain["self_tests"], "members": members,

@@ -92,8 +92,8 @@ class ApiAgent(ServiceAgent):
         if answer.status >= OWN_FAILURE or answer.status == MISSING:
             self.blame(f"GET {self.url}{self.synthetic_path}: answered {answer.status}")
         elif answer.status != 200:
-            note(f"GET {self.url}{self.synthetic_path}: answered {answer.status}; may {self.value('os_username')} "
-                 "read it?")
+            note(f"GET {self.url}{self.synthetic_path}: answered {answer.status}; "
+                 f"may {self.value('os_username')} read it?")
 
     def _synthetic_check(self, token: Token) -> HttpReply:
         return web.ask(f"{self.url}{self.synthetic_path.format(project=token.project)}",

@@ -26,7 +26,7 @@ DEFAULT_SERVICES = ("keystone", "glance")
 _PLACED = impossible("Pacemaker and systemd would both run the services", REBUILD)
 _REGION = disruptive("the former region's endpoints stay in the catalog, and are no longer updated",
                      "then run fournines credentials again")
-_UPLOAD_MIB = 1024
+UPLOAD_MIB = 1024
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +40,7 @@ class ApiSettings:
     region: Annotated[str, _REGION] = "RegionOne"
     notifications: Harmless[bool] = False
     max_image_gib: Harmless[int] = 0
-    dashboard_upload_mib: Harmless[int] = _UPLOAD_MIB
+    dashboard_upload_mib: Harmless[int] = UPLOAD_MIB
 
 
 def spec_of(cluster: Cluster) -> ApiSettings:

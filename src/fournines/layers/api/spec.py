@@ -11,7 +11,7 @@ from fournines.cluster.document import Problem
 from fournines.cluster.notation import Wrong
 from fournines.distros import Distro
 from fournines.layers.api.services import SERVICES, descriptions
-from fournines.layers.api.settings import DEFAULT_SERVICES, MOST_IMAGE_GIB, ApiSettings
+from fournines.layers.api.settings import DEFAULT_SERVICES, MOST_IMAGE_GIB, UPLOAD_MIB, ApiSettings
 
 if TYPE_CHECKING:
     ServiceName = str
@@ -66,7 +66,7 @@ class ApiSpec(ApiSettings):
             raise Wrong("has max_image_gib without the service glance", "remove it, or add glance")
         if not 1 <= self.dashboard_upload_mib <= 65536:
             raise Wrong(f"has dashboard_upload_mib {self.dashboard_upload_mib}", "write 1 to 65536")
-        if self.dashboard_upload_mib != _UPLOAD_MIB and "horizon" not in self.services:
+        if self.dashboard_upload_mib != UPLOAD_MIB and "horizon" not in self.services:
             raise Wrong("has dashboard_upload_mib without the service horizon", "remove it, or add horizon")
         if not self.region.strip() or self.region != self.region.strip():
             raise Wrong(f'has region "{self.region}"', "write a name such as RegionOne")

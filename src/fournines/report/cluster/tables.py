@@ -128,7 +128,7 @@ def _holders(singleton: SingletonStatus) -> Text:
     unknown = f" (unknown: {', '.join(singleton.unknown)})" if singleton.unknown else ""
     if len(singleton.holders) == 1:
         return line((singleton.holders[0], GOOD), (unknown, DOUBTFUL))
-    held = f"no node{unknown}" if not singleton.holders else f"{', '.join(singleton.holders)} at once{unknown}"
+    held = f"{', '.join(singleton.holders)} at once{unknown}" if singleton.holders else f"no node{unknown}"
     return line((held, BAD))
 
 

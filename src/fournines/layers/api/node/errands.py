@@ -73,7 +73,8 @@ class Settings:
     def load(cls) -> Settings:
         """Read the settings from systemd's LoadCredential."""
         handed = Path(os.environ["CREDENTIALS_DIRECTORY"], "settings")
-        return cls(**json.loads(handed.read_text(encoding="utf-8")))
+        given = json.loads(handed.read_text(encoding="utf-8"))
+        return cls(checks=given.pop("errands"), **given)
 
 
 @dataclass(frozen=True)

@@ -160,7 +160,7 @@ class ApiService:
     releases: tuple[str, ...] = ("zed",)
     """The OpenStack releases on which it is supported."""
     listing: str = ""
-    """The path that drills GET through the VIP, with ``{project}`` as in ``synthetic_path``. Empty for none."""
+    """The path that drills GET through the VIP, if any. ``{project}`` is as in ``synthetic_path``."""
     headers: Mapping[str, str] = field(default_factory=dict, hash=False)
     """HTTP headers that ``synthetic_path`` and ``listing`` need, such as a microversion."""
     uses_broker: bool = True
@@ -185,7 +185,7 @@ class ApiService:
     adapt: Callable[[ApiService, Cluster], ApiService] = lambda service, cluster: service
     """The description for one cluster, if its units, ports or packages depend on the cluster file."""
     admin_check: str = ""
-    """For an API that only administrators may use: the path that ``status`` GETs instead of ``synthetic_path``."""
+    """For an API only for administrators: the path that ``status`` GETs instead of ``synthetic_path``."""
     uses_layers: tuple[str, ...] = ()
     """The layers that it depends on if the cluster has them, besides ``needs_layers``."""
     hosts: Registry | None = None
