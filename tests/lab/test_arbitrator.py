@@ -102,6 +102,7 @@ def test_every_invariant_holds_and_a_second_apply_changes_nothing(plane: Control
     assert "invariants hold" in plane.wait_healthy().out
     plane.assert_no_plan()
     assert membership(plane) == {"layer": "membership", "well": ["node1", "node2", "arbiter"], "unwell": {},
+                                 "healthy": ["node1", "node2", "arbiter"], "unhealthy": {},
                                  "needs": 2, "margin": 1}
 
 

@@ -61,7 +61,7 @@ class BootDisabled:
     @property
     def alone(self) -> Fact:
         """None of them is enabled on the node."""
-        return Fact(self.probe, "left_alone")
+        return Fact(self.probe, "disabled_at_boot")
 
     def asked(self) -> Probe:
         """The probe. Its value is a ``Boot``."""
