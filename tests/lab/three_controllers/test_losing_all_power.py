@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fournines.layers.database.node.galera_start import NOBODY
+from fournines.layers.database.node.galera_start import ZERO_UUID
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from lab.three_controllers import NODES
@@ -28,7 +28,8 @@ def test_recovery_after_a_total_power_loss_during_ddl(plane: ControlPlane) -> No
        "INSERT INTO slow SELECT seq, 'blackout' FROM seq_1_to_1000")
     on(lab, "ctl1", "systemd-run", "--quiet", "mariadb", "fournines_drill", "-e",
        "ALTER TABLE slow ADD COLUMN digest CHAR(32) DEFAULT (MD5(REPEAT(word, 1000000)))")
-    eventually(lambda: all(NOBODY in on(lab, node, "cat", "/var/lib/mysql/grastate.dat") for node in NODES),
+    eventually(lambda: all(ZERO_UUID in on(lab, node, "cat", "/var/lib/mysql/grastate.dat")
+                           for node in NODES),
                "all are within the DDL")
     plane.lose_all_power()
     look = "SELECT COUNT(*), SUM(word = 'blackout') FROM slow; SHOW COLUMNS FROM slow"

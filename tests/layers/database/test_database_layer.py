@@ -21,7 +21,7 @@ from fournines.cluster.timers.derive import derive
 from fournines.engine.steps.service_steps import service_steps
 from fournines.layers.database import LAYER, artifacts, foreign_data, health, procedures
 from fournines.layers.database.node.galera_health import Settings as HealthSettings
-from fournines.layers.database.node.galera_start import NOBODY
+from fournines.layers.database.node.galera_start import ZERO_UUID
 from fournines.layers.database.node.galera_start import Settings as StartSettings
 from fournines.layers.database.spec import DatabaseSpec
 from fournines.layers.layer import Site
@@ -148,7 +148,7 @@ def test_a_ddl_that_was_cut_off_on_all_members_is_no_reason_for_a_first_bootstra
         body = {"serving": False, "status": {}, "waiting": {"why": "ctl3 is unreachable", "uuid": uuid}}
         return {**COPYING, health.STATE: health.parse_state({"body": json.dumps(body)})}
 
-    blank, known = member(NOBODY), member("868707a4-e6b8-11f1-a9f7-ceb53105c6da")
+    blank, known = member(ZERO_UUID), member("868707a4-e6b8-11f1-a9f7-ceb53105c6da")
     assert bootstrap_allowed(site, Snapshot(dict.fromkeys(MEMBERS, known), {}))[0] is True
     assert bootstrap_allowed(site, Snapshot(dict.fromkeys(MEMBERS, blank), {}))[0] is False
     within = {**COPYING, health.STATE: health.parse_state(answer())}   # a DDL runs, and they serve
@@ -216,14 +216,14 @@ def mariadb_steps(site: Site) -> tuple[Step, Step]:
 
 
 def test_what_galera_and_the_directory_say_of_a_member() -> None:
-    record = f"version: 2.1\nuuid:    {NOBODY}\nseqno:   -1\nsafe_to_bootstrap: 0\n"
+    record = f"version: 2.1\nuuid:    {ZERO_UUID}\nseqno:   -1\nsafe_to_bootstrap: 0\n"
     def reply(text: str) -> JsonValue:
         return {"content": base64.b64encode(text.encode()).decode()}
 
     assert health.parse_history(None) == health.History(blank=True, recorded=False)
     assert health.parse_history(reply(record)) == health.History(blank=True, recorded=True)
     uuid = "868707a4-e6b8-11f1-a9f7-ceb53105c6da"
-    assert health.parse_history(reply(record.replace(NOBODY, uuid))) == health.History(False, True, uuid)
+    assert health.parse_history(reply(record.replace(ZERO_UUID, uuid))) == health.History(False, True, uuid)
     assert health.parse_own({"rc": 0, "stdout": '["glance"]\n'}) == health.Own(("glance",))
     for garbage in ("{}", "no such file", ""):
         with pytest.raises(Unreadable):

@@ -12,7 +12,7 @@ from hypothesis import strategies as some
 
 from fournines.layers.database.node import galera_start
 from fournines.layers.database.node.galera_start import (
-    NOBODY,
+    ZERO_UUID,
     Act,
     Member,
     Phase,
@@ -36,7 +36,7 @@ def waiting(name: str, seqno: int, *, last: bool = False, uuid: str = UUID, reco
 
 
 def blank(name: str) -> Member:
-    return Member(name, Phase.WAITING, Position(NOBODY, -1))
+    return Member(name, Phase.WAITING, Position(ZERO_UUID, -1))
 
 
 def acts(members: Sequence[Member]) -> dict[str, Act]:
@@ -121,7 +121,7 @@ def test_members_join_one_after_the_other() -> None:
     assert decide("ctl3", both, yields=False).act is Act.JOIN
 
 
-positions = some.builds(Position, some.sampled_from([UUID, UUID, UUID, OTHER, NOBODY]),
+positions = some.builds(Position, some.sampled_from([UUID, UUID, UUID, OTHER, ZERO_UUID]),
                         some.integers(-1, 3), some.booleans(), some.booleans())
 phases = some.sampled_from([phase for phase in Phase if phase is not Phase.WAITING])
 anybody = some.one_of(positions.map(lambda at: ("waiting", at)), phases.map(lambda phase: ("other", phase)))
@@ -182,8 +182,8 @@ def datadir(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 @pytest.mark.parametrize(("uuid", "seqno", "copying", "position"), [
     (UUID, 54, False, Position(UUID, 54)),                      # stopped cleanly
     (UUID, -1, False, Position(UUID, 55)),                      # crashed
-    (NOBODY, -1, False, Position(UUID, 55, recorded=False)),    # crashed within a DDL
-    (NOBODY, -1, True, Position(NOBODY, -1)),                   # during a state transfer
+    (ZERO_UUID, -1, False, Position(UUID, 55, recorded=False)),    # crashed within a DDL
+    (ZERO_UUID, -1, True, Position(ZERO_UUID, -1)),                   # during a state transfer
     (UUID, -1, True, Position(UUID, 55)),                       # what was left of one long ago
     (OTHER, -1, False, Position(UUID, 55, recorded=False)),     # as it began a history of its own
     (None, None, False, Position(UUID, 55, recorded=False)),    # the file was removed
@@ -225,7 +225,7 @@ def joinable(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Settings:
     monkeypatch.setattr(galera_start, "ask_all", lambda names, settings: [
         Member(name, Phase.PRIMARY) for name in names])
     monkeypatch.setattr(galera_start, "take_token", lambda: "")
-    monkeypatch.setattr(galera_start, "recover", lambda datadir: Position(NOBODY, -1))
+    monkeypatch.setattr(galera_start, "recover", lambda datadir: Position(ZERO_UUID, -1))
     return Settings("ctl1", 9200, str(tmp_path), dict.fromkeys(NAMES, "127.0.0.1"), 1.0, 0.0, 1.0)
 
 
@@ -235,7 +235,8 @@ def test_a_history_goes_on_only_where_all_members_were_seen(tmp_path: Path, anew
     file = tmp_path / "grastate.dat"
     file.write_text(f"version: 2.1\nuuid:    {UUID}\nseqno:   54\nsafe_to_bootstrap: 0\n")
     allow_bootstrap(str(tmp_path), anew=anew)
-    assert position_in(file.read_text()) == (Position(NOBODY, -1, True) if anew else Position(UUID, 54, True))
+    assert position_in(file.read_text()) == (Position(ZERO_UUID, -1, True) if anew
+                                             else Position(UUID, 54, True))
 
 
 def test_a_requested_bootstrap_starts_a_new_history(
@@ -276,7 +277,7 @@ def test_an_empty_member_joins(joinable: Settings) -> None:
 
 def test_a_member_whose_copy_was_interrupted_joins(joinable: Settings) -> None:
     Path(joinable.datadir, "glance").mkdir()
-    Path(joinable.datadir, "grastate.dat").write_text(f"uuid: {NOBODY}\nseqno: -1\n", encoding="utf-8")
+    Path(joinable.datadir, "grastate.dat").write_text(f"uuid: {ZERO_UUID}\nseqno: -1\n", encoding="utf-8")
     assert wait_for_decision(joinable).act is Act.JOIN
 
 

@@ -296,7 +296,7 @@ def test_no_member_is_touched_while_another_is_lost() -> None:
     states = {"ctl1": "online", "ctl2": "unclean", "ctl3": "online"}
     snapshot = Snapshot({"ctl1": {PACEMAKER: Pacemaker(True, "ctl1", states, (), (), {})}}, {})
     assert health.Online().judge(snapshot, "ctl1").truth is True
-    assert health.Online(nobody_lost=True).judge(snapshot, "ctl1").truth is False
+    assert health.Online(none_lost=True).judge(snapshot, "ctl1").truth is False
     assert health.Online().judge(snapshot, "ctl2").truth is None
 
 

@@ -256,7 +256,7 @@ def native_instead(cloud: Cloud) -> Hits:
       consequence="Every request to it is refused, whichever node holds the VIP.",
       fix="add the service to the VIP's group",
       source="the files of both sides", errata=("E104",))
-def nobody_behind(cloud: Cloud) -> Hits:
+def no_service_behind(cloud: Cloud) -> Hits:
     moved = addresses(cloud)
     for service in services(cloud):
         for option in service.named("registry_host"):

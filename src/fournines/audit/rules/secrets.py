@@ -78,7 +78,7 @@ def _of_my_cnf(file: File, document: ini.Document) -> Iterator[tuple[Place, str,
                 yield file.at(entry.line), entry.key, entry.value or ""
 
 
-_EVERYBODY = 0o004
+_WORLD_READABLE = 0o004
 
 
 @rule("SEC003", Severity.WARNING, Effect.SECURITY, "A file with secrets is world-readable",
@@ -88,6 +88,6 @@ _EVERYBODY = 0o004
 def readable_secrets(cloud: Cloud) -> Hits:
     secret = {place.file: what for place, what, value in _secrets(cloud) if value}
     for file in cloud.files:
-        if file.mode is not None and file.mode & _EVERYBODY and file.shown in secret:
+        if file.mode is not None and file.mode & _WORLD_READABLE and file.shown in secret:
             yield Hit(file.at(),
                       f"it is world-readable (mode {file.mode:04o}), and it holds {secret[file.shown]}")

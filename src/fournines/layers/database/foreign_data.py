@@ -13,7 +13,7 @@ from fournines.blueprint.requests import ReadFile, WriteFile
 from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.blueprint.steps import On, Step
 from fournines.layers.database import health
-from fournines.layers.database.node.galera_start import MEMBER_MARKER, NOBODY
+from fournines.layers.database.node.galera_start import MEMBER_MARKER, ZERO_UUID
 
 MEMBER = "database.member"
 
@@ -29,8 +29,9 @@ class SameHistory:
         consulted = tuple((each, f"{health.HISTORY}.uuid", str(uuid)) for each, uuid in found.items())
         if unknown := [f"{each}: {uuid}" for each, uuid in found.items() if not isinstance(uuid, str)]:
             return Judgement(None, "; ".join(unknown), consulted)
-        others = [f"{each} has {uuid}" for each, uuid in found.items() if uuid not in (found[node], NOBODY)]
-        if others and found[node] != NOBODY:
+        others = [f"{each} has {uuid}"
+                  for each, uuid in found.items() if uuid not in (found[node], ZERO_UUID)]
+        if others and found[node] != ZERO_UUID:
             return Judgement(False, f"{node} has the databases of Galera cluster {found[node]}, but "
                                     f"{', '.join(others)}", consulted)
         return Judgement(True, f"{node}: {self}", consulted)

@@ -23,7 +23,7 @@ from fournines.layers.database.artifacts import (
     HEALTH_PORT,
     MARIADB_UNIT,
 )
-from fournines.layers.database.node.galera_start import NOBODY, position_in
+from fournines.layers.database.node.galera_start import ZERO_UUID, position_in
 
 STATE, HISTORY, OWN, GUARD = "database.state", "database.history", "database.own", "database.guard"
 ACCOUNTS, HEALTH_USER = "database.accounts", "database.health user"
@@ -58,7 +58,7 @@ class History:
     """It names no cluster."""
     recorded: bool
     """The file exists."""
-    uuid: str = NOBODY
+    uuid: str = ZERO_UUID
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,7 +120,7 @@ def parse_state(reply: JsonValue) -> DatabaseState:
     reason = str(body.get("reason", ""))
     waits_for = str(_object(waiting).get("why", "")) if waiting else ""
     if not status:
-        has_data = bool(waiting) and _object(waiting).get("uuid", NOBODY) != NOBODY
+        has_data = bool(waiting) and _object(waiting).get("uuid", ZERO_UUID) != ZERO_UUID
         return DatabaseState(serving=False, reason=reason, waits_for=waits_for, has_data=has_data)
     uuid = str(status.get("wsrep_cluster_state_uuid", ""))
     members = ", ".join(sorted(str(status.get("wsrep_incoming_addresses", "")).split(",")))
@@ -130,7 +130,7 @@ def parse_state(reply: JsonValue) -> DatabaseState:
         primary=status.get("wsrep_cluster_status") == "Primary",
         state=str(status.get("wsrep_local_state_comment", "unknown")),
         size=int(str(status.get("wsrep_cluster_size", 0))), uuid=uuid,
-        view=view, writable=status.get("read_only") == "OFF", has_data=uuid not in ("", NOBODY))
+        view=view, writable=status.get("read_only") == "OFF", has_data=uuid not in ("", ZERO_UUID))
 
 
 def state_transfer(members: tuple[str, ...]) -> Meter:

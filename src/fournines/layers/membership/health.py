@@ -78,23 +78,23 @@ def probes(site: Site, wanted: str) -> tuple[Probe, ...]:
 
 @dataclass(frozen=True, slots=True)
 class Online:
-    """The node sees itself online. With ``nobody_lost``, it also sees no unclean node."""
+    """The node sees itself online. With ``none_lost``, it also sees no unclean node."""
 
-    nobody_lost: bool = False
+    none_lost: bool = False
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
         seen = snapshot.value(node, PACEMAKER)
         if isinstance(seen, Absent | Gone) or not isinstance(seen, answers.Pacemaker):
             return Judgement(None, f"{node}: {PACEMAKER}: {seen}", ((node, PACEMAKER, str(seen)),))
         state = seen.nodes.get(node, "not a member")
-        lost = [name for name, each in seen.nodes.items() if self.nobody_lost and each == "unclean"]
+        lost = [name for name, each in seen.nodes.items() if self.none_lost and each == "unclean"]
         consulted = ((node, PACEMAKER, f"{state}, lost: {', '.join(lost) or 'none'}"),)
         if lost:
             return Judgement(False, f"{node}: {', '.join(lost)} is lost and not yet fenced", consulted)
         return Judgement(state == "online", f"{node}: is {state} in the cluster", consulted)
 
     def __str__(self) -> str:
-        return "Pacemaker has it online" + (" and no node is unclean" if self.nobody_lost else "")
+        return "Pacemaker has it online" + (" and no node is unclean" if self.none_lost else "")
 
 
 @dataclass(frozen=True, slots=True)
@@ -202,7 +202,7 @@ def linked(site: Site) -> Predicate:
 
 def healthy(site: Site) -> Predicate:
     """What must hold on every other member before one is restarted."""
-    return All((QUORATE, Online(nobody_lost=True), linked(site), arbitrator.SPARE))
+    return All((QUORATE, Online(none_lost=True), linked(site), arbitrator.SPARE))
 
 
 def members(site: Site) -> Members:
@@ -249,7 +249,7 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
     devices = fencing.devices(site.cluster)
     forget = f"find the cause in {log}; then: crm_resource --cleanup"
     return (
-        Invariant("every member is online in the cluster", OnEvery(names, Online(nobody_lost=True)),
+        Invariant("every member is online in the cluster", OnEvery(names, Online(none_lost=True)),
                   f"see {log} on it; for a node in standby: crm node online NAME", needs_all=True),
         Invariant("every member has quorum", OnEvery(names, QUORATE),
                   "bring members back until a majority is connected; see corosync-quorumtool -s"),

@@ -46,7 +46,7 @@ TOKENS = ("/run/fournines/galera-bootstrap", "/run/mariadb-wsrep-new-cluster")
 # mariabackup's receive directory. It is created before the data directory is emptied, and removed at the end.
 HALF_A_COPY = ".sst"
 MEMBER_MARKER = "/var/lib/fournines/galera-member"   # written by apply once the node has served here
-NOBODY = "00000000-0000-0000-0000-000000000000"
+ZERO_UUID = "00000000-0000-0000-0000-000000000000"
 POSITION = re.compile(r"([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}):(-?\d+)")
 
 
@@ -65,7 +65,7 @@ class Position:
     @property
     def blank(self) -> bool:
         """It has never been in a cluster."""
-        return self.uuid == NOBODY
+        return self.uuid == ZERO_UUID
 
     def __str__(self) -> str:
         return "no data" if self.blank else f"{self.uuid}:{self.seqno}"
@@ -183,7 +183,7 @@ def position_in(grastate: str) -> Position:
     """What grastate.dat says; a seqno of -1 with a uuid means that mariadbd did not stop cleanly. Pure."""
     found = dict(re.findall(r"^(uuid|seqno|safe_to_bootstrap):\s*(\S+)", grastate, re.MULTILINE))
     last = found.get("safe_to_bootstrap") == "1"
-    return Position(found.get("uuid", NOBODY), int(found.get("seqno", -1)), last)
+    return Position(found.get("uuid", ZERO_UUID), int(found.get("seqno", -1)), last)
 
 
 # I/O
@@ -239,7 +239,7 @@ def recover(datadir: str) -> Position:
                           text=True, check=True, timeout=3600)
     found = POSITION.search(done.stdout)
     if not found:
-        return replace(recorded, uuid=NOBODY)
+        return replace(recorded, uuid=ZERO_UUID)
     return Position(found[1], int(found[2]), recorded.last, recorded=found[1] == recorded.uuid)
 
 
@@ -257,7 +257,7 @@ def own_databases(datadir: str, cluster: str = "") -> list[str]:
 
 def is_foreign(position: Position, cluster: str) -> bool:
     """Whether the data are of another Galera cluster. A member's are not, even after a new bootstrap."""
-    return bool(cluster) and position.uuid not in (NOBODY, cluster) and not Path(MEMBER_MARKER).exists()
+    return bool(cluster) and position.uuid not in (ZERO_UUID, cluster) and not Path(MEMBER_MARKER).exists()
 
 
 def write(path: str, content: str) -> None:
@@ -320,7 +320,7 @@ def wait_for_decision(settings: Settings) -> Decision:
         if decision.why != said:
             print(f"waiting: {decision.why}", flush=True)
             said = decision.why
-        publish(position or Position(NOBODY, -1), decision.why)
+        publish(position or Position(ZERO_UUID, -1), decision.why)
         time.sleep(settings.ask_every_s)
 
 
@@ -358,7 +358,7 @@ def allow_bootstrap(datadir: str, *, anew: bool) -> None:
     if not path.exists():
         return
     owner, content = path.stat(), path.read_text(encoding="utf-8")
-    fields = {"safe_to_bootstrap": "1"} | ({"uuid": NOBODY, "seqno": "-1"} if anew else {})
+    fields = {"safe_to_bootstrap": "1"} | ({"uuid": ZERO_UUID, "seqno": "-1"} if anew else {})
     for key, value in fields.items():
         content = re.sub(rf"^{key}:.*$", f"{key}: {value}", content, flags=re.MULTILINE)
     fresh = path.with_name("grastate.dat.new")
