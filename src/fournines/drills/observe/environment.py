@@ -112,7 +112,7 @@ async def no_recheck(wanting: Sequence[Invariant]) -> Health | None:
     return None
 
 
-async def nobody(target: Target, settings: ClientSettings) -> tuple[str, ...]:
+async def no_holders(target: Target, settings: ClientSettings) -> tuple[str, ...]:
     """For an environment whose nodes report no roles."""
     return ()
 
@@ -141,7 +141,7 @@ class Environment:
     """The timer chains that follow from them."""
     views_apart_s: float = 3.0
     """How long Galera may take to evict a member. The default is for a recovery target of 5 s."""
-    find: Find = nobody
+    find: Find = no_holders
     """Resolves a drill's target."""
     work: WorkProbe = no_work
     """Reads queue consumers, database sessions and agent heartbeats."""
