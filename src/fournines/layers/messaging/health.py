@@ -133,11 +133,11 @@ def probes(site: Site) -> tuple[Probe, ...]:
 
 def healthy(site: Site) -> Predicate:
     """This broker is ready, has all members and no partition, and all its replicas are serving."""
-    return All((Fact(BROKER, "state", wanted="ready"), Fact(BROKER, "members", wanted=everybody(site)),
+    return All((Fact(BROKER, "state", wanted="ready"), Fact(BROKER, "members", wanted=all_brokers(site)),
                 Fact(BROKER, "partitions", wanted=()), Fact(BROKER, "silent", wanted=())))
 
 
-def everybody(site: Site) -> tuple[str, ...]:
+def all_brokers(site: Site) -> tuple[str, ...]:
     """All members, in the order of ``Broker.members``."""
     return tuple(sorted(site.controllers))
 
@@ -209,9 +209,9 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
         on_every("every broker is ready", "state", "ready",
                  "see /var/log/rabbitmq and journalctl -u rabbitmq-server there; then: fournines apply. "
                  f"{_FORCE_BOOT}"),
-        on_every("every broker sees all others running", "running", everybody(site),
+        on_every("every broker sees all others running", "running", all_brokers(site),
                  "restore the missing broker or the replication network"),
-        on_every("the brokers are one cluster", "members", everybody(site),
+        on_every("the brokers are one cluster", "members", all_brokers(site),
                  "on the separate broker, once its messages are no longer needed: rabbitmqctl stop_app, "
                  f"reset, join_cluster {member(site.controllers[0])}, start_app"),
         on_every("the broker cluster has this cluster's name", "cluster", site.cluster.name,

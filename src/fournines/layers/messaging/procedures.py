@@ -90,7 +90,7 @@ def steps(site: Site) -> tuple[Step, ...]:
         why="a broker that started before its definitions were written creates guest with a known password",
         unless=guest_gone, until=Gate(guest_gone, timeout_s=60.0), needs=(_STARTED,))]
     # Until a joining broker is a member, the queues are complete without it.
-    joined = (OnEvery(names, Fact(health.BROKER, "members", wanted=health.everybody(site))),) \
+    joined = (OnEvery(names, Fact(health.BROKER, "members", wanted=health.all_brokers(site))),) \
         if _joining(site) else ()
     if len(names) > 1:
         found.append(Step(
