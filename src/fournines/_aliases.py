@@ -203,6 +203,7 @@ NAMES = {
     "audit.commands.Look": "audit.commands.Command",
     "audit.evaluate.Verdict": "audit.evaluate.Violation",
     "audit.live.LOOK_TIMEOUT_S": "audit.live.COMMAND_TIMEOUT_S",
+    "audit.rules.active_passive.nobody_behind": "audit.rules.active_passive.no_service_behind",
     "audit.rules.addresses.EVERYWHERE": "audit.dependencies.machines.EVERYWHERE",
     "audit.rules.addresses.LOOPBACK": "audit.rules.memcached.LOOPBACK",
     "audit.rules.constraints.LOOKS": "audit.rules.constraints.MONITORS",
@@ -300,6 +301,7 @@ NAMES = {
     "drills.model.schedule.Deed": "drills.model.schedule.Injection",
     "drills.observe.environment.LookAtHealth": "drills.observe.environment.HealthProbe",
     "drills.observe.environment.Place": "drills.observe.environment.Environment",
+    "drills.observe.environment.nobody": "drills.observe.environment.no_holders",
     "drills.observe.host_cpu.watching_processors": "drills.observe.host_cpu.watching_cpus",
     "drills.observe.liveness.LookAtWork": "drills.observe.liveness.WorkProbe",
     "drills.observe.liveness.deaf": "drills.observe.liveness.unresponsive",
@@ -364,6 +366,7 @@ NAMES = {
     "layers.database.active_passive.health.in_force": "layers.database.active_passive.health.effective",
     "layers.database.active_passive.health.seats": "layers.database.active_passive.health.singletons",
     "layers.database.node.galera_health.PROOFS": "layers.database.node.galera_health.SELF_TESTS",
+    "layers.database.node.galera_start.NOBODY": "layers.database.node.galera_start.ZERO_UUID",
     "layers.loadbalancer.health.seats": "layers.loadbalancer.health.singletons",
     "layers.loadbalancer.keepalived_config.WITNESS_NOTES":
         "layers.loadbalancer.keepalived_config.QUORUM_NOTES",
@@ -378,6 +381,7 @@ NAMES = {
     "layers.membership.health.well": "layers.membership.health.healthy",
     "layers.messaging.active_passive.health.in_force": "layers.messaging.active_passive.health.effective",
     "layers.messaging.active_passive.health.seats": "layers.messaging.active_passive.health.singletons",
+    "layers.messaging.health.everybody": "layers.messaging.health.all_brokers",
     "layers.messaging.health.well": "layers.messaging.health.healthy",
     "layers.messaging.node.broker_guard.APART_S": "layers.messaging.node.broker_guard.PARTITIONED_S",
     "layers.messaging.node.broker_guard.STRIKES": "layers.messaging.node.broker_guard.CONFIRMATIONS",
@@ -615,6 +619,10 @@ MEMBERS: dict[str, dict[str, str]] = {
     },
     "layers.membership.arbitrator": {
         "services(members_well=)": "members_healthy",
+    },
+    "layers.membership.health": {
+        "Online.__init__(nobody_lost=)": "none_lost",
+        "Online.nobody_lost": "none_lost",
     },
     "layers.messaging.node.broker_guard": {
         "Answer.__init__(agreeing=)": "syncing",
