@@ -33,7 +33,7 @@ def _with(part: str) -> Of:
     return lambda path, document: part in path
 
 
-def _unowned(path: str, document: object) -> bool:
+def _never(path: str, document: object) -> bool:
     return False
 
 
@@ -49,9 +49,9 @@ COMMANDS = (
     # Otherwise drbdsetup would load the kernel module.
     Command("drbdsetup-status.json",
             ("find", "/proc/drbd", "-maxdepth", "0", "-exec", "grep", "-q", "^version: 9", "{}", ";",
-             "-exec", "drbdsetup", "status", "--json", ";"), _unowned),
+             "-exec", "drbdsetup", "status", "--json", ";"), _never),
     Command("wsrep-status.txt", ("mariadb", "--no-defaults", "--batch", "--skip-column-names",
                                  f"--execute={_STATUS}"), _databases),
     Command("systemd-units.txt",
-            ("systemctl", "show", "--property=Id,ActiveState,UnitFileState", "*.service"), _unowned),
+            ("systemctl", "show", "--property=Id,ActiveState,UnitFileState", "*.service"), _never),
 )
