@@ -135,7 +135,7 @@ def _forward_overrides(home: Any, old: str, new: str) -> None:
     """A subclass may set a class attribute under its old name."""
     earlier = vars(home).get("__init_subclass__")
 
-    def init_subclass(kind: Any, **keywords: object) -> None:
+    def init_subclass(kind: Any, /, **keywords: object) -> None:
         (earlier.__get__(None, kind) if earlier else super(home, kind).__init_subclass__)(**keywords)
         if old in vars(kind) and not callable(vars(kind)[old]):
             setattr(kind, new, vars(kind)[old])

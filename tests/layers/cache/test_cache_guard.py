@@ -15,7 +15,7 @@ from fournines.layers.cache.node.cache_guard import Guard, ask
 from lab.conftest import eventually
 
 pytestmark = pytest.mark.skipif(not shutil.which("memcached"), reason="needs memcached")
-OWN, OTHER, ZERO_UUID = "127.0.0.2", "127.0.0.3", "127.0.0.4"
+OWN, OTHER, NOBODY = "127.0.0.2", "127.0.0.3", "127.0.0.4"
 
 
 @contextmanager
@@ -82,7 +82,7 @@ def test_the_active_instance_is_not_flushed(port: int) -> None:
 @pytest.mark.usefixtures("own")
 def test_nothing_is_emptied_while_the_vip_does_not_answer(port: int) -> None:
     with pytest.raises(ConnectionRefusedError):
-        Guard(OWN, ZERO_UUID, port).poll()
+        Guard(OWN, NOBODY, port).poll()
     assert knows(port)
 
 
