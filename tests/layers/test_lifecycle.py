@@ -10,7 +10,7 @@ import pytest
 from fournines.api.context import load
 from fournines.api.operations import maintenance
 from fournines.api.operations.operation import Context
-from fournines.audit.spof.model import plant_of
+from fournines.audit.spof.model import model_of
 from fournines.blueprint.operation import Work
 from fournines.blueprint.steps import On, Step
 from fournines.layers import LAYERS
@@ -67,7 +67,7 @@ def test_a_layer_without_a_lifecycle_is_not_skipped(monkeypatch) -> None:
     with pytest.raises(ValueError, match="layer cache has no lifecycle"):
         maintenance.resume_stages(context, "ctl1")
     with pytest.raises(ValueError, match="layer cache has no lifecycle"):
-        plant_of(context.opened.cluster)
+        model_of(context.opened.cluster)
 
 
 def test_a_new_entry_needs_no_change_to_the_operation(monkeypatch) -> None:
@@ -83,6 +83,6 @@ def test_a_new_entry_needs_no_change_to_the_operation(monkeypatch) -> None:
 @pytest.mark.parametrize("example", sorted(EXAMPLES.glob("*.yaml")), ids=lambda path: path.name)
 def test_each_service_of_the_model_comes_after_those_that_it_needs(example: Path) -> None:
     earlier: set[str] = set()
-    for service in plant_of(load(example).cluster).services:
+    for service in model_of(load(example).cluster).services:
         assert earlier >= set(service.needs), service.name
         earlier.add(service.name)

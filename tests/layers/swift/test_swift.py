@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from fournines.api.context import open_cluster
-from fournines.audit.spof.model import plant_of
+from fournines.audit.spof.model import model_of
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 from fournines.cluster.rules import advice
 from fournines.engine import graph
@@ -241,7 +241,7 @@ def test_a_node_is_removed_only_if_its_data_are_elsewhere(opened):
 
 
 def test_the_audit_and_the_lab_know_the_storage_nodes(opened):
-    services = {service.name: service for service in plant_of(opened().cluster).services}
+    services = {service.name: service for service in model_of(opened().cluster).services}
     assert "the Swift storage nodes" in services["swift"].needs
     assert {"swift-proxy", "swift-object"} <= set(on_demand_packages(opened().cluster))
     assert not on_demand_packages(open_cluster(EVERYTHING.with_name("cloud.yaml")).cluster)
