@@ -211,4 +211,8 @@ async def test_the_output_stays_short_with_many_computes():
     assert "cmp[201-250]: agent.state is down, expected ready" in " ".join(verified.split())
     assert max(map(len, (applied, shown, verified))) < 2500
     assert len(planned.splitlines()) < 120
-    assert len(state.as_data()["members"][-1]["unwell"]) == 90
+    data = state.as_data()
+    computes = data["members"][-1]
+    assert len(computes["unhealthy"]) == 90
+    assert (computes["well"], computes["unwell"]) == (computes["healthy"], computes["unhealthy"])
+    assert (data["seats"], data["proofs"]) == (data["singletons"], data["self_tests"])

@@ -84,8 +84,8 @@ def recorded_today(folder: Path) -> tuple[Path, Observed]:
     rows = [item.value for path in (SQL_STANDING, SQL_NEW) for item in run.history.of(path)
             if item.outcome is Outcome.OK]
     there = dict.fromkeys(NODES, Traces({"/etc/hosts": "a" * 64, "/etc/gone": None}))
-    observed = Observed(("ctl1",), Observation(True, "the lab reports that it is off"), True, "whole again",
-                        True,
+    observed = Observed(("ctl1",), Observation(True, "the lab reports that it is off"), True,
+                        "whole again", True,
                         Redundancy(20.0, 23.0, 3.0, "a member"), dict.fromkeys(NODES, rows), {}, there, there)
     RunFolder(copy).write(OBSERVED, observed.as_data(), indent=None)
     return copy, observed

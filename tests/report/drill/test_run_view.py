@@ -92,7 +92,10 @@ def test_every_fault_is_listed_as_tested() -> None:
     assert view.hit == ("ctl2", "ctl3", "ctl1")
     assert view.untested.elsewhere == (Elsewhere("power off", ()),
                                        Elsewhere("kill haproxy.service", ("ctl1", "ctl3")))
-    assert view.as_data()["deeds"][0]["target"] == "ctl2"   # type: ignore[index]
+    data = view.as_data()
+    assert data["injections"][0]["target"] == "ctl2"   # type: ignore[index]
+    assert (data["deeds"], data["seats"]) == (data["injections"], data["singletons"])
+    assert data["moments"]["whole_s"] == data["moments"]["healthy_s"]   # type: ignore[index]
 
 
 def test_an_unrecovered_cluster_has_no_recovery_time() -> None:
