@@ -27,6 +27,11 @@ _API_FILES = {"glance": "/etc/glance/glance-api.conf"}
 _COMPUTE_FILES = ("/etc/nova/nova-compute.conf", "/etc/neutron/neutron_ovn_metadata_agent.ini",
                   "/etc/ceilometer/ceilometer-compute.conf")
 _NOT_ON_COMPUTES = ("database", "api_database", "keystone_authtoken")
+# Defaults that nothing else depends on. A site may replace them without a warning.
+_TUNABLE = {("DEFAULT", "allow_resize_to_same_host"), ("DEFAULT", "reserved_host_memory_mb"),
+            ("libvirt", "live_migration_permit_auto_converge"), ("libvirt", "num_pcie_ports"),
+            ("scheduler", "max_attempts"), ("workarounds", "ensure_libvirt_rbd_instance_dir_cleanup"),
+            ("workarounds", "skip_cpu_compare_on_dest")}
 _POLICY_DIRS = ("oslo_policy", "policy_dirs")
 
 
@@ -57,6 +62,8 @@ def replaced_options(cluster: Cluster, files: Mapping[str, Sequence[NodeFile]]) 
     parse = cache(_parsed)
     for path, node, option in placed(cluster):
         key = (section_of(option.section), option.name)
+        if key in _TUNABLE:
+            continue
         own = {name: lines for name in ((node.name,) if node else files) for file in files[name]
                if _service_of(file) == option.service and (lines := parse(file).get(key))}
         values = {",".join(lines) for lines in own.values()}

@@ -10,7 +10,7 @@ from fournines.blueprint.contribution import BrokerAccount
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.topology import Node
 from fournines.layers import backends, oslo, remote_nodes, tls
-from fournines.layers.compute import encryption, migration
+from fournines.layers.compute import encryption, host_memory, migration
 from fournines.layers.compute.spec import ComputeSpec
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
@@ -25,6 +25,7 @@ CEPH_USERS = ("nova", "cinder")
 """Nova's for instance disks, Cinder's for attached volumes."""
 
 _PORT_EVENT_S = 60
+_DBUS_FILE = "/etc/dbus-1/system.d/fournines-libvirt.conf"
 _LOCAL_OVSDB = f"tcp:127.0.0.1:{backends.OVSDB_LOCAL_PORT}"
 
 
@@ -39,7 +40,11 @@ def _libvirt() -> tuple[NodeFile, ...]:
     config = notice() + 'host_uuid_source = "machine-id"\n'
     # Without its default --timeout, libvirtd keeps running while it is idle.
     arguments = environment.emit(environment.document({"LIBVIRTD_ARGS": ""}))
-    return NodeFile(LIBVIRT_FILES[0], config.encode()), NodeFile(LIBVIRT_FILES[1], arguments.encode())
+    # libvirt asks systemd about all guests that resume at boot at once, and D-Bus allows 128 pending replies.
+    bus = (f"<!--\n{notice()}-->\n<busconfig>\n"
+           '  <limit name="max_replies_per_connection">4096</limit>\n</busconfig>\n')
+    return (NodeFile(LIBVIRT_FILES[0], config.encode()), NodeFile(LIBVIRT_FILES[1], arguments.encode()),
+            NodeFile(_DBUS_FILE, bus.encode()))
 
 
 def _nova(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
@@ -69,6 +74,7 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             "state_path": "/var/lib/nova",
             "compute_driver": "libvirt.LibvirtDriver",
             "resume_guests_state_on_host_boot": True,
+            "reserved_host_memory_mb": host_memory.reserved_mb(cluster, spec, node),
             # Neutron's hash ring keeps a dead controller's workers for three minutes, and loses their share
             # of the events that say that a port is up. OVN connects the port all the same.
             "vif_plugging_is_fatal": False,
@@ -84,6 +90,11 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             "rbd_user": "nova",
             "rbd_secret_uuid": backends.libvirt_secret(cluster, "nova"),
             "hw_disk_discard": "unmap",
+            # Otherwise a q35 guest has room for only one or two more volumes or ports.
+            "num_pcie_ports": 16,
+            # Slows a guest that changes memory faster than it is copied. Post-copy would lose the guest if
+            # either host or the network failed meanwhile.
+            "live_migration_permit_auto_converge": True,
             "live_migration_uri": migration.URI,
             "live_migration_inbound_addr": node.management,
             "migration_inbound_addr": node.management,
@@ -94,6 +105,12 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
         "oslo_messaging_notifications": oslo.notifications(cluster),
         "oslo_messaging_rabbit": messaging["oslo_messaging_rabbit"],
         "upgrade_levels": {"compute": "auto"},
+        "workarounds": {
+            # The directory that an evacuation leaves behind would keep the instance from migrating back.
+            "ensure_libvirt_rbd_instance_dir_cleanup": True,
+            # Nova's comparison refuses hosts that can run the guest. libvirt compares the CPUs itself.
+            **({"skip_cpu_compare_on_dest": True} if spec.hypervisor == "kvm" else {}),
+        },
         **dict(_consoles(site, spec, node)),
         **oslo.nova_clients(site),
     })

@@ -80,6 +80,8 @@ def _config(site: Site, node: Node) -> ini.Document:
             "host": node.name,
             "my_ip": node.management,
             "state_path": "/var/lib/nova",
+            # Otherwise a resize fails when only the instance's own host has room.
+            "allow_resize_to_same_host": True,
             **messaging["DEFAULT"],
         },
         "cache": settings.cache(site),
@@ -92,7 +94,9 @@ def _config(site: Site, node: Node) -> ini.Document:
         "oslo_concurrency": {"lock_path": "/var/lib/nova/locks"},
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         # The schedulers elect one of themselves to map new computes to the cell.
-        "scheduler": {"workers": workers, "discover_hosts_in_cells_interval": _DISCOVER_HOSTS_S},
+        "scheduler": {"workers": workers, "discover_hosts_in_cells_interval": _DISCOVER_HOSTS_S,
+                      # With Nova's 3, a few broken computes fail a build that others could take.
+                      "max_attempts": 10},
         **({"spice": {"html5proxy_host": node.management, "html5proxy_port": backends.SPICE_PORT}}
            if "spice" in backends.consoles(site.cluster) else {}),
         "upgrade_levels": {"compute": "auto"},

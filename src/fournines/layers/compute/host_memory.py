@@ -1,0 +1,38 @@
+"""The memory that Nova must not give to instances, because the node's other daemons need it."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from fournines.cluster.topology import CONTROLLER, STORAGE, Cluster, Node
+from fournines.layers.compute.spec import ComputeSpec
+
+# The kernel, Open vSwitch, libvirt, the agents and QEMU's overhead. Emulation is for small test machines.
+_BASE_MB = {"kvm": 2048, "qemu": 512}
+# osd_memory_target and a quarter more, which an OSD takes during recovery.
+_OSD_MB, _FILE_OSD_MB = 5120, 1120
+_MONITOR_MB = 3072   # with its manager
+_BROKER_MB = 2048
+_SMALL_DAEMONS_MB = 1024   # HAProxy, etcd, OVN's databases, and MariaDB without its caches
+_WORKER_MB = 512   # the processes that one of ``workers`` adds to one service
+
+
+def reserved_mb(cluster: Cluster, spec: ComputeSpec, node: Node) -> int:
+    """``reserved_host_memory_mb``. Nova's default of 512 lets instances push OSDs and Galera out."""
+    return (_BASE_MB[spec.hypervisor] + (_storage_mb(cluster, node) if node.has(STORAGE) else 0)
+            + (_controller_mb(cluster) if node.has(CONTROLLER) else 0))
+
+
+def _storage_mb(cluster: Cluster, node: Node) -> int:
+    ceph: Any = cluster.layers["ceph"]
+    return 0 if ceph.external else len(ceph.devices_of(node.name)) * _OSD_MB or _FILE_OSD_MB
+
+
+def _controller_mb(cluster: Cluster) -> int:
+    layers: Any = cluster.layers
+    caches = sum(getattr(layers.get(layer), name, 0) for layer, name in (
+        ("database", "buffer_pool_mib"), ("database", "gcache_mib"), ("cache", "memory_mb")))
+    broker = getattr(layers.get("messaging"), "memory_limit_mb", 0) or _BROKER_MB
+    workers: int = len(layers["api"].services) * layers["api"].workers
+    return (_SMALL_DAEMONS_MB + caches + broker + workers * _WORKER_MB
+            + (0 if layers["ceph"].external else _MONITOR_MB))
