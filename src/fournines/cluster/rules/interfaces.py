@@ -29,6 +29,17 @@ def interface_errors(cluster: Cluster) -> Iterator[Problem]:
         yield from _shared_ports(cluster, ("nodes", index), node, ports)
 
 
+def bridged_logins(cluster: Cluster) -> Iterator[Problem]:
+    """Warnings about nodes that Fournines reaches at an address that moves into a bridge."""
+    for index, node in enumerate(cluster.nodes):
+        for name in cluster.switch_ports(node):
+            if name in node.addresses and node.reach.host == str(node.addresses[name]):
+                yield Problem(("nodes", index, "reach", "host"),
+                              f"node {node.name} is reached through its interface in network {name}, which "
+                              "moves into a bridge: if Open vSwitch fails, Fournines cannot log in",
+                              f"reach it at another address, such as {node.management}")
+
+
 def _checked_settings(cluster: Cluster) -> Iterator[Path]:
     for name, network in cluster.networks.items():
         yield from (("networks", name, key) for key in ("interface", "routed") if getattr(network, key))

@@ -14,9 +14,11 @@ from typing import Any
 from fournines.cluster.config.recovery import config_warnings
 from fournines.cluster.config.types import value_warnings
 from fournines.cluster.document import Problem, setting_name
+from fournines.cluster.rules.capacity import capacity_risks
 from fournines.cluster.rules.failure_domains import similar_domains
 from fournines.cluster.rules.firewall import firewall_errors, firewall_warnings
 from fournines.cluster.rules.hardware import hardware_risks
+from fournines.cluster.rules.interfaces import bridged_logins
 from fournines.cluster.rules.membership import BMC_AGENT
 from fournines.cluster.rules.services import IMAGES_MOUNT, incomplete_services
 from fournines.cluster.rules.system import system_risks
@@ -44,7 +46,8 @@ def usage_warnings(cluster: Cluster) -> Iterator[Finding]:
     """The problems that are only reported."""
     for problem in (*_mistakes(cluster), *_unused_networks(cluster), *incomplete_services(cluster),
                     *firewall_warnings(cluster), *similar_domains(cluster), *system_risks(cluster),
-                    *hardware_risks(cluster), *config_warnings(cluster), *value_warnings(cluster)):
+                    *hardware_risks(cluster), *config_warnings(cluster), *value_warnings(cluster),
+                    *capacity_risks(cluster), *bridged_logins(cluster)):
         yield as_warning(problem)
 
 
