@@ -13,6 +13,7 @@ from fournines.layers import tls
 from fournines.layers.host import (
     apt,
     artifacts,
+    disks,
     health,
     interfaces,
     maintenance,
@@ -52,10 +53,10 @@ def contribute(site: Site) -> Contribution:
                     why="the kernel reads the file only at boot",
                     unless=health.kernel_as(kernel)), *secure.steps, unattended.step(nodes)),
         probes=(*health.probes(site.cluster, kernel), *secure.probes, *interfaces.probes(links),
-                drained.probe(nodes), unattended.probe(nodes)),
+                drained.probe(nodes), unattended.probe(nodes), disks.probe(nodes)),
         invariants=(*health.invariants(site.cluster, kernel), *secure.invariants,
                     *interfaces.invariants(links), maintenance.invariant(nodes), unattended.invariant(nodes),
-                    *unfinished_rotation.invariants(site)))
+                    disks.invariant(nodes), *unfinished_rotation.invariants(site)))
 
 
 def _lifecycle() -> Lifecycle:
