@@ -13,7 +13,7 @@ from fournines.layers import backends
 from fournines.layers.availability import ModelService, Tier, Way, replication
 from fournines.layers.layer import Layer, Site
 from fournines.layers.lifecycle import Below, Drain, Forget, Lifecycle, Reset, Restore, Resume, Stop, Upgrade
-from fournines.layers.ovn import backup, central, chassis, health, ports, procedures, rules
+from fournines.layers.ovn import backup, central, chassis, health, ports, procedures, rules, uplinks
 from fournines.layers.ovn.spec import OvnSpec
 
 
@@ -40,7 +40,8 @@ def _contribute(site: Site) -> Contribution:
         packages=packages, files=files,
         services=procedures.services(site),
         steps=procedures.steps(site),
-        probes=health.probes(site),
+        checks=uplinks.checks(site.cluster),
+        probes=(*health.probes(site), *uplinks.probes(site.cluster)),
         invariants=health.invariants(site),
         seats=health.seats(site),
         members=health.members(site))

@@ -1,0 +1,68 @@
+"""The check that a bridge takes over no interface that another network uses too."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from fournines.blueprint.preconditions import precondition
+from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.steps import Step
+from fournines.cluster.topology import Cluster, Node
+from fournines.layers.ovn.chassis import BRIDGES
+
+PROBE = "ovn.interface_of_address"
+
+
+def parse_interfaces(reply: JsonValue) -> dict[str, str]:
+    """The interface of each IPv4 address."""
+    try:
+        links = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")
+        return {each["local"]: link["ifname"] for link in links for each in link.get("addr_info", ())}
+    except (ValueError, KeyError, TypeError):
+        raise Unreadable("not the output of ip address") from None
+
+
+@dataclass(frozen=True, slots=True)
+class _Unshared:
+    """An interface that a bridge has already taken over passes, so that such a cluster can still change."""
+
+    nodes: Mapping[str, tuple[Node, tuple[str, ...]]]
+    """Each node with its bridged networks."""
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        found = snapshot.value(node, PROBE)
+        if not isinstance(found, dict):
+            return Judgement(None, f"{node}: {PROBE}: {found}", ((node, PROBE, str(found)),))
+        own, bridged = self.nodes[node]
+        interfaces = {network: found.get(str(address)) for network, address in own.addresses.items()}
+        shared = "; ".join(f"{name} has addresses of the networks {network} and {other}"
+                           for network in bridged if (name := interfaces[network]) and name not in BRIDGES
+                           for other in interfaces if other != network and interfaces[other] == name)
+        return Judgement(not shared, f"{node}: {shared or self}", ((node, PROBE, shared),))
+
+    def __str__(self) -> str:
+        return "each bridged network has its own interface"
+
+
+def _bridged(cluster: Cluster) -> dict[str, tuple[Node, tuple[str, ...]]]:
+    return {node.name: (node, networks) for node in cluster.nodes
+            if (networks := tuple(name for name in cluster.switch_ports(node) if name in node.addresses))}
+
+
+def probes(cluster: Cluster) -> tuple[Probe, ...]:
+    """None if the file names every bridged interface, and gives it no address."""
+    requests = dict.fromkeys(_bridged(cluster), Run(("ip", "-json", "-4", "address", "show"), timeout_s=10.0))
+    return (Probe(PROBE, requests, parse_interfaces),) if requests else ()
+
+
+def checks(cluster: Cluster) -> tuple[Step, ...]:
+    """``check`` sees this only if the file names the interfaces."""
+    nodes = _bridged(cluster)
+    return (precondition("ovn: check that bridged networks have their own interfaces", tuple(nodes),
+                         _Unshared(nodes), why="all addresses of the interface would move, VIPs included",
+                         refusal="give the bridged network an interface or a VLAN interface of its own"),
+            ) if nodes else ()
