@@ -41,6 +41,14 @@ def test_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:
     plane.assert_no_plan()
 
 
+def test_the_purge_of_deleted_rows_succeeds(plane: ControlPlane) -> None:
+    said = on(plane.lab, "ctl2", "sh", "-c", "systemctl start fournines-purge.service; "
+              "journalctl --sync; journalctl -u fournines-purge.service -o cat -n 500; "
+              "systemctl show -P Result fournines-purge.service")
+    assert said.split()[-1] == "success", said
+    assert "nova: purged" in said
+
+
 def test_every_queue_is_replicated(plane: ControlPlane) -> None:
     types = on(plane.lab, "ctl1", "rabbitmqctl", "--silent", "list_queues", "type").split()
     assert set(types) == {"quorum"}

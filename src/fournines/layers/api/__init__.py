@@ -18,6 +18,7 @@ from fournines.layers.api import (
     cloud,
     credential_keys,
     health,
+    housekeeping,
     ports,
     procedures,
     records,
@@ -102,4 +103,5 @@ def _lifecycle() -> Lifecycle:
 
 LAYER = Layer("api", ApiSpec, after=("database", "messaging", "cache", "images", "ceph", "etcd", "ovn",
                                      "swift", "loadbalancer"),
-              exchange=_exchange, contribute=_contribute, ports=ports.ports, lifecycle=_lifecycle)
+              exchange=_exchange, contribute=lambda site: housekeeping.added(site, _contribute(site)),
+              ports=ports.ports, lifecycle=_lifecycle)

@@ -1,0 +1,19 @@
+"""What keeps the controllers in order besides the services themselves."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from fournines.blueprint.contribution import Contribution
+from fournines.layers.api.housekeeping import name_servers, purge, unused_units
+from fournines.layers.layer import Site
+
+
+def added(site: Site, part: Contribution) -> Contribution:
+    """The layer's contribution with that of each module here."""
+    for more in (purge.contribute(site), unused_units.contribute(site), name_servers.contribute(site)):
+        part = replace(
+            part, files={node: (*files, *more.files.get(node, ())) for node, files in part.files.items()},
+            services=(*part.services, *more.services), steps=(*part.steps, *more.steps),
+            probes=(*part.probes, *more.probes), invariants=(*part.invariants, *more.invariants))
+    return part

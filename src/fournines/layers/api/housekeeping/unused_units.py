@@ -1,0 +1,48 @@
+"""Debian enables all of Nova's console proxies. An unconfigured one listens on every address after a boot."""
+
+from __future__ import annotations
+
+from fournines.blueprint.contribution import Contribution, Invariant
+from fournines.blueprint.predicate import Fact, OnEvery
+from fournines.blueprint.requests import JsonValue, Unit, UnitFacts
+from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.steps import Gate, On, Step
+from fournines.cluster.topology import Cluster
+from fournines.findings import Severity
+from fournines.layers.api.services import chosen, nova
+from fournines.layers.layer import Site
+
+PROBE = "api.unused_proxies"
+_SERIAL_UNIT = "nova-serialproxy.service"
+_NONE = Fact(PROBE, wanted=())
+
+
+def _unused(cluster: Cluster) -> tuple[str, ...]:
+    """The serial proxy is the operator's if ``config`` has options for it."""
+    options = (*cluster.config, *(option for node in cluster.nodes for option in node.config))
+    serial = () if any(each.section == "serial_console" for each in options) else (_SERIAL_UNIT,)
+    return tuple(unit for service in chosen(cluster) if service.name == "nova"
+                 for unit in (nova.CONSOLE_UNIT, nova.SPICE_UNIT, *serial) if unit not in service.units)
+
+
+def parse_live(reply: JsonValue) -> tuple[str, ...]:
+    """The units that run, or would start at boot."""
+    if not isinstance(reply, dict):
+        raise Unreadable("no table of units")
+    return tuple(unit for unit, facts in reply.items() if isinstance(facts, dict)
+                 and (facts.get("active") not in ("inactive", "failed") or facts.get("enabled") == "enabled"))
+
+
+def contribute(site: Site) -> Contribution:
+    """A package upgrade leaves a disabled unit disabled."""
+    nodes, unused = site.controllers, _unused(site.cluster)
+    if not unused:
+        return Contribution()
+    requests = (*(Unit(act, unit) for act in ("disable", "stop") for unit in unused), Unit("daemon-reload"))
+    return Contribution(
+        steps=(Step("api: disable the unused console proxies", On.EACH, dict.fromkeys(nodes, requests),
+                    why="their package enables them, and they would listen on every address",
+                    unless=_NONE, until=Gate(_NONE, 30.0)),),
+        probes=(Probe(PROBE, dict.fromkeys(nodes, UnitFacts(unused)), parse_live),),
+        invariants=(Invariant("no unused console proxy runs or starts at boot", OnEvery(nodes, _NONE),
+                              "fournines apply disables it", Severity.WARNING),))
