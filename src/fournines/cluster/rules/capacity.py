@@ -46,7 +46,7 @@ def _unequal_racks(cluster: Cluster) -> Iterator[Problem]:
 def _few_connections(cluster: Cluster) -> Iterator[Problem]:
     """All controllers connect to one writer, through one HAProxy."""
     api: Any = cluster.layers.get("api")
-    if api is None or "active-passive" in (cluster.pattern("api"), cluster.pattern("database")):
+    if not hasattr(api, "workers") or "active-passive" in map(cluster.pattern, ("api", "database")):
         return
     needed = len(cluster.controllers) * api.workers * sum(
         _NOVA_CONNECTIONS if name == "nova" else _CONNECTIONS for name in api.services)
