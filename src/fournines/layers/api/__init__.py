@@ -19,6 +19,7 @@ from fournines.layers.api import (
     cloud,
     credential_keys,
     health,
+    housekeeping,
     ports,
     procedures,
     records,
@@ -109,5 +110,5 @@ def _lifecycle() -> Lifecycle:
 
 LAYER = Layer("api", ApiSpec, after=("database", "messaging", "cache", "images", "ceph", "etcd", "ovn",
                                      "swift", "loadbalancer"),
-              exchange=_exchange, contribute=_contribute, ports=ports.ports, lifecycle=_lifecycle,
-              uses_vip=True, after_change=_after_change)
+              exchange=_exchange, contribute=lambda site: housekeeping.added(site, _contribute(site)),
+              ports=ports.ports, lifecycle=_lifecycle, uses_vip=True, after_change=_after_change)
