@@ -12,11 +12,12 @@ from fournines.cluster.topology import Node
 from fournines.layers import backends, oslo, remote_nodes, tls
 from fournines.layers.compute import encryption, host_memory, migration
 from fournines.layers.compute.spec import ComputeSpec
+from fournines.layers.compute.health import LIBVIRT_UNIT as LIBVIRT_UNIT
+from fournines.layers.compute.health import METADATA_UNIT as METADATA_UNIT
+from fournines.layers.compute.health import NOVA_UNIT as NOVA_UNIT
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
 
-LIBVIRT_UNIT, NOVA_UNIT = "libvirtd.service", "nova-compute.service"
-METADATA_UNIT = "neutron-ovn-metadata-agent.service"
 LIBVIRT_FILES = ("/etc/libvirt/libvirtd.conf", "/etc/default/libvirtd")
 NOVA_FILES = ("/etc/nova/nova-compute.conf", f"/etc/systemd/system/{NOVA_UNIT}",
               "/usr/lib/fournines/libvirt_secret")

@@ -8,11 +8,13 @@ from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.unit_active import active
 from fournines.layers import service_registry
-from fournines.layers.compute import artifacts, migration
+from fournines.layers.compute import migration
 from fournines.layers.layer import Site
 
 KVM, LIBVIRT, NOVA = "compute.kvm", "compute.libvirt", "compute.nova"
 METADATA, SSH = "compute.metadata", "compute.ssh"
+LIBVIRT_UNIT, NOVA_UNIT = "libvirtd.service", "nova-compute.service"
+METADATA_UNIT = "neutron-ovn-metadata-agent.service"
 LIBVIRT_ANSWERS = Answers(LIBVIRT)
 
 
@@ -27,8 +29,8 @@ def probes(nodes: tuple[str, ...]) -> tuple[Probe, ...]:
         Probe(KVM, dict.fromkeys(nodes, Run(("test", "-c", "/dev/kvm"), check=False)), succeeded),
         Probe(LIBVIRT, dict.fromkeys(nodes, Run(("virsh", "--connect=qemu:///system", "hostname"))),
               succeeded),
-        active(NOVA, artifacts.NOVA_UNIT, nodes),
-        active(METADATA, artifacts.METADATA_UNIT, nodes),
+        active(NOVA, NOVA_UNIT, nodes),
+        active(METADATA, METADATA_UNIT, nodes),
         active(SSH, migration.UNIT, nodes),
     )
 
@@ -56,9 +58,9 @@ def invariants(site: Site, nodes: tuple[str, ...]) -> tuple[Invariant, ...]:
                          f"read journalctl -u {unit} on that node, then run fournines apply")
 
     return (
-        on_computes("libvirt answers on every compute", artifacts.LIBVIRT_UNIT, LIBVIRT_ANSWERS),
-        on_computes("every compute is up in Nova", artifacts.NOVA_UNIT, Fact(NOVA), hypervisor_up(site)),
-        on_computes("every compute serves metadata", artifacts.METADATA_UNIT, Fact(METADATA),
+        on_computes("libvirt answers on every compute", LIBVIRT_UNIT, LIBVIRT_ANSWERS),
+        on_computes("every compute is up in Nova", NOVA_UNIT, Fact(NOVA), hypervisor_up(site)),
+        on_computes("every compute serves metadata", METADATA_UNIT, Fact(METADATA),
                     metadata_agent_alive(site)),
         on_computes("every compute accepts migrations", migration.UNIT, Fact(SSH)),
     )
