@@ -100,8 +100,9 @@ def test_a_drained_compute_hands_over_its_running_instance(plane: ControlPlane, 
 
 def test_a_drained_gateway_hands_over_its_router(plane: ControlPlane, address: str) -> None:
     def gateway() -> str:
-        seats = plane.run("status", plane.file, "--json").data["seats"]
-        return next(seat["holders"][0] for seat in seats if seat["name"] == "active gateway")
+        singletons = plane.run("status", plane.file, "--json").data["seats"]
+        return next(singleton["holders"][0]
+                    for singleton in singletons if singleton["name"] == "active gateway")
 
     def noout() -> list[str]:
         osds = json.loads(on(plane.lab, "ctl1", "ceph", "osd", "dump", "--format", "json"))

@@ -58,7 +58,7 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 def _listeners(cluster: Cluster, service: ApiService, members: tuple[str, ...]) -> Iterator[Listener]:
     vip = cluster.service_vip.name
     yield Listener(service.name, vip, service.port, "api", members, check_path=service.check_path,
-                   unit=service.unit, repeatable_post=service.repeatable_post, errand_port=agent_check.PORT,
+                   unit=service.unit, repeatable_post=service.repeatable_post, agent_port=agent_check.PORT,
                    at_once=service.wsgi.at_once(cluster) if service.wsgi else 0, public=True,
                    website=service.website)
     for each in service.frontends:

@@ -43,7 +43,7 @@ def _contribute(site: Site) -> Contribution:
         checks=uplinks.checks(site.cluster),
         probes=(*health.probes(site), *uplinks.probes(site.cluster)),
         invariants=health.invariants(site),
-        seats=health.seats(site),
+        singletons=health.singletons(site),
         members=health.members(site))
 
 

@@ -139,7 +139,8 @@ SERVICE = ApiService(
     migrate_data=Run(("nova-manage", "db", "online_data_migrations"), user="nova", timeout_s=3600.0),
     endpoint=Endpoint("compute", "OpenStack Compute", "/v2.1"), identity_secret=IDENTITY_SECRET,
     administrator=True, secrets=(SecretNeed(backends.METADATA_SECRET, SecretKind.PASSWORD),),
-    client_certificate=True, check_path="/", errand="/v2.1/flavors?limit=1", listing="/v2.1/servers?limit=1",
+    client_certificate=True, check_path="/", synthetic_path="/v2.1/flavors?limit=1",
+    listing="/v2.1/servers?limit=1",
     registries=(
         Registry("api.nova_services", "/v2.1/os-services", "services", ("binary", "host", "state"),
                  programs=("nova-conductor", "nova-scheduler"), headers=_MICROVERSION),
