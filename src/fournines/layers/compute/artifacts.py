@@ -11,10 +11,10 @@ from fournines.blueprint.files import NodeFile
 from fournines.cluster.topology import Node
 from fournines.layers import backends, oslo, remote_nodes, tls
 from fournines.layers.compute import encryption, host_memory, migration
-from fournines.layers.compute.spec import ComputeSpec
 from fournines.layers.compute.health import LIBVIRT_UNIT as LIBVIRT_UNIT
 from fournines.layers.compute.health import METADATA_UNIT as METADATA_UNIT
 from fournines.layers.compute.health import NOVA_UNIT as NOVA_UNIT
+from fournines.layers.compute.spec import ComputeSpec
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
 
