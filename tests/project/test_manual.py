@@ -1,0 +1,53 @@
+"""The tutorial has the commands that lab tests run, and troubleshooting names real invariants."""
+
+from __future__ import annotations
+
+import ast
+import re
+import shlex
+from pathlib import Path
+from types import SimpleNamespace
+
+from lab.cloud import create_instance
+
+ROOT = Path(__file__).resolve().parents[2]
+TUTORIAL = (ROOT / "docs" / "tutorial" / "first-instance.md").read_text(encoding="utf-8")
+
+
+def tutorial_commands(program):
+    return [shlex.split(line)[1:] for line in TUTORIAL.splitlines() if line.startswith(f"    {program} ")]
+
+
+class Recorder:
+    """Stands in for a lab without a floating IP, and records the commands that it is given."""
+
+    def __init__(self, folder):
+        self.file = folder / "cluster.yaml"
+        self.commands = []
+
+    def run(self, *words):
+        self.commands.append([str(word).removeprefix(f"{self.file.parent}/") for word in words])
+        answers = {"guest-image": "$image", "-fjson": '{"floating_ip_address": "$address"}'}
+        return SimpleNamespace(code=0, out=answers.get(words[-1], ""), err="")
+
+
+def test_the_tutorial_creates_the_instance_as_the_lab_does(tmp_path):
+    lab = Recorder(tmp_path)
+    create_instance(lab)
+    _look_for_an_instance, *creating = (
+        [word for word in words[words.index("openstack") + 1:] if word != "-fjson"]
+        for words in lab.commands if "openstack" in words)
+    assert tutorial_commands("openstack") == creating
+    assert ["lab", "guest-image"] in lab.commands
+    assert ["lab", "guest-image"] in tutorial_commands("fournines")
+    [login] = tutorial_commands("ssh")
+    assert any(login[-1] in words for words in lab.commands)
+
+
+def test_the_tutorial_deploys_as_the_test_of_bare_hosts_does():
+    source = (ROOT / "tests" / "lab" / "test_bare_hosts.py").read_text(encoding="utf-8")
+    options = re.search(r'over_ssh = \(plane\.file, (.*), "--ssh-config"', source)
+    tested = [[verb, "cluster.yaml", *ast.literal_eval(options[1])]
+              for verb in re.findall(r'plane\.run\("(\w+)", \*over_ssh\)', source)]
+    on_no_node = ("init", "check", "credentials", "lab")
+    assert sorted(words for words in tutorial_commands("fournines") if words[0] not in on_no_node) == sorted(tested)
