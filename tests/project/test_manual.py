@@ -8,6 +8,7 @@ import shlex
 from pathlib import Path
 from types import SimpleNamespace
 
+from golden.rendering import blueprint
 from lab.cloud import create_instance
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -50,4 +51,13 @@ def test_the_tutorial_deploys_as_the_test_of_bare_hosts_does():
     tested = [[verb, "cluster.yaml", *ast.literal_eval(options[1])]
               for verb in re.findall(r'plane\.run\("(\w+)", \*over_ssh\)', source)]
     on_no_node = ("init", "check", "credentials", "lab")
-    assert sorted(words for words in tutorial_commands("fournines") if words[0] not in on_no_node) == sorted(tested)
+    deploying = [words for words in tutorial_commands("fournines") if words[0] not in on_no_node]
+    assert sorted(deploying) == sorted(tested)
+
+
+def test_troubleshooting_names_real_invariants():
+    page = (ROOT / "docs" / "how-to" / "troubleshooting.md").read_text(encoding="utf-8")
+    cells = re.findall(r"^\|[^|]+\|([^|]+)\|[^|]+\|$", page, flags=re.MULTILINE)
+    named = {name for cell in cells for name in re.findall(r"`([^`]+)`", cell)}
+    checked = {each.name for each in blueprint(ROOT / "examples" / "cloud.yaml").invariants}
+    assert named - checked == {"every Ceph user reaches its pools"}   # only with an external Ceph
