@@ -13,10 +13,11 @@ from fournines.api.context import open_cluster
 from fournines.artifacts import ini
 from fournines.blueprint.snapshot import Snapshot, Unreadable
 from fournines.cluster.rules import advice
-from fournines.layers.api.housekeeping import name_servers, purge, unused_units
+from fournines.layers.api.housekeeping import name_servers, purge
 from fournines.layers.config import replaced_options
 from fournines.layers.host import disks
 from fournines.layers.ovn import uplinks
+from fournines.layers.retired_units import parse_running
 from fournines.layers.shipped_library import script
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "cloud.yaml"
@@ -154,7 +155,7 @@ def test_unused_console_proxies_are_disabled_and_stopped(tmp_path, changes, unit
 
 
 def test_a_proxy_that_would_start_at_boot_counts():
-    assert unused_units.parse_live({"a": {"active": "inactive", "enabled": "enabled"},
+    assert parse_running({"a": {"active": "inactive", "enabled": "enabled"},
                                     "b": {"active": "active", "enabled": "disabled"},
                                     "c": {"active": "inactive", "enabled": "disabled"}}) == ("a", "b")
 
