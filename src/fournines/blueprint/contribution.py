@@ -197,8 +197,6 @@ class Contribution:
     gates: Mapping[str, Predicate] = field(default_factory=dict)
     """Extra readiness conditions for other layers' units, by unit. They must hold on a changed member before
     the next one is changed."""
-    handovers: Mapping[str, Mapping[str, Step]] = field(default_factory=dict)
-    """For other layers' units, by unit: the ``Step.handover`` of its restart."""
     steps: tuple[Step, ...] = ()
     probes: tuple[Probe, ...] = ()
     invariants: tuple[Invariant, ...] = ()
@@ -209,3 +207,5 @@ class Contribution:
     """Preconditions and other steps that must complete before the layer writes any file."""
     before_packages: Mapping[str, tuple[NodeFile, ...]] = field(default_factory=dict)
     """Further files, which are written before any package is installed, such as apt's sources."""
+    handovers: Mapping[str, Mapping[str, Step]] = field(default_factory=dict)
+    """For other layers' units, by unit: the ``Step.handover`` of its restart."""

@@ -64,7 +64,7 @@ def guard(level: int) -> str:
     return f"guard_of_computes_{level}"
 
 
-def resources(cluster: Cluster, timers: Timers, levels: Iterable[int]) -> Resources:
+def resources(cluster: Cluster, timers: Timers, levels: Iterable[int] = ()) -> Resources:
     """The connection to each compute, the clone, and the guards of the computes' fencing ``levels``. Nothing
     else runs on a compute."""
     if not cluster.remote_nodes:

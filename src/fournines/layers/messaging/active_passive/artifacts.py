@@ -38,6 +38,7 @@ STOP_S = 120
 CODE, CODE_SCRIPT = "/usr/lib/fournines/erlang", "/usr/lib/fournines/rabbitmq_code.py"
 PLUGINS = "/usr/lib/fournines/rabbitmq-plugins"
 WAIT_FOR_COMMIT = "/usr/lib/fournines/rabbitmq_commit.erl"
+PATCHES = (LOAD_CODE, WAIT_FOR_COMMIT)
 DIRECTORIES = (NodeDirectory(PLUGINS), NodeDirectory(f"{PLUGINS}/rabbit"))
 # RabbitMQ 4.0's stable feature flags, and Khepri as the metadata store. Mnesia confirms a new queue before it
 # is on disk, so a power loss can erase the queue with its messages. Only a new broker reads this list.
@@ -69,7 +70,7 @@ def files(site: Site, spec: MessagingSpec) -> tuple[NodeFile, ...]:
 def patches(site: Site) -> tuple[str, ...]:
     """The Erlang files that the broker evaluates at boot. Only RabbitMQ 3.10, which has no Khepri, gets any.
     """
-    return (LOAD_CODE, WAIT_FOR_COMMIT) if Patch.RABBITMQ in site.distro.patches else ()
+    return PATCHES if Patch.RABBITMQ in site.distro.patches else ()
 
 
 def _config(site: Site, spec: MessagingSpec) -> rabbitmq.Document:
