@@ -44,7 +44,7 @@ def add_addresses(outline: Outline, deployment: Deployment, resolve: Resolver) -
             outline.put(("nodes", index, "reach", "host"), host.login)
     if PUBLIC in vips and vips[PUBLIC] in (None, vips[INTERNAL]):
         del vips[PUBLIC]
-        deployment.skip(Topic.FEATURES, "", f"the public endpoint {deployment.vips[PUBLIC].fqdn} has no "
+        deployment.note(Topic.FEATURES, "", f"the public endpoint {deployment.vips[PUBLIC].fqdn} has no "
                         "address of its own", "add a VIP named public, with address and fqdn")
     for name, address in vips.items():
         outline.put(("vips", name, "address"), str(address or MISSING),
@@ -58,7 +58,7 @@ def add_addresses(outline: Outline, deployment: Deployment, resolve: Resolver) -
         guesser.add(PUBLIC, network, CONTROLLER)
     elif public and (interface := {host.interfaces.get(PUBLIC) for host in deployment.hosts}
                      - {None, "", *(host.interfaces.get("management") for host in deployment.hosts)}):
-        deployment.skip(Topic.FEATURES, "", f"interface {min(map(str, interface))} of the public VIP",
+        deployment.note(Topic.FEATURES, "", f"interface {min(map(str, interface))} of the public VIP",
                         "its address is in network management")
     if "ovn" in outline.settings["layers"]:
         _tenant_networks(outline, deployment, guesser)

@@ -44,12 +44,12 @@ class Group:
 class Inventory:
     """Groups and hosts, in the order of the files."""
 
-    inputs: Inputs = field(default_factory=Inputs)
     groups: dict[str, Group] = field(default_factory=dict)
     hosts: dict[str, dict[str, Variable]] = field(default_factory=dict)
     """Each host's own variables."""
     places: dict[str, Place] = field(default_factory=dict)
     """Where each host is first named."""
+    inputs: Inputs = field(default_factory=Inputs)
 
     def group(self, name: str) -> Group:
         """The group, which is created if it is new."""
@@ -139,13 +139,13 @@ class Inventory:
                 _add_yaml_group(self, name, variable, (), seen)
 
 
-def read_inventory(*paths: Path) -> Inventory:
+def read_inventory(path: Path | None = None, *more: Path) -> Inventory:
     """Raises ``FourninesError`` with the place of the first mistake. Scripts and plugins are never run."""
-    inventory = Inventory()
-    for path in paths:
-        inventory.add_source(path)
-    for path in paths:
-        inventory.add_variable_files(path if path.is_dir() else path.parent)
+    inventory, sources = Inventory(), (path, *more) if path else more
+    for source in sources:
+        inventory.add_source(source)
+    for source in sources:
+        inventory.add_variable_files(source if source.is_dir() else source.parent)
     return inventory
 
 

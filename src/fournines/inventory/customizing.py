@@ -36,7 +36,7 @@ def add_interfaces(outline: Outline, deployment: Deployment) -> None:
         _interfaces(outline, deployment, name, members, ("networks", name))
     for name, provider in deployment.providers.items():
         if "ovn" not in outline.settings["layers"]:
-            deployment.skip(Topic.FEATURES, "", f"provider network {name} needs Neutron")
+            deployment.note(Topic.FEATURES, "", f"provider network {name} needs Neutron")
             continue
         key = ("layers", "ovn", "provider_networks", name)
         vlans = {"vlans": provider.vlans} if provider.vlans else {}
@@ -74,19 +74,20 @@ def add_certificates(outline: Outline, deployment: Deployment, directory: Path) 
 def add_options(outline: Outline, deployment: Deployment, directory: Path) -> None:
     """Add ``config`` and ``policies``. ``check`` decides later which of them stay."""
     services = outline.settings["layers"]["api"]["services"]
+    deployment.assign_options()
     effective = {option for by_host in deployment.effective.values() for option in by_host.values()}
     places = {option.place for option in effective}
     for option in (option for option in deployment.options if option.place not in places):
-        deployment.skip(Topic.UNNEEDED, option.place, f"{option.name} is overridden")
+        deployment.note(Topic.UNNEEDED, option.place, f"{option.name} is overridden")
     for (service, _, name), by_host in deployment.effective.items():
         options = dict.fromkeys(by_host.values())
         if service in services and name not in _WIRING:
             _add_option(outline, deployment, service, by_host)
         for option in options if service not in services else ():
-            deployment.skip(Topic.UNDEPLOYED, option.place, f"{name} is for {service}, which is not deployed")
+            deployment.note(Topic.UNDEPLOYED, option.place, f"{name} is for {service}, which is not deployed")
         for option in options if service in services and name in _WIRING else ():
             if not _take_vlans(deployment, option):
-                deployment.skip(Topic.OPTIONS, option.place, f"{name} in [{option.section}]",
+                deployment.note(Topic.OPTIONS, option.place, f"{name} in [{option.section}]",
                                 "Fournines sets it itself")
     for service, path in deployment.policies.items():
         deployment.inputs.take_file(path)
@@ -121,6 +122,6 @@ def _take_vlans(deployment: Deployment, option: Option) -> bool:
             provider.vlans = ",".join(dict.fromkeys(filter(None,
                                                            (*provider.vlans.split(","), f"{first}-{last}"))))
         else:
-            deployment.skip(Topic.FEATURES, option.place, f"VLANs {first}-{last} of {name}",
+            deployment.note(Topic.FEATURES, option.place, f"VLANs {first}-{last} of {name}",
                             "VLANs need an interface of their own, under provider_networks of layer ovn")
     return bool(ranges)

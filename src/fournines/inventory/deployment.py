@@ -10,7 +10,7 @@ from pathlib import Path
 from fournines.cluster.config.rules import ON_COMPUTES
 from fournines.cluster.config.values import section_of
 from fournines.cluster.topology import COMPUTE, CONTROLLER
-from fournines.findings import Place
+from fournines.findings import Finding, Place
 from fournines.inventory.inputs import Inputs
 from fournines.inventory.notes import Topic
 from fournines.inventory.variables import Variables
@@ -52,8 +52,10 @@ class Option:
     service: str
     section: str
     name: str
-    value: str | tuple[str, ...]
-    place: Place
+    value: str | list[str] = field(hash=False)
+    place: Place | str
+    host: str = ""
+    """The one host whose file it is from, if any."""
     process: str = ""
     """The one process of the service that it was for, if any."""
 
@@ -93,13 +95,9 @@ class Deployment:
     """The facts that have a counterpart in a cluster file, and notes on those that have none."""
 
     tool: str
-    inputs: Inputs
     hosts: list[Host] = field(default_factory=list)
     networks: dict[str, IPv4Network] = field(default_factory=dict)
     """Those of management, public, tunnel and external whose prefix is known."""
-    gateway: IPv4Address | None = None
-    """The router of the external network."""
-    floating_range: str = ""
     vips: dict[str, Endpoint] = field(default_factory=dict)
     services: list[str] = field(default_factory=list)
     uses_ceph: bool = False
@@ -110,38 +108,65 @@ class Deployment:
     providers: dict[str, Provider] = field(default_factory=dict)
     certificates: dict[str, Certificate] = field(default_factory=dict)
     """By the name of the VIP."""
-    ceph_configs: list[Path] = field(default_factory=list)
+    ceph_config: Path | None = None
     ceph_keyrings: list[Path] = field(default_factory=list)
-    options: dict[Option, None] = field(default_factory=dict)
+    options: list[Option] = field(default_factory=list)
     """All that were read, in their order."""
+    policies: dict[str, Path] = field(default_factory=dict)
+    notes: list[Finding] = field(default_factory=list)
+    """The same list as that of ``inputs``."""
+    inputs: Inputs = field(default_factory=Inputs)
+    gateway: IPv4Address | None = None
+    """The router of the external network."""
+    floating_range: str = ""
+    ceph_configs: list[Path] = field(default_factory=list)
+    """Every ceph.conf that was found. ``ceph_config`` is the one to use."""
     effective: dict[tuple[str, str, str], dict[str, Option]] = field(default_factory=dict)
     """The option that each host ends up with, by its key."""
-    policies: dict[str, Path] = field(default_factory=dict)
+    _assigned: set[Option] = field(default_factory=set, init=False)
 
-    def skip(self, topic: Topic, where: Place | str, what: str, remedy: str = "") -> None:
+    def __post_init__(self) -> None:
+        if self.notes is not self.inputs.notes:
+            self.notes += self.inputs.notes
+            self.inputs.notes = self.notes
+
+    def note(self, topic: Topic, where: Place | str, what: str, remedy: str = "") -> None:
         """Note something that the cluster file will not have."""
         self.inputs.skip(topic, where, what, remedy)
 
     def set_option(self, option: Option, host: Host) -> None:
         """Replace the host's earlier value."""
-        self.options[option] = None
+        if option not in self._assigned:
+            self._assigned.add(option)
+            self.options.append(option)
         self.effective.setdefault(option.key, {})[host.name] = option
+
+    def assign_options(self) -> None:
+        """Set each option that was only added to ``options``, on its host or on all that run its service."""
+        for option in [option for option in self.options if option not in self._assigned]:
+            self._assigned.add(option)
+            hosts = [host for host in self.hosts if option.host in ("", host.name)
+                     and host.runs(option.service)]
+            for host in hosts:
+                self.set_option(option, host)
+            if not hosts:
+                self.note(Topic.OPTIONS, option.place, f"{option.name} is for no imported host")
 
     def skip_placement(self, where: Place | str, group: str, members: Iterable[str]) -> None:
         """Note the members of a control plane group that are not controllers."""
         controllers = {host.name for host in self.hosts if CONTROLLER in host.roles}
         if others := [name for name in members if name not in controllers]:
             listed = ", ".join(others[:3]) + (f" and {len(others) - 3} more" if others[3:] else "")
-            self.skip(Topic.HOSTS, where, f"{group} on {listed}", "Fournines runs it on the controllers")
+            self.note(Topic.HOSTS, where, f"{group} on {listed}", "Fournines runs it on the controllers")
 
     def skip_service(self, where: Place | str, name: str) -> None:
         """Note an enabled service that is not in ``SERVICES``."""
-        self.skip(Topic.FEATURES, where, f"service {name}", "add it to layers.api.services, and its disks to "
+        self.note(Topic.FEATURES, where, f"service {name}", "add it to layers.api.services, and its disks to "
                   "layer swift" if name == "swift" else "Fournines does not deploy it")
 
     def skip_local_disks(self, where: Place | str) -> None:
         """Note that instances keep their disks on the computes."""
-        self.skip(Topic.FEATURES, where, "instance disks on the computes' own disks",
+        self.note(Topic.FEATURES, where, "instance disks on the computes' own disks",
                   "Fournines keeps them in Ceph")
 
 

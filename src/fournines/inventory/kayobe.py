@@ -46,7 +46,7 @@ def read_kayobe(directory: Path) -> Deployment:
     inputs.directories += layers
     extra = inputs.read(file for each in layers for file in sorted(each.glob("*.yml")))
     extra |= _kolla_globals(inputs, layers)
-    deployment = Deployment("Kayobe", inputs)
+    deployment = Deployment("Kayobe", inputs=inputs)
     switches = {name.removeprefix("kolla_"): Variable(f"{{{{ {name} }}}}", each.place)
                 for name, each in extra.items() if name.startswith("kolla_enable_") and "_tls_" not in name}
     below = defaults(kolla.DEFAULTS | _DEFAULTS) | switches
@@ -84,7 +84,7 @@ def _external(deployment: Deployment, cloud: Variables, names: Mapping[str, str]
     external = cloud.texts("external_net_names")
     usable = next((name for name in external if name not in (names["management"], names["tunnel"])), "")
     for name in (name for name in external if name != usable):
-        deployment.skip(Topic.FEATURES, cloud.place("external_net_names"), f"external network {name}",
+        deployment.note(Topic.FEATURES, cloud.place("external_net_names"), f"external network {name}",
                         "it needs an interface of its own, as network external or under provider_networks")
     return usable
 
@@ -110,7 +110,7 @@ def _networks(deployment: Deployment, scopes: Mapping[str, Variables], names: Ma
         name = names[purpose]
         if name in taken or not network_of(cloud.peek().text(f"{name}_cidr")):
             if purpose == "external" and name in taken:
-                deployment.skip(Topic.FEATURES, cloud.place(f"{name}_cidr"), f"floating IPs in {name}, which "
+                deployment.note(Topic.FEATURES, cloud.place(f"{name}_cidr"), f"floating IPs in {name}, which "
                                 "also has the public VIP", "Open vSwitch needs a network of its own")
             continue
         if purpose == PUBLIC and not cloud.peek().text("kolla_external_vip_address"):

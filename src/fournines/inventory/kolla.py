@@ -68,7 +68,7 @@ def read_kolla(path: Path, globals_file: Path | None) -> Deployment:
     base, inputs = globals_file.parent, inventory.inputs
     inputs.directories.append(base)
     files = (globals_file, *sorted((base / "globals.d").glob("*.yml")), *base.glob("passwords.yml"))
-    deployment = Deployment("kolla-ansible", inputs)
+    deployment = Deployment("kolla-ansible", inputs=inputs)
     # kolla-ansible passes globals.yml as extra variables, which win over the inventory's.
     scopes = add_hosts(deployment, inventory, ROLES, defaults(DEFAULTS | {
         "node_config": str(base), "node_custom_config": "{{ node_config }}/config",
@@ -99,7 +99,7 @@ def add_hosts(deployment: Deployment, inventory: Inventory, roles: Mapping[str, 
             deployment.hosts.append(Host(name, found, login=name))
         else:
             is_deployer = name in members["deployment"] or name == "localhost"
-            deployment.skip(Topic.UNNEEDED if is_deployer else Topic.HOSTS, inventory.places[name],
+            deployment.note(Topic.UNNEEDED if is_deployer else Topic.HOSTS, inventory.places[name],
                             f"host {name} is in none of the groups {', '.join(roles)}")
     return scopes
 
@@ -136,7 +136,7 @@ def _directory(deployment: Deployment, cloud: Variables, name: str, usual: Path)
         return Path(written)
     found = f"{usual} is read in its place" if usual.is_dir() else f"copy it to {usual}, and import again"
     place = cloud.place(name) if str(cloud.place(name)) else cloud.place("node_config")
-    deployment.skip(Topic.FEATURES, place, f"{name} is not a directory on this machine", found)
+    deployment.note(Topic.FEATURES, place, f"{name} is not a directory on this machine", found)
     return usual
 
 
@@ -151,7 +151,7 @@ def _vips(deployment: Deployment, cloud: Variables, source: Path) -> None:
     if (public := ipv4(written)) and public != internal:
         deployment.vips[PUBLIC] = Endpoint(public, _fqdn(cloud, "external"))
     elif written and public is None:
-        deployment.skip(Topic.FEATURES, cloud.place("kolla_external_vip_address"),
+        deployment.note(Topic.FEATURES, cloud.place("kolla_external_vip_address"),
                         "kolla_external_vip_address is not IPv4")
     elif deployment.vips[INTERNAL].fqdn in ("", _fqdn(cloud.peek(), "external")):   # one VIP has both
         deployment.vips[INTERNAL].fqdn = _fqdn(cloud, "external")
@@ -173,7 +173,7 @@ def _interfaces(deployment: Deployment, scopes: Mapping[str, Variables], cloud: 
     has_gateways = any(GATEWAY in host.roles for host in deployment.hosts)
     connected = {*roles, GATEWAY if has_gateways else CONTROLLER}
     if on_computes:
-        deployment.skip(Topic.FEATURES, cloud.place("enable_neutron_provider_networks"),
+        deployment.note(Topic.FEATURES, cloud.place("enable_neutron_provider_networks"),
                         "enable_neutron_provider_networks for the first physical network",
                         "only gateways connect to network external; for instances directly on a physical "
                         "network, add it under provider_networks of layer ovn")
@@ -189,7 +189,7 @@ def _interfaces(deployment: Deployment, scopes: Mapping[str, Variables], cloud: 
         if "tunnel" in deployment.networks:
             host.interfaces["tunnel"] = tunnel
         elif tunnel not in ("", host.interfaces["management"]):
-            deployment.skip(Topic.FEATURES, variables.place("tunnel_interface"),
+            deployment.note(Topic.FEATURES, variables.place("tunnel_interface"),
                             "the subnet of tunnel_interface is unknown",
                             "add it under networks, and name it as tunnel_network of layer ovn")
 
@@ -197,7 +197,7 @@ def _interfaces(deployment: Deployment, scopes: Mapping[str, Variables], cloud: 
 def _physical_networks(deployment: Deployment, host: Host, variables: Variables, roles: list[str]) -> None:
     names = dict(enumerate(variables.text("neutron_physical_networks").replace(",", " ").split()))
     if names.get(0, "physnet1") != "physnet1":
-        deployment.skip(Topic.VARIABLES, variables.place("neutron_physical_networks"),
+        deployment.note(Topic.VARIABLES, variables.place("neutron_physical_networks"),
                         f"the name of physical network {names[0]}", "it becomes network external")
     for index, interface in enumerate(variables.text("neutron_external_interface").split(",")):
         name = names.get(index, f"physnet{index + 1}") if index else "external"
@@ -232,7 +232,7 @@ def _services(deployment: Deployment, cloud: Variables) -> None:
         deployment.skip_service(cloud.place("enable_cinder_backup"), "cinder-backup")
     providers = cloud.peek().text("octavia_provider_drivers", "amphora")
     if "octavia" in deployment.services and "amphora" in providers:
-        deployment.skip(Topic.FEATURES, cloud.place("enable_octavia"), "Octavia's amphora provider",
+        deployment.note(Topic.FEATURES, cloud.place("enable_octavia"), "Octavia's amphora provider",
                         "Fournines deploys Octavia with the OVN provider")
     for name in cloud.defined:
         value = cloud.peek().expand(cloud.raw(name)) if name.startswith("enable_") else None
@@ -243,7 +243,7 @@ def _services(deployment: Deployment, cloud: Variables) -> None:
             cloud.text(name)
             deployment.skip_service(cloud.place(name), service)
     if "neutron" in deployment.services and (agent := cloud.text("neutron_plugin_agent")) != "ovn":
-        deployment.skip(Topic.FEATURES, cloud.place("neutron_plugin_agent"),
+        deployment.note(Topic.FEATURES, cloud.place("neutron_plugin_agent"),
                         f"neutron_plugin_agent {shown(agent)}", "Fournines uses OVN")
     if str(cloud.raw("openstack_release")) == "2025.1":
         cloud.use("openstack_release")
@@ -260,6 +260,6 @@ def _storage(deployment: Deployment, cloud: Variables) -> None:
         if name == "nova":
             deployment.skip_local_disks(cloud.place("nova_backend_ceph"))
         elif deployment.uses_ceph:
-            deployment.skip(Topic.FEATURES, cloud.place(f"{name}_backend_ceph"),
+            deployment.note(Topic.FEATURES, cloud.place(f"{name}_backend_ceph"),
                             f"{name}'s back end outside Ceph", "Fournines keeps its data in Ceph")
     cloud.use(*(name for name, usual in _CEPH_NAMES.items() if cloud.raw(name) == usual))

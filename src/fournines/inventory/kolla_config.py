@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from fournines.cluster.topology import COMPUTE, CONTROLLER
 from fournines.errors import FourninesError
 from fournines.findings import Place
-from fournines.inventory.deployment import Deployment, Host, Option
+from fournines.inventory.deployment import SERVICES, Deployment, Host, Option
 from fournines.inventory.notes import PROJECTS, Topic
 from fournines.inventory.reading import files_below, read_text
 from fournines.inventory.variables import Variables
@@ -22,8 +23,17 @@ _ALSO_WHOLE = {"glance": ("glance-api.conf",), "neutron": ("ml2_conf.ini", "neut
 _BY_HAND = "copy the options that you need to config"
 
 
-def read_overrides(deployment: Deployment, directory: Path, scopes: Mapping[str, Variables]) -> None:
-    """Take options, policies and Ceph's files, and note every other file."""
+def read_overrides(deployment: Deployment, directory: Path,
+                   scopes: Mapping[str, Variables] | Variables) -> None:
+    """Take options, policies and Ceph's files, and note every other file. ``scopes`` has each host's
+    variables. With one scope for all, the hosts and services need not be known yet."""
+    if isinstance(scopes, Variables):
+        view = deployment if deployment.hosts and deployment.services else replace(   # it shares the lists
+            deployment, hosts=deployment.hosts or [Host("", [CONTROLLER])],
+            services=deployment.services or list(SERVICES), effective={})
+        read_overrides(view, directory, dict.fromkeys((host.name for host in view.hosts), scopes))
+        deployment.ceph_config = view.ceph_config
+        return
     inputs, hosts = deployment.inputs, {host.name: host for host in deployment.hosts}
     inputs.directories.append(directory)
     configurable = [name for name in deployment.services if name != "horizon"]
@@ -41,10 +51,11 @@ def read_overrides(deployment: Deployment, directory: Path, scopes: Mapping[str,
         elif service in configurable and (whole or process) and len(parts) <= 2:
             _read_options(deployment, path, service, process, deployment.hosts, scopes)
         elif service in configurable and (whole or process) and len(parts) == 3 and parts[1] in hosts:
-            _read_options(deployment, path, service, process, [hosts[parts[1]]], scopes)
+            _read_options(deployment, path, service, process, [hosts[parts[1]]], scopes, parts[1])
         elif service in configurable and path.name in ("policy.yaml", "policy.json") and len(parts) == 2:
             deployment.policies[service] = path   # policy.yaml comes last, and wins
         elif path.name == "ceph.conf":
+            deployment.ceph_config = deployment.ceph_config or path
             deployment.ceph_configs.append(path)
         elif path.suffix == ".keyring":
             deployment.ceph_keyrings.append(path)
@@ -59,7 +70,7 @@ def _merge_order(path: Path) -> tuple[bool, int, bool, Path]:
 
 
 def _read_options(deployment: Deployment, path: Path, service: str, process: str, hosts: Sequence[Host],
-                  scopes: Mapping[str, Variables]) -> None:
+                  scopes: Mapping[str, Variables], only: str = "") -> None:
     """Templates are evaluated for each host. On a node, all processes of a service share their options."""
     role = COMPUTE if process.endswith("-compute") else CONTROLLER
     hosts = [host for host in hosts if host.runs(service) and (not process or role in host.roles)]
@@ -69,16 +80,15 @@ def _read_options(deployment: Deployment, path: Path, service: str, process: str
     for (section, name), lines in _parsed(deployment, path).items():
         place = lines[0][1]
         for host in hosts:
-            values = tuple(value
-                           for text, _ in lines if (value := scopes[host.name].expand(text)) is not None)
+            values = [value for text, _ in lines if (value := scopes[host.name].expand(text)) is not None]
             if len(values) < len(lines):
-                deployment.skip(Topic.OPTIONS, place, f"{name} is a template or has several lines")
+                deployment.note(Topic.OPTIONS, place, f"{name} is a template or has several lines")
                 continue
             shared = process if CONTROLLER in host.roles else ""
-            option = Option(service, section, name, values if values[1:] else values[0], place, shared)
+            option = Option(service, section, name, values if values[1:] else values[0], place, only, shared)
             other = deployment.effective.get(option.key, {}).get(host.name)
             if other and other.value != option.value and shared and (other.process or role == CONTROLLER):
-                deployment.skip(Topic.OPTIONS, place, f"{name} of {process} differs from {other.place}",
+                deployment.note(Topic.OPTIONS, place, f"{name} of {process} differs from {other.place}",
                                 "all processes of a service on a node share one value")
             else:
                 deployment.set_option(option, host)
@@ -99,7 +109,7 @@ def _parsed(deployment: Deployment, path: Path) -> dict[tuple[str, str], list[tu
         place, stripped = Place(str(path), number), line.strip()
         if (change := _blocks_opened(stripped)) or depth > 0:
             if depth == 0 and change > 0:
-                deployment.skip(Topic.OPTIONS, place, "the Jinja block that begins here", _BY_HAND)
+                deployment.note(Topic.OPTIONS, place, "the Jinja block that begins here", _BY_HAND)
             depth, last = max(depth + change, 0), []
             section = "" if _SECTION.search(re.sub(r"\{[{%].*?[%}]\}|=.*", "", stripped)) else section
         elif not stripped or stripped[0] in "#;":
@@ -112,7 +122,7 @@ def _parsed(deployment: Deployment, path: Path) -> dict[tuple[str, str], list[tu
             last = found.setdefault((section, option[1]), [])
             last.append((_unquoted(option[2]), place))
         else:
-            deployment.skip(Topic.OPTIONS, place, "this line is not an option in a known section")
+            deployment.note(Topic.OPTIONS, place, "this line is not an option in a known section")
     return found
 
 

@@ -42,7 +42,7 @@ def is_user_config(path: Path) -> bool:
 
 def read_osa(path: Path) -> Deployment:
     """Raises ``FourninesError`` if a file cannot be read, or has no controller."""
-    deployment = Deployment("OpenStack-Ansible", Inputs(directories=[path.parent]))
+    deployment = Deployment("OpenStack-Ansible", inputs=Inputs(directories=[path.parent]))
     config = read_user_config(deployment.inputs, path)
     scopes = add_hosts(deployment, config, path)
     cloud = next(scopes[host.name] for host in deployment.hosts if CONTROLLER in host.roles)
@@ -69,10 +69,10 @@ def _back_ends(deployment: Deployment, cloud: Variables, compute: Variables | No
             compute.use("nova_libvirt_images_rbd_pool")
     plugin = cloud.text("neutron_plugin_type") if "neutron" in deployment.services else ""
     if plugin not in ("", "ml2.ovn"):
-        deployment.skip(Topic.FEATURES, cloud.place("neutron_plugin_type"),
+        deployment.note(Topic.FEATURES, cloud.place("neutron_plugin_type"),
                         f"neutron_plugin_type {shown(plugin)}", "Fournines uses OVN")
     if "octavia" in deployment.services:
-        deployment.skip(Topic.FEATURES, "", "Octavia's amphora provider",
+        deployment.note(Topic.FEATURES, "", "Octavia's amphora provider",
                         "Fournines deploys Octavia with the OVN provider")
 
 
@@ -85,7 +85,7 @@ def _networks(deployment: Deployment, config: UserConfig, cloud: Variables) -> N
             deployment.networks[_NETWORKS[name]] = network
         else:
             networks.use(name)
-            deployment.skip(Topic.FEATURES, variable.place, f"network {name}")
+            deployment.note(Topic.FEATURES, variable.place, f"network {name}")
 
 
 def _vips(deployment: Deployment, cloud: Variables) -> None:
@@ -98,7 +98,7 @@ def _vips(deployment: Deployment, cloud: Variables) -> None:
             network, has_hosts = interface.network, interface.network.prefixlen < 31
             if not (has_hosts and interface.ip in (network.network_address, network.broadcast_address)):
                 if vip.address not in (None, interface.ip):
-                    deployment.skip(Topic.FEATURES, cloud.place(f"{side}_lb_vip_address"),
+                    deployment.note(Topic.FEATURES, cloud.place(f"{side}_lb_vip_address"),
                                     f"{side}_lb_vip_address {vip.address}", f"the VIP is that of {cidr}")
                 vip.address = interface.ip
             if vip.address is None or vip.address in network:
@@ -135,7 +135,7 @@ def _provider_network(deployment: Deployment, cloud: Variables, entry: Variable,
     if not queue and (kind not in ("flat", "vlan") or look.text(source) in ("", *interfaces.values())):
         name = name or look.text("ip_from_q") or look.text("container_bridge")
         remedy = "it has no network_interface of its own; add it under provider_networks of layer ovn"
-        deployment.skip(Topic.FEATURES, entry.place, f"provider network {name}",
+        deployment.note(Topic.FEATURES, entry.place, f"provider network {name}",
                         remedy if kind in ("flat", "vlan") else "")
         return
     deployment.inputs.scope(deployment.inputs.record(keys))   # those that are not used below are listed
@@ -164,7 +164,7 @@ def _overrides(deployment: Deployment, host: Host, scope: Variables) -> None:
             scope.use(variable)
             for section, options in inside(scope.defined[variable]).items():
                 if not isinstance(options.value, dict):
-                    deployment.skip(Topic.OPTIONS, options.place,
+                    deployment.note(Topic.OPTIONS, options.place,
                                     f"{section} in {variable} is not a section with options")
                 _section(deployment, host, scope, service, section, inside(options))
 
@@ -174,9 +174,9 @@ def _section(deployment: Deployment, host: Host, scope: Variables, service: str,
     for name, each in options.items():
         value = scope.value(each.value)
         items = [scope.expand(item) for item in (value if isinstance(value, list) else [value])]
-        texts = tuple(item for item in items if item is not None)
+        texts = [item for item in items if item is not None]
         if len(texts) < len(items):
-            deployment.skip(Topic.OPTIONS, each.place, f"{name} is a template or not a plain value")
+            deployment.note(Topic.OPTIONS, each.place, f"{name} is a template or not a plain value")
         else:
             deployment.set_option(Option(service, section, name, texts if isinstance(value, list)
                                          else texts[0],

@@ -113,7 +113,7 @@ def add_hosts(deployment: Deployment, config: UserConfig, path: Path) -> dict[st
     for group in (group for group in groups if group not in roles):
         _skip_group(deployment, config, group)
     for name in dict.fromkeys(name for members in groups.values() for name in members if name not in hosts):
-        deployment.skip(Topic.HOSTS, config.places[name],
+        deployment.note(Topic.HOSTS, config.places[name],
                         f"host {name} is no controller, compute, gateway or OSD")
     defined = _inventory(deployment, config, path.parent).variables()
     extra = deployment.inputs.read(sorted(path.parent.glob("user_*.yml")))
@@ -134,13 +134,13 @@ def _skip_group(deployment: Deployment, config: UserConfig, group: str) -> None:
     elif group in _OTHER_SERVICES or (group.endswith("_infra") and group not in _FOLLOW_SERVICES):
         deployment.skip_service(place, _OTHER_SERVICES.get(group, group.removesuffix("_infra")))
     else:
-        deployment.skip(Topic.UNNEEDED if group in _FOLLOW_SERVICES else Topic.FEATURES, place,
+        deployment.note(Topic.UNNEEDED if group in _FOLLOW_SERVICES else Topic.FEATURES, place,
                         f"{group}_hosts")
 
 
 def _inventory(deployment: Deployment, config: UserConfig, directory: Path) -> Inventory:
     """The imported hosts in the groups that the dynamic inventory would give them."""
-    inventory = Inventory(deployment.inputs)
+    inventory = Inventory(inputs=deployment.inputs)
     inventory.group("all").variables |= config.overrides
     for host in deployment.hosts:
         place = config.places[host.name]

@@ -37,7 +37,7 @@ def read_osism(directory: Path) -> Deployment:
     inputs.directories.append(directory)
     extra = inputs.read(file for each in (environments, environments / "ceph", own)
                         for name in ("configuration.yml", "secrets.yml") for file in each.glob(name))
-    deployment = Deployment("OSISM", inputs)
+    deployment = Deployment("OSISM", inputs=inputs)
     scopes = kolla.add_hosts(deployment, inventory, _ROLES, defaults(kolla.DEFAULTS | _DEFAULTS), extra)
     kolla.add_cloud(deployment, inventory, scopes, own / "configuration.yml", [own / "files" / "overlays"],
                     own / "certificates")
@@ -65,6 +65,6 @@ def _devices(deployment: Deployment, variables: Variables) -> list[str]:
         return variables.texts("devices")
     variables.use("ceph_osd_devices")
     if any({"db_pv", "wal_pv"} & inside(each).keys() for each in disks.values()):
-        deployment.skip(Topic.FEATURES, "", "DB and WAL devices of ceph_osd_devices",
+        deployment.note(Topic.FEATURES, "", "DB and WAL devices of ceph_osd_devices",
                         "Fournines keeps each OSD on one disk")
     return [f"/dev/{name.removeprefix('/dev/')}" for name in disks]

@@ -45,11 +45,11 @@ def _services(deployment: Deployment) -> list[str]:
     services = [name for name in SERVICES if name in deployment.services]
     if "nova" in services and not _has(deployment, COMPUTE):
         services.remove("nova")
-        deployment.skip(Topic.FEATURES, "", "service nova lacks a compute host")
+        deployment.note(Topic.FEATURES, "", "service nova lacks a compute host")
     for name in list(services):   # one that is removed here comes before those that need it
         if missing := [each for each in descriptions(name)[-1].needs_services if each not in services]:
             services.remove(name)
-            deployment.skip(Topic.FEATURES, "", f"service {name} lacks {' and '.join(missing)}")
+            deployment.note(Topic.FEATURES, "", f"service {name} lacks {' and '.join(missing)}")
     return services
 
 
@@ -61,7 +61,7 @@ def _nodes(outline: Outline, deployment: Deployment, services: list[str]) -> Non
     for host in deployment.hosts:
         host.roles = [role for role in ROLES if role in host.roles and role not in unused]
         if not host.roles:
-            deployment.skip(Topic.HOSTS, "", f"host {host.name} would run no service")
+            deployment.note(Topic.HOSTS, "", f"host {host.name} would run no service")
     deployment.hosts = sorted((host for host in deployment.hosts if host.roles),
                               key=lambda host: CONTROLLER not in host.roles)
     outline.put(("nodes",), [{} for _ in deployment.hosts], "add rack: and power: as failure domains")
@@ -110,7 +110,7 @@ def _layers(outline: Outline, deployment: Deployment, services: list[str], direc
     layer("api", "the OpenStack services", services=services, region=deployment.region,
           workers=_number(deployment.workers), notifications="ceilometer" in services)
     if "masakari" in services:
-        deployment.skip(Topic.FEATURES, "", "instance recovery by Masakari's monitors",
+        deployment.note(Topic.FEATURES, "", "instance recovery by Masakari's monitors",
                         "add the layers instances and membership, with the hosts' BMCs")
     if "nova" in services:
         layer("compute", "nova-compute with libvirt", hypervisor=deployment.hypervisor)
@@ -118,10 +118,10 @@ def _layers(outline: Outline, deployment: Deployment, services: list[str], direc
 
 def _external_ceph(outline: Outline, deployment: Deployment, services: list[str], directory: Path) -> None:
     if not deployment.uses_ceph:
-        deployment.skip(Topic.FEATURES, "", "storage on local disks, LVM or NFS",
+        deployment.note(Topic.FEATURES, "", "storage on local disks, LVM or NFS",
                         "Nova and Cinder need Ceph. Use an external cluster, or give three nodes the role "
                         "storage and list their devices")
-    key, config = ("layers", "ceph", "external"), next(iter(deployment.ceph_configs), None)
+    key, config = ("layers", "ceph", "external"), deployment.ceph_config
     outline.put((*key, "config"), relative(config, directory) if config else "ceph/ceph.conf",
                 todo="" if config else "copy the ceph.conf of your Ceph cluster there")
     for path in deployment.ceph_configs:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TypeAlias
 
 from fournines.findings import Place
@@ -38,7 +38,7 @@ class Variables:
     """The variables in a scope. It records which were used, so that the others can be reported."""
 
     defined: Mapping[str, Variable]
-    used: set[Setting]
+    used: set[Setting] = field(default_factory=set)
     """Shared between scopes."""
 
     def text(self, name: str, default: str = "") -> str:
@@ -76,7 +76,7 @@ class Variables:
 
     def peek(self) -> Variables:
         """The same variables, for reading that does not count as use."""
-        return Variables(self.defined, set())
+        return Variables(self.defined)
 
     def value(self, written: object) -> object:
         """The value of a template, or None if it is unknown. Templates never get the value of a secret."""
