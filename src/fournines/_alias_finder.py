@@ -21,8 +21,8 @@ class AliasFinder:
     """A meta path finder for moved modules, and for modules in which something was renamed."""
 
     def __init__(self, root: str, modules: Mapping[str, str], names: Mapping[str, str],
-                 members: Mapping[str, Mapping[str, str]]) -> None:
-        self._members = {f"{root}.{module}": renamed for module, renamed in members.items()}
+                 members: Mapping[str, Mapping[str, str]] | None = None) -> None:
+        self._members = {f"{root}.{module}": renamed for module, renamed in (members or {}).items()}
         self._modules = {f"{root}.{old}": f"{root}.{new}" for old, new in modules.items()}
         self._names: dict[str, dict[str, str]] = {}
         for old, new in names.items():
@@ -89,11 +89,8 @@ class _WithOldNames:
         def old_name(name: str) -> object:
             if name not in self._names:
                 raise AttributeError(f"module {spec.name!r} has no attribute {name!r}")
-            from importlib import import_module
-
             _warn(f"{spec.name}.{name}", self._names[name])
-            home, _, new = self._names[name].rpartition(".")
-            return getattr(import_module(home), new)
+            return _imported(self._names[name])
 
         module = type(sys)(spec.name)
         vars(module)["__getattr__"] = old_name
@@ -108,6 +105,10 @@ class _WithOldNames:
             home = getattr(module, owner) if owner else module
             if keyword:
                 setattr(home, name, _with_old_keyword(vars(home)[name], keyword, new))
+            elif old.endswith("()"):
+                setattr(home, name, _with_adapter(vars(home)[name], f"fournines.{new}"))
+            elif "." in new:
+                setattr(home, name, _RemovedMethod(f"{module.__name__}.{old}", f"fournines.{new}"))
             else:
                 setattr(home, name, _OldAttribute(f"{module.__name__}.{old}", new))
                 if new in getattr(home, "__members__", ()):   # an enum, which is also indexed by name
@@ -124,20 +125,35 @@ class _OldAttribute:
 
     def __get__(self, instance: object, owner: type) -> object:
         _warn(self._old, self._new)
-        return getattr(owner if instance is None else instance, self._new)
+        name, target = self._old.rpartition(".")[2], owner if instance is None else instance
+        for kind in reversed(owner.__mro__):
+            if not isinstance(vars(kind).get(name, self), _OldAttribute):   # an override has called super()
+                return getattr(super(kind, target), self._new)
+        return getattr(target, self._new)
 
     def __set__(self, instance: object, value: object) -> None:
         _warn(self._old, self._new)
         setattr(instance, self._new, value)
 
 
+class _RemovedMethod:
+    """Serves a method from a function in ``_adapters.py``."""
+
+    def __init__(self, old: str, adapter: str) -> None:
+        self._old, self._adapter = old, adapter
+
+    def __get__(self, instance: object, owner: type) -> object:
+        _warn(self._old, self._adapter)
+        return _imported(self._adapter).__get__(instance, owner)
+
+
 def _forward_overrides(home: Any, old: str, new: str) -> None:
-    """A subclass may set a class attribute under its old name."""
+    """A subclass may override a method, a property or a class attribute under its old name."""
     earlier = vars(home).get("__init_subclass__")
 
     def init_subclass(kind: Any, /, **keywords: object) -> None:
         (earlier.__get__(None, kind) if earlier else super(home, kind).__init_subclass__)(**keywords)
-        if old in vars(kind) and not callable(vars(kind)[old]):
+        if old in vars(kind) and new not in vars(kind):
             setattr(kind, new, vars(kind)[old])
 
     home.__init_subclass__ = classmethod(init_subclass)
@@ -160,6 +176,23 @@ def _with_old_keyword(function: Callable[..., object], old: str, new: str) -> ob
     return call
 
 
+def _with_adapter(function: Callable[..., object], adapter: str) -> object:
+    from functools import wraps
+
+    @wraps(function)
+    def call(*arguments: object, **keywords: object) -> object:
+        return _imported(adapter)(function, *arguments, **keywords)
+
+    return call
+
+
+def _imported(path: str) -> Any:
+    from importlib import import_module
+
+    module, _, name = path.rpartition(".")
+    return getattr(import_module(module), name)
+
+
 def _warn(old: str, new: str) -> None:
     """Attribute the warning to the code that used the old path."""
     import warnings
@@ -169,7 +202,8 @@ def _warn(old: str, new: str) -> None:
     while frame.f_back and frame.f_globals.get("__name__", "").startswith(skipped):
         level += "_bootstrap" not in frame.f_code.co_filename   # warn() skips those frames by itself
         frame = frame.f_back
-    warnings.warn(f"{old} is deprecated: use {new}", DeprecationWarning, stacklevel=level)
+    advice = "" if "._adapters." in new else f": use {new}"
+    warnings.warn(f"{old} is deprecated{advice}", DeprecationWarning, stacklevel=level)
 
 
 def install() -> None:

@@ -179,9 +179,14 @@ MODULES = {
 # If the old module is in MODULES, either of its paths works on the left.
 NAMES = {
     "layers.api.node.host_records.TOKEN_CACHE": "layers.api.node.cloud_records.TOKEN_CACHE",
+    "api.operations.members.FORGET": "_adapters.FORGET",
+    "api.operations.members.PREPARE": "_adapters.PREPARE",
+    "api.operations.members.Table": "_adapters.Table",
     "api.rotation.has_real_hosts": "api.operations.fernet_state.has_real_hosts",
     "api.rotation.note_keys": "api.operations.fernet_state.note_keys",
     "inventory.variables.MAX_BYTES": "inventory.reading.MAX_BYTES",
+    "inventory.variables.mapping": "_adapters.mapping",
+    "inventory.variables.read_all": "_adapters.read_all",
     "inventory.variables.read_text": "inventory.reading.read_text",
     "inventory.variables.read_variables": "inventory.reading.read_variables",
     "drills.clients.workloads.images.DOWNLOADED": "drills.clients.workloads.stored_data.DOWNLOADED",
@@ -227,7 +232,7 @@ NAMES = {
     "cli.lab.Bmc": "cli.lab_faults.Bmc",
     "cli.lab.Cable": "cli.lab_faults.LinkAction",
     "cli.lab.Power": "cli.lab_faults.Power",
-    "cli.lab.bmc": "cli.lab_faults.bmc",
+    "cli.lab.bmc": "_adapters.bmc",
     "cli.lab.freeze": "cli.lab_faults.freeze",
     "cli.lab.link": "cli.lab_faults.link",
     "cli.lab.power": "cli.lab_faults.power",
@@ -363,6 +368,7 @@ NAMES = {
     "layers.api.node.errands.Errand": "layers.api.node.errands.ServiceCheck",
     "layers.api.node.leave.LOOK_EVERY_S": "layers.api.node.leave.POLL_S",
     "layers.api.records.errands": "layers.api.records.check_urls",
+    "layers.ceph.health.pool_ready": "_adapters.pool_ready",
     "layers.database.active_passive.health.in_force": "layers.database.active_passive.health.effective",
     "layers.database.active_passive.health.seats": "layers.database.active_passive.health.singletons",
     "layers.database.node.galera_health.PROOFS": "layers.database.node.galera_health.SELF_TESTS",
@@ -371,6 +377,11 @@ NAMES = {
     "layers.loadbalancer.keepalived_config.WITNESS_NOTES":
         "layers.loadbalancer.keepalived_config.QUORUM_NOTES",
     "layers.loadbalancer.keepalived_config.witnessed": "layers.loadbalancer.keepalived_config.quorum_vips",
+    "layers.loadbalancer.node.handover.CLOSE_WITHIN_S": "_adapters.CLOSE_WITHIN_S",
+    "layers.loadbalancer.node.handover.FINISH_S": "_adapters.FINISH_S",
+    "layers.loadbalancer.node.handover.RELOAD_S": "_adapters.RELOAD_S",
+    "layers.loadbalancer.node.handover.hold_rules": "_adapters.hold_rules",
+    "layers.loadbalancer.node.handover.holding": "_adapters.holding",
     "layers.loadbalancer.node.vip_addresses.WITNESS_NOTES":
         "layers.loadbalancer.node.vip_addresses.QUORUM_NOTES",
     "layers.loadbalancer.node.vip_witness.Witness": "layers.loadbalancer.node.vip_witness.QuorumDaemon",
@@ -411,7 +422,8 @@ NAMES = {
     "report.drill.role_history.seats": "report.drill.role_history.singletons",
 }
 
-# Current module: {"Class.old_attribute" or "function(old_keyword=)": new name}.
+# Current module: {"Class.old_attribute" or "function(old_keyword=)": new name}. A method that is gone
+# names its function in _adapters.py. So does "function()", whose calls all pass through that function.
 MEMBERS: dict[str, dict[str, str]] = {
     "api.connection": {
         "leave(doors=)": "transports",
@@ -579,8 +591,16 @@ MEMBERS: dict[str, dict[str, str]] = {
         "Status.proofs": "self_tests",
         "Status.seats": "singletons",
     },
+    "inventory.deployment": {
+        "Deployment.skip": "_adapters.skip",
+        "Deployment.skip_unused": "_adapters.skip_unused",
+    },
+    "inventory.kolla_config": {
+        "read_overrides(cloud=)": "scopes",
+    },
     "inventory.variables": {
         "Variables.expand(value=)": "written",
+        "Variables.unused": "_adapters.unused",
     },
     "lab.drivers.nspawn": {
         "NspawnMachine.__init__(cables=)": "lab_links",
@@ -597,6 +617,9 @@ MEMBERS: dict[str, dict[str, str]] = {
         "Start.processor": "cpu",
         "UmlMachine.__init__(cables=)": "lab_links",
         "start_of(processor=)": "cpu",
+    },
+    "lab.keys": {
+        "ssh_config(cluster=)": "addresses",
     },
     "lab.network.bridges": {
         "LabLinks.cable": "link_name",
@@ -617,12 +640,19 @@ MEMBERS: dict[str, dict[str, str]] = {
         "Split.majority(well=)": "healthy",
         "Split.step(well=)": "healthy",
     },
+    "layers.loadbalancer.node.handover": {
+        "Settings.__init__()": "_adapters.handover_settings",
+        "when_quiet()": "_adapters.when_quiet",
+    },
     "layers.membership.arbitrator": {
         "services(members_well=)": "members_healthy",
     },
     "layers.membership.health": {
         "Online.__init__(nobody_lost=)": "none_lost",
         "Online.nobody_lost": "none_lost",
+    },
+    "layers.messaging.active_passive.health": {
+        "probes(nodes=)": "site",
     },
     "layers.messaging.node.broker_guard": {
         "Answer.__init__(agreeing=)": "syncing",

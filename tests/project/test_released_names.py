@@ -1,4 +1,4 @@
-"""Every released module, name, attribute and keyword argument still works, and old ones warn."""
+"""Every released module, name, attribute and parameter still works, and old ones warn."""
 
 from __future__ import annotations
 
@@ -7,32 +7,20 @@ import re
 import subprocess
 import sys
 from dataclasses import replace
-from functools import reduce
+from functools import partial, reduce
 from importlib import import_module
 from importlib.util import find_spec
+from itertools import takewhile
 from pathlib import Path
 
 import pytest
 
+from fournines import _adapters
 from fournines._aliases import MEMBERS, MODULES, NAMES
 
 LINES = Path(__file__).with_name("released_names.txt").read_text(encoding="utf-8").splitlines()
 RELEASED = {line.split(":")[0]: line.split()[1:] for line in LINES if not line.startswith("#")}
 ONLY_ON_NODES = ("fournines.layers.api.node.keystone_wsgi", "fournines.ocf.launcher")
-# Released, but removed or changed in meaning since, so that no alias can serve them. Restore them; add none.
-LOST = {f"fournines.{owner}.{name}" for owner, names in {
-    "api.operations.members": "FORGET PREPARE Table",
-    "inventory.ansible.read_inventory": "path",
-    "inventory.deployment.Deployment": "ceph_config notes skip_unused __init__.ceph_config __init__.notes",
-    "inventory.deployment.Option": "host __init__.host",
-    "inventory.kolla_config.read_overrides": "cloud",
-    "inventory.variables": "mapping read_all Variables.unused",
-    "lab.keys.ssh_config": "cluster",
-    "layers.ceph.health": "pool_ready",
-    "layers.loadbalancer.node.handover": "CLOSE_WITHIN_S FINISH_S RELOAD_S hold_rules holding "
-                                         "when_quiet.flags when_quiet.prepare",
-    "layers.messaging.active_passive.health.probes": "nodes",
-}.items() for name in names.split()}
 
 quiet = pytest.mark.filterwarnings("ignore:fournines.* is deprecated:DeprecationWarning")
 
@@ -52,7 +40,7 @@ def test_every_released_module_and_name_imports():
         else:
             missing += [f"{module}.{name}" for name in names if not hasattr(imported, name)]
     missing += [module for module in ONLY_ON_NODES if find_spec(module) is None]
-    assert not {*missing} - LOST, "add these to src/fournines/_aliases.py"
+    assert not missing, "add these to src/fournines/_aliases.py"
 
 
 @quiet
@@ -67,12 +55,13 @@ def test_every_alias_is_the_same_object_as_its_target():
         assert attribute(old) is attribute(new), old
 
 
-def released_members():
-    """(module, class or function, is it a function, name of an attribute or keyword)"""
-    for line in Path(__file__).with_name("released_members.txt").read_text(encoding="utf-8").splitlines()[2:]:
-        module, entries = line.split(": ")
-        for path, called, names in re.findall(r"([\w.]+)(\(\))?=(\S+)", entries):
-            yield from ((module, path, bool(called), name) for name in names.split(","))
+def released_members(pattern):
+    """(full name, class or function, its listed words) for each entry that matches"""
+    for line in Path(__file__).with_name("released_members.txt").read_text(encoding="utf-8").splitlines():
+        module, _, entries = line.partition(": ")
+        for path, words in re.findall(rf"(?<!\S)([\w.]+){pattern}", "" if line[0] == "#" else entries):
+            found = reduce(getattr, path.split("."), import_module(module))
+            yield f"{module}.{path}", found, words.split(",") if words else []
 
 
 def has_attribute(kind, name):
@@ -82,26 +71,67 @@ def has_attribute(kind, name):
                    and name in inspect.unwrap(init).__code__.co_names) for base in kind.__mro__)
 
 
-def takes_keyword(function, name):
-    aliases = MEMBERS.get(function.__module__.removeprefix("fournines."), {})
-    return aliases.get(f"{function.__qualname__}({name}=)", name) in inspect.signature(function).parameters
+def broken_calls(function, released):
+    """Why a call that fitted the released parameters would now fail, or fill other parameters."""
+    aliases = MEMBERS.get(getattr(function, "__module__", "").removeprefix("fournines."), {})
+    own = function.__qualname__
+    if adapter := aliases.get(f"{own}()"):
+        function = partial(getattr(_adapters, adapter.removeprefix("_adapters.")), function)
+    now = list(inspect.signature(function).parameters.values())
+    now = now[1:] if now and now[0].name in ("self", "_cls") else now
+    current = {word: aliases.get(f"{own}({word.rstrip('=')}=)", word.rstrip("="))
+               for word in released if word[0] not in "*/"}
+    ordered = [current[word] for word in takewhile(lambda word: word[0] != "*", released) if word != "/"]
+    positional = [each.name for each in now if each.kind <= each.POSITIONAL_OR_KEYWORD]
+    keywords = {each.name for each in now if each.kind in (each.POSITIONAL_OR_KEYWORD, each.KEYWORD_ONLY)}
+    variadic = {"*" if each.kind is each.VAR_POSITIONAL else "**" for each in now
+                if each.kind in (each.VAR_POSITIONAL, each.VAR_KEYWORD)}
+    required = {each.name for each in now if each.default is each.empty} & {*positional, *keywords}
+    unnamed = released[:released.index("/")] if "/" in released else []
+    stars = {found[1] for word in released if (found := re.match(r"(\*+)\w", word))}
+    problems = {
+        "moved": [name for index, name in enumerate(ordered) if positional[index:index + 1] != [name]]
+                 + (positional[len(ordered):] if "*" in stars else []),
+        "gone": [name for word, name in current.items() if name not in keywords and word not in unnamed]
+                + sorted(stars - variadic),
+        "required": sorted(required - {name for word, name in current.items() if not word.endswith("=")}),
+    }
+    return [f"{name} is {problem}" for problem, names in problems.items() for name in names]
 
 
 @quiet
-def test_every_released_attribute_and_keyword_argument_exists():
-    missing = []
-    for module, path, called, name in released_members():
-        if f"{module}.{path}" not in LOST:
-            found = reduce(getattr, path.split("."), import_module(module))
-            if not (takes_keyword if called else has_attribute)(found, name):
-                missing.append(f"{module}.{path}.{name}")
-    assert not {*missing} - LOST, "add these to MEMBERS in src/fournines/_aliases.py"
+def test_every_released_attribute_exists():
+    missing = [f"{path}.{name}" for path, kind, names in released_members(r"=(\S+)")
+               for name in names if not has_attribute(kind, name)]
+    assert not missing, "add these to MEMBERS in src/fournines/_aliases.py"
+
+
+@quiet
+def test_every_released_call_still_fits():
+    broken = [f"{path}: {problem}" for path, function, words in released_members(r"\((\S*)\)")
+              for problem in broken_calls(function, words)]
+    assert not broken, "put new parameters last, with defaults; add renamed ones to MEMBERS in _aliases.py"
+
+
+@pytest.mark.parametrize(("function", "problems"), [
+    (lambda a, b=0, new=0, *, c=0: None, []),
+    (lambda a, new=0, b=0, *, c=0: None, ["b is moved"]),
+    (lambda a, *, b=0, c=0: None, ["b is moved"]),
+    (lambda a, b=0, *, c=0, new: None, ["new is required"]),
+    (lambda a, b, *, c=0: None, ["b is required"]),
+    (lambda a, b=0: None, ["c is gone"]),
+    (lambda a, /, b=0, *, c=0: None, ["a is gone"]),
+])
+def test_a_changed_signature_is_noticed(function, problems):
+    assert broken_calls(function, ["a", "b=", "*", "c="]) == problems
 
 
 def test_every_old_attribute_has_a_target():
     for module, renamed in MEMBERS.items():
         for old, new in renamed.items():
-            if "(" not in old:
+            if new.startswith("_adapters."):
+                assert hasattr(_adapters, new.removeprefix("_adapters.")), old
+            elif "(" not in old:
                 kind = getattr(import_module(f"fournines.{module}"), old.partition(".")[0])
                 assert has_attribute(kind, new), old
 
@@ -124,6 +154,26 @@ def test_a_subclass_may_set_an_old_class_attribute():
         errand = "/v1/things"
 
     assert Agent.synthetic_path == "/v1/things"
+
+
+@quiet
+def test_a_subclass_may_override_a_method_under_its_old_name():
+    from fournines.layers.messaging.node.broker_guard import Answer, Watch
+
+    class Old(Watch):
+        def wrong(self, answer, now_s):
+            return f"{super().wrong(answer, now_s)}old"
+
+    class Older(Old):
+        def wrong(self, answer, now_s):
+            return f"{super().wrong(answer, now_s)} older"
+
+    class New(Older):
+        def restart_reason(self, answer, now_s):
+            return f"{super().restart_reason(answer, now_s)} new"
+
+    assert [kind("a", ["a"]).restart_reason(Answer(), 0) for kind in (Watch, Old, Older, New)] == [
+        "", "old", "old older", "old older new"]
 
 
 def test_an_old_enum_member_is_the_new_one():
