@@ -16,7 +16,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from fournines.audit.formats import SERVICES
-from fournines.distros import DISTROS
+from fournines.distros import PLATFORMS
 from fournines.lab.image.apt_sources import access_settings, archives
 from fournines.layers.api.services import SERVICES as DEPLOYED
 
@@ -136,7 +136,7 @@ def written_types(listings):
 
     Options that accept any text are left out, and so are those that are listed with two different types."""
     found, owners = defaultdict(set), {"", *(service.name for service in DEPLOYED)}
-    for release in {distro.release_name for distro in DISTROS.values()}:
+    for release in {each.release.options for each in PLATFORMS}:
         for distribution, _, rows in listings[release]["listed"]:
             for section, option, _, kind in rows if rows and owner(distribution) in owners else ():
                 found[release, owner(distribution), normal(section), option].add(json.dumps(limited(kind)))

@@ -12,6 +12,8 @@ from typing import Any
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Fact, Test
 from fournines.cli import lab_faults
+from fournines.distros import DISTROS, Layout, openstack_2025_1, openstack_zed
+from fournines.distros.debian import PACKAGES
 from fournines.findings import Place
 from fournines.inventory.deployment import Deployment
 from fournines.inventory.notes import Topic, note
@@ -51,6 +53,28 @@ def bmc(*arguments: Any, **keywords: Any) -> int:
     if arguments[1:] and not isinstance(arguments[1], str):
         return lab_faults.bmc(arguments[0], "", "", "", *arguments[1:], **keywords)
     return lab_faults.bmc(*arguments, **keywords)
+
+
+# distros, and the layers' constants that moved there
+DEBIAN12, DEBIAN13 = DISTROS["debian12"], DISTROS["debian13"]
+LAYERS, OPTIONAL_LAYERS = DEBIAN13.layers, {"backup": PACKAGES.backup}
+HOST, DATABASE, MESSAGING, IMAGES, LOADBALANCER = (
+    LAYERS[name] for name in ("host", "database", "messaging", "images", "loadbalancer"))
+SINGLE_DATABASE, CEPH_CLIENT = PACKAGES.single_database, PACKAGES.ceph_client
+PACEMAKER, QDEVICE, QNETD = PACKAGES.pacemaker, PACKAGES.qdevice, PACKAGES.qnetd
+SBD, PING, DRBD, SHARED_DISK = PACKAGES.sbd, PACKAGES.ping, PACKAGES.drbd, PACKAGES.shared_disk
+_PARTS = openstack_2025_1.RELEASE.packages
+SWIFT = (*PACKAGES.rsync, *_PARTS["swift.rings"], *_PARTS["swift.storage"], *PACKAGES.xfs)
+WITHOUT_BACKEND_TLS = openstack_zed.RELEASE.name
+
+_LAYOUT = Layout()
+CHRONY_FILE, CHRONY_UNIT, SWITCH_UNIT = _LAYOUT.chrony_config, _LAYOUT.chrony_unit, _LAYOUT.openvswitch_unit
+CHRONY_DROP_IN = f"/etc/systemd/system/{CHRONY_UNIT}.d/fournines.conf"
+SERVER_FILE, SST_FILE, SST_TLS_FILE = (f"{_LAYOUT.mariadb_includes}/99-fournines{part}.cnf"
+                                       for part in ("", "-sst", "-sst-tls"))
+SBD_FILE, ETCD_FILE = "/etc/default/sbd", "/etc/default/etcd"
+ETCD_FILES = (ETCD_FILE, "/etc/systemd/system/etcd.service.d/fournines.conf")
+LIBVIRT_FILES = ("/etc/libvirt/libvirtd.conf", "/etc/default/libvirtd")
 
 
 # inventory

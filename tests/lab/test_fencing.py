@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.distros.debian12 import DEBIAN12
+from fournines.distros.debian12 import DISTRIBUTION as DEBIAN12
 from fournines.errors import CommandFailed
 from fournines.lab.bmc.behaviour import NORMAL
 from fournines.lab.image.bare import REPOSITORY

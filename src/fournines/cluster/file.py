@@ -25,7 +25,7 @@ from fournines.cluster.draft import Draft, draft_of
 from fournines.cluster.notation import Wrong, one_line, parse_override
 from fournines.cluster.rules import broken_rules
 from fournines.cluster.rules.interfaces import interface_errors
-from fournines.cluster.rules.tls import WITHOUT_BACKEND_TLS, tls_errors
+from fournines.cluster.rules.tls import tls_errors
 from fournines.cluster.rules.usage import usage_errors
 from fournines.cluster.schema import (
     USUAL_DOMAINS,
@@ -43,7 +43,7 @@ from fournines.cluster.timers.overrides import ALIASES, read_overrides
 from fournines.cluster.tls.settings import CertificateFiles, Stage, Tls
 from fournines.cluster.topology import ROLES, Cluster, DrillRules, Network, Node, Reach, Recovery, Vip
 from fournines.cluster.wording import problems_of
-from fournines.distros import distros_with
+from fournines.distros import platform_of
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Place, Severity, worst_first
 
@@ -226,7 +226,8 @@ def _cluster(model: ClusterFile, draft: Draft) -> Cluster:
     vips = {name: Vip(name, vip.address, next(key for key in networks if vip.address in networks[key].cidr),
                       vip.fqdn or "") for name, vip in (model.vips or {}).items()}
     return Cluster(
-        name=model.cluster, release=model.release, distro=model.distro or distros_with(model.release)[0].name,
+        name=model.cluster, release=model.release,
+        distro=model.distro or platform_of(model.release).distribution.name,
         recovery=Recovery(model.recovery.recover_within, model.recovery.lose_acknowledged_writes),
         networks=networks, vips=vips,
         nodes=tuple(_node(section, drafted.addresses)
@@ -243,7 +244,8 @@ def _tls(model: ClusterFile) -> Tls:
     if section is None:
         return Tls()
     stage = Stage.REQUIRE if section.plain_text == "refuse" else Stage.USE
-    backends = model.release != WITHOUT_BACKEND_TLS if section.backends is None else section.backends
+    supported = platform_of(model.release).release.backend_tls
+    backends = supported if section.backends is None else section.backends
     given = {"public": section.public, "internal": section.internal}
     return Tls(stage, stage if backends else Stage.OFF,
                {name: CertificateFiles(own.certificate, own.key, own.ca or "")

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from fournines.cluster.notation import Wrong, shown
 from fournines.cluster.wording import proposal
-from fournines.distros import DISTROS
+from fournines.distros import DISTROS, PLATFORMS
 
-RELEASES = {name: distro.release for distro in DISTROS.values()
-            for name in (distro.release, *distro.release_aliases)}
+RELEASES = {name: each.release.name for each in PLATFORMS
+            for name in (each.release.name, *each.release.aliases)}
 """Each accepted name of an OpenStack release, to its canonical name."""
 
 

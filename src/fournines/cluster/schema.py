@@ -29,7 +29,7 @@ from fournines.cluster import notation, platforms
 from fournines.cluster.changes import keys
 from fournines.cluster.changes.impact import HARMLESS, Harmless
 from fournines.cluster.config.values import Config
-from fournines.distros import DISTROS
+from fournines.distros import DISTROS, PLATFORMS
 
 DIALECT = "https://json-schema.org/draft/2020-12/schema"
 NEWER_NODE_KEYS = ("roles", "interfaces", "config")
@@ -294,7 +294,7 @@ class ClusterFile(Section):
     cluster: Annotated[Label, keys.NAME] = Field(description="The name of the cluster.", examples=["demo"])
     release: Annotated[Release, keys.PLATFORM] = Field(
         description="The OpenStack release. It selects the distribution: " + ", ".join(
-            f"{distro.release} on {distro.title}" for distro in DISTROS.values()) + ".")
+            f"{each.release.name} on {each.distribution.title}" for each in PLATFORMS) + ".")
     distro: Annotated[DistroName | None, keys.PLATFORM] = Field(
         default=None, description="The distribution on the nodes. The default follows from release.")
     recovery: Harmless[RecoverySection]

@@ -10,6 +10,7 @@ from typing import Any, TypeVar
 
 from fournines.cluster.tls.settings import Stage as Stage  # re-exported for the layers
 from fournines.cluster.tls.settings import Tls
+from fournines.distros import Platform, platform_of
 
 LayerSpec = TypeVar("LayerSpec")
 
@@ -172,6 +173,11 @@ class Cluster:
     """The operator's options for the services on every node."""
     policies: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     """The operator's oslo.policy rules, by service and rule name."""
+
+    @property
+    def platform(self) -> Platform:
+        """The distribution and the release that ``distro`` and ``release`` name."""
+        return platform_of(self.release, self.distro)
 
     def node(self, name: str) -> Node:
         """The node with that name. Raises KeyError if there is none."""

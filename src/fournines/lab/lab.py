@@ -16,7 +16,6 @@ from types import MappingProxyType
 
 from fournines.blueprint.hardware import Hardware
 from fournines.cluster.topology import Cluster, Node
-from fournines.distros import DISTROS
 from fournines.durable import write_durably
 from fournines.errors import LabError
 from fournines.lab import changes, keys, teardown
@@ -129,7 +128,7 @@ class Lab:
     def bmc(self) -> Bmc:
         """The service through which fence agents power the machines. It speaks IPMI if an agent does."""
         address = client_address(self._cluster, self._cluster.networks["management"])
-        helpers = DISTROS[self._cluster.distro].fence_agents
+        helpers = self._cluster.platform.distribution.fence_agents
         return Bmc(self._roots, self._places, address, speaks_ipmi=any(
             "ipmitool" in helpers.get(each.agent, ()) for each in fencing.entries(self._cluster)))
 
@@ -275,7 +274,7 @@ class Lab:
 
     def _bootable(self, wanted: Mapping[str, Made], bare: bool) -> tuple[Path, str]:
         """The image, and the name of its UML system."""
-        distro = DISTROS[self._cluster.distro]
+        distro = self._cluster.platform.distro
         recipe = recipe_for(distro, archives(distro.codename), self._cluster.layers,
                             on_demand_packages(self._cluster))
         if bare:
@@ -287,7 +286,7 @@ class Lab:
         """The name of the image's UML system. Empty if no machine has its own kernel."""
         if not any(machine.driver is Driver.UML for machine in machines):
             return ""
-        codename = DISTROS[self._cluster.distro].codename
+        codename = self._cluster.platform.distribution.codename
         mirrors = [archive for archive in archives(codename) if archive.suite == codename]
         return uml_disk.ensure(image, mirrors, self._progress).name
 

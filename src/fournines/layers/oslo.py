@@ -67,7 +67,7 @@ def messaging(site: Site, account: BrokerAccount) -> Mapping[str, Section]:
             **({"amqp_durable_queues": True} if one else {"rabbit_quorum_queue": True}),
             # Reply and fanout queues too. Otherwise they are lost with the broker that has them.
             **({"rabbit_transient_quorum_queue": True}
-               if not one and site.distro.oslo_messaging >= _TRANSIENT_QUORUM_SINCE else {}),
+               if not one and site.release.oslo_messaging >= _TRANSIENT_QUORUM_SINCE else {}),
             # With one address there is no other broker to try, so the retry interval adds to the gap.
             **({"rabbit_interval_max": round(timers.seconds("oslo.messaging.interval_max"))}
                if len(addresses) == 1 else {}),

@@ -10,7 +10,7 @@ from fournines.cluster.rotation import SECRET as ROTATION_SECRET
 from fournines.cluster.rotation import Login, Rotation
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster, Vip
-from fournines.distros import DISTROS, Distro
+from fournines.distros import Distribution, Distro, Release
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -46,9 +46,19 @@ class Site:
         return tuple(sorted(both, key=lambda login: login.user))
 
     @property
+    def distribution(self) -> Distribution:
+        """The nodes' operating system: the packages, paths and versions of the engines."""
+        return self.cluster.platform.distribution
+
+    @property
+    def release(self) -> Release:
+        """The OpenStack release: its packages and entry points."""
+        return self.cluster.platform.release
+
+    @property
     def distro(self) -> Distro:
-        """The platform of the nodes: package names, paths and versions."""
-        return DISTROS[self.cluster.distro]
+        """The summary of both."""
+        return self.cluster.platform.distro
 
     @property
     def free_vips(self) -> dict[str, Vip]:

@@ -21,10 +21,11 @@ from fournines.blueprint.snapshot import Absent, Snapshot, Unreadable
 from fournines.blueprint.volumes import DEVICES
 from fournines.cluster.timers import derive
 from fournines.cluster.topology import Cluster
+from fournines.distros import Layout
 from fournines.errors import ClusterFileError
 from fournines.layers.database import LAYER
 from fournines.layers.database.active_passive import health, procedures
-from fournines.layers.database.artifacts import DATADIR, DROP_IN, SERVER_FILE
+from fournines.layers.database.artifacts import DATADIR, DROP_IN, server_file
 from fournines.layers.database.health import Accounts
 from fournines.layers.database.node import mysql_data
 from fournines.layers.database.spec import DatabaseSpec
@@ -66,7 +67,7 @@ def test_it_listens_on_the_address_that_moves_and_both_nodes_have_the_same_files
     written = LAYER.contribute(site).files
     assert written["node1"] == written["node2"]
     texts = {each.path: each.content.decode() for each in written["node1"]}
-    (server,) = ini.parse(texts[SERVER_FILE], ini.Dialect.MY_CNF).sections
+    (server,) = ini.parse(texts[server_file(Layout())], ini.Dialect.MY_CNF).sections
     values = {entry.key: entry.value for entry in server.entries}
     assert values["bind_address"] == "192.168.42.101"
     assert values["innodb_flush_log_at_trx_commit"] == "1"
@@ -130,7 +131,7 @@ def test_a_database_with_older_files_is_restarted_before_it_is_needed(site: Site
     (asked,) = [probe.requests["node1"] for probe in LAYER.contribute(site).probes
                 if probe.name == "database.configuration.mariadb"]
     assert isinstance(asked, Run)
-    assert asked.argv[4:] == ("mariadb.service", SERVER_FILE, DROP_IN)
+    assert asked.argv[4:] == ("mariadb.service", server_file(Layout()), DROP_IN)
 
 
 def test_accounts_are_made_where_it_runs(site: Site) -> None:

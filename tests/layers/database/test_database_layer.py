@@ -18,6 +18,7 @@ from fournines.blueprint.requests import JsonValue, UnitFacts
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot, Unreadable
 from fournines.blueprint.steps import Step
 from fournines.cluster.timers.derive import derive
+from fournines.distros import Layout
 from fournines.engine.steps.service_steps import service_steps
 from fournines.layers.database import LAYER, artifacts, foreign_data, health, procedures
 from fournines.layers.database.node.galera_health import Settings as HealthSettings
@@ -40,7 +41,7 @@ def files_of(site: Site, node: str) -> dict[str, NodeFile]:
 
 
 def mysqld(site: Site, node: str) -> dict[str, str | None]:
-    content = files_of(site, node)[artifacts.SERVER_FILE].content.decode()
+    content = files_of(site, node)[artifacts.server_file(Layout())].content.decode()
     (section,) = ini.parse(content, ini.Dialect.MY_CNF).sections
     return {entry.key: entry.value for entry in section.entries}
 
@@ -72,8 +73,8 @@ def test_provider_options_come_from_the_timers(site: Site) -> None:
 def test_the_sst_password_is_in_one_file_that_few_may_read(site: Site) -> None:
     files = files_of(site, "ctl1")
     holders = [path for path, file in files.items() if b"sst-password" in file.content]
-    assert holders == [artifacts.SST_FILE]
-    file = files[artifacts.SST_FILE]
+    assert holders == [artifacts.sst_file(Layout())]
+    file = files[artifacts.sst_file(Layout())]
     assert (file.mode, file.owner, file.group, file.secret) == (0o640, "root", "mysql", True)
 
 

@@ -12,6 +12,7 @@ from fournines.artifacts import hosts, sysctl, systemd
 from fournines.blueprint.snapshot import Absent, Snapshot, Unreadable
 from fournines.cluster.notation import Wrong
 from fournines.cluster.topology import Node, Vip
+from fournines.distros import Layout
 from fournines.findings import Severity
 from fournines.layers.host import LAYER, artifacts, health
 from fournines.layers.host.spec import HostSpec
@@ -55,7 +56,7 @@ def test_running_kernel_is_compared_setting_by_setting(site: Site) -> None:
 
 
 def test_nodes_are_each_others_last_source_of_time(site: Site) -> None:
-    lines = written(site, artifacts.CHRONY_FILE).splitlines()
+    lines = written(site, Layout().chrony_config).splitlines()
     assert "server 192.168.42.12 iburst minpoll 2 maxpoll 6" in lines
     assert not any(line.startswith("server 192.168.42.11 ") for line in lines)
     assert "local stratum 10 orphan" in lines
@@ -130,14 +131,14 @@ def test_files_of_a_compute_node_do_not_depend_on_the_other_compute_nodes(site: 
     assert few["cmp0"] == many["cmp0"]
     content = {file.path: file.content.decode() for file in many["cmp7"]}
     assert re.findall(r"\b(?:ctl|cmp)\d+", content[artifacts.HOSTS_FILE]) == ["ctl1", "ctl2", "ctl3", "cmp7"]
-    assert re.findall(r"(?m)^(?:server|pool|local|allow) (\S+)", content[artifacts.CHRONY_FILE]) == [
+    assert re.findall(r"(?m)^(?:server|pool|local|allow) (\S+)", content[Layout().chrony_config]) == [
         "192.168.42.11", "192.168.42.12", "192.168.42.13"]
 
 
 def test_controllers_resolve_compute_nodes_but_take_no_time_from_them(site: Site) -> None:
     larger = with_computes(site, 2)
     assert "192.168.48.2\tcmp1\n" in written(larger, artifacts.HOSTS_FILE)
-    assert written(larger, artifacts.CHRONY_FILE) == written(site, artifacts.CHRONY_FILE)
+    assert written(larger, Layout().chrony_config) == written(site, Layout().chrony_config)
 
 
 def test_the_public_name_resolves_on_the_nodes(site: Site) -> None:

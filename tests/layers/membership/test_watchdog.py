@@ -59,7 +59,7 @@ def test_it_is_the_level_that_is_waited_for_when_no_switch_answers(guarded: Site
 
 def test_no_member_is_reset_while_the_arbitrator_decides(guarded: Site) -> None:
     (settings,) = [each for each in artifacts.files(guarded, guarded.cluster.nodes[0])
-                   if each.path == watchdog.SETTINGS]
+                   if each.path == "/etc/default/sbd"]
     told = {entry.key: entry.value for entry in environment.parse(settings.content.decode()).entries}
     limit_s = int(told["SBD_WATCHDOG_TIMEOUT"])
     assert limit_s > guarded.timers.seconds("corosync.device_sync_timeout")
@@ -118,7 +118,7 @@ def test_lab_nodes_get_a_watchdog(guarded: Site) -> None:
 def test_the_cib_is_loaded_after_corosync_has_started_sbd(guarded: Site) -> None:
     corosync, = (each for each in procedures.services(guarded) if each.unit == artifacts.COROSYNC_UNIT)
     assert watchdog.ARM in corosync.needs
-    assert watchdog.SETTINGS in corosync.files
+    assert "/etc/default/sbd" in corosync.files
     load, = (each for each in procedures.steps(guarded) if each.name.endswith("resources"))
     assert f"membership: restart {artifacts.COROSYNC_UNIT}" in load.needs
     assert "sbd" in LAYER.contribute(guarded).packages["node1"]

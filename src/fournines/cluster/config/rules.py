@@ -10,7 +10,6 @@ from fournines.cluster.config.values import is_name, section_of
 from fournines.cluster.document import Path, Problem
 from fournines.cluster.topology import COMPUTE, CONTROLLER, Cluster, Node, ServiceOption
 from fournines.cluster.wording import proposal
-from fournines.distros import DISTROS
 from fournines.distros.options import GONE, Options, login, named, options_of, release_bit
 
 ON_COMPUTES = ("nova", "neutron", "ceilometer")
@@ -79,7 +78,7 @@ def _unknown(cluster: Cluster, path: Path, node: Node | None, option: ServiceOpt
     if option.value.unchecked:
         return None
     service, section, name = option.service, section_of(option.section), option.name
-    options, bit = options_of(service), release_bit(DISTROS[cluster.distro].release_name)
+    options, bit = options_of(service), release_bit(cluster.platform.release.options)
     known = [each for each, bits in options.known.get(section, {}).items() if bits & bit]
     siblings = [each for each in (*cluster.config, *(node.config if node else ())) if each.service == service]
     if section in _own_sections(service, siblings):

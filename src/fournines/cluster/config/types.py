@@ -11,7 +11,6 @@ from fournines.cluster.config.values import lines_of, section_of
 from fournines.cluster.document import Problem
 from fournines.cluster.notation import shown
 from fournines.cluster.topology import Cluster, ServiceOption
-from fournines.distros import DISTROS
 from fournines.distros.option_types import OptionType, types_of
 from fournines.distros.options import options_of
 
@@ -44,7 +43,7 @@ def value_warnings(cluster: Cluster) -> Iterator[Problem]:
 
 
 def _type_of(cluster: Cluster, option: ServiceOption) -> OptionType:
-    types = types_of(option.service, DISTROS[cluster.distro].release_name)
+    types = types_of(option.service, cluster.platform.release.options)
     section = section_of(option.section)
     sections = (section,) if section in options_of(option.service).known else _BACKEND_DEFAULTS
     return next((types[each, option.name] for each in sections if (each, option.name) in types), OptionType())

@@ -11,7 +11,6 @@ from fournines.cluster.document import Path, Problem
 from fournines.cluster.fencing_speed import WATCHDOG
 from fournines.cluster.notation import one_line
 from fournines.cluster.topology import Cluster
-from fournines.distros import DISTROS
 
 # Named in the order of discovery, by the kernel or by multipath's user_friendly_names.
 _UNSTABLE_DISK = re.compile(r"/dev/((sd|vd|xvd|hd)[a-z]+\d*|nvme\d+n\d+(p\d+)?|dm-\d+"
@@ -32,7 +31,7 @@ def hardware_risks(cluster: Cluster) -> Iterator[Problem]:
 
 def _unknown_agent(cluster: Cluster, agent: str, path: Path) -> Iterator[Problem]:
     """Not an error, because operators may install an agent of their own."""
-    distro = DISTROS[cluster.distro]
+    distro = cluster.platform.distribution
     if agent == WATCHDOG or agent in distro.fence_agents:
         return
     known = [name.removeprefix("fence_") for name in (*distro.fence_agents, WATCHDOG)]

@@ -7,7 +7,7 @@ from typing import Protocol, runtime_checkable
 
 from fournines.cluster.document import Problem
 from fournines.cluster.draft import Draft
-from fournines.distros import DISTROS, Distro, distros_with
+from fournines.distros import DISTROS, PLATFORMS, Distro, distros_with
 
 
 @runtime_checkable
@@ -24,8 +24,9 @@ def platform(draft: Draft) -> Iterator[Problem]:
     if not draft.release:
         return
     candidates = distros_with(draft.release)
-    distro = DISTROS.get(draft.distro, candidates[0])
-    if distro not in candidates:
+    distro = next((each for each in candidates if draft.distro in ("", each.name)), None)
+    if distro is None:
+        distro = DISTROS[draft.distro]
         yield Problem(("distro",), f"{distro.title} ships release {distro.release}, not {draft.release}",
                       f"write distro: {candidates[0].name}, or release: {distro.release}")
         return
@@ -36,11 +37,11 @@ def platform(draft: Draft) -> Iterator[Problem]:
 def _of_layer(layer: str, settings: object, distro: Distro) -> Iterator[Problem]:
     on = f"release {distro.release} ({distro.title})"
     if reason := distro.unsupported_layers.get(layer):
-        other = next(each for each in DISTROS.values() if layer not in each.unsupported_layers)
+        other = next(each.release for each in PLATFORMS if layer not in each.release.unsupported_layers)
         successor = distro.successors.get(layer)
         remedy = f"use the layer {successor} instead" if successor else "remove the layer"
         yield Problem(("layers", layer), f"layer {layer} is not supported on {on}, because {reason}",
-                      f"{remedy}, or write release: {other.release}", at_key=True)
+                      f"{remedy}, or write release: {other.name}", at_key=True)
     elif isinstance(settings, DependsOnPlatform):
         for problem in settings.unsupported(distro):
             yield Problem(("layers", layer, *problem.path), problem.what, problem.instead)

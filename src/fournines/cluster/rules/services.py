@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 from fournines.cluster.document import Problem
 from fournines.cluster.topology import Cluster
-from fournines.distros import DISTROS
+from fournines.distros import PLATFORMS
 
 IMAGES_MOUNT = "/var/lib/glance/images"
 _LOCAL_IMAGES_RULE = "GLA001"
@@ -19,7 +19,7 @@ def incomplete_services(cluster: Cluster) -> Iterator[Problem]:
     """One problem for each such service."""
     services = getattr(cluster.layers.get("api"), "services", ())
     layers, path = cluster.layers.keys(), ("layers", "api", "services")
-    unsupported = DISTROS[cluster.distro].unsupported_layers
+    unsupported = cluster.platform.release.unsupported_layers
     if "glance" in services and len(cluster.controllers) > 1 and not _shares_images(cluster):
         yield Problem(path, "glance has no shared store, so an image exists only on the controller that "
                       "received it", "add images: {} under layers. If you mount shared storage on "
@@ -27,8 +27,8 @@ def incomplete_services(cluster: Cluster) -> Iterator[Problem]:
     if "cinder" in services and "ceph" not in layers:
         yield Problem(path, "cinder has only its API, without cinder-scheduler and cinder-volume, so no "
                       "volume can be created",
-                      "run them yourself, or use release 2025.1 with the layers ceph and etcd"
-                      if "ceph" in unsupported else "add the layers ceph and etcd")
+                      f"run them yourself, or use release {PLATFORMS[0].release.name} with the layers ceph "
+                      "and etcd" if "ceph" in unsupported else "add the layers ceph and etcd")
     if "neutron" in services and not layers & {"network", "ovn"}:
         yield Problem(path, "neutron has only its API, without agents, so its networks carry no traffic",
                       f"add the layer {'network' if 'ovn' in unsupported else 'ovn'}")

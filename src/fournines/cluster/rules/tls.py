@@ -6,9 +6,8 @@ from collections.abc import Iterator
 
 from fournines.cluster.document import Problem
 from fournines.cluster.topology import PUBLIC, Cluster
+from fournines.distros import PLATFORMS
 from fournines.findings import Finding, Severity
-
-WITHOUT_BACKEND_TLS = "zed"
 
 
 def tls_errors(cluster: Cluster) -> Iterator[Problem]:
@@ -22,9 +21,9 @@ def tls_errors(cluster: Cluster) -> Iterator[Problem]:
     if cluster.pattern("api") == "active-passive":
         yield Problem(("tls",), "tls needs active-active APIs, because HAProxy terminates it",
                       "remove tls, or remove pattern: active-passive from layer api", at_key=True)
-    if tls.backends and cluster.release == WITHOUT_BACKEND_TLS:
+    if tls.backends and not cluster.platform.release.backend_tls:
         yield Problem(("tls", "backends"), f"release {cluster.release} has TLS only for the API endpoints",
-                      "remove backends, or use release 2025.1")
+                      f"remove backends, or use release {PLATFORMS[0].release.name}")
     elif tls.backends:
         yield from (Problem(("tls",), f"the active-passive layer {layer} has no TLS",
                             "write backends: false under tls, which encrypts only the API endpoints, or make "

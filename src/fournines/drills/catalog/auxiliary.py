@@ -6,6 +6,7 @@ Clients should notice nothing, and the cluster should recover by itself.
 from __future__ import annotations
 
 from fournines.cluster.timers.chains import ACTIVE_ACTIVE
+from fournines.distros import Layout
 from fournines.drills.catalog.processes import Process
 from fournines.drills.faults.kinds import hang, kill
 from fournines.drills.model.drill import Drill, Target
@@ -14,7 +15,6 @@ from fournines.layers.api.services.telemetry.ceilometer import UNIT as CEILOMETE
 from fournines.layers.cache.artifacts import GUARD_UNIT as CACHE_GUARD
 from fournines.layers.database.artifacts import GUARD_UNIT as DATABASE_GUARD
 from fournines.layers.database.artifacts import HEALTH_UNIT as DATABASE_HEALTH
-from fournines.layers.host.artifacts import CHRONY_UNIT
 from fournines.layers.images.artifacts import GLUSTERD_UNIT, MOUNT_UNIT
 from fournines.layers.images.artifacts import GUARD_UNIT as COPY_GUARD
 from fournines.layers.loadbalancer.vrrp_quorum import UNIT as VRRP_QUORUM
@@ -44,7 +44,7 @@ _AUXILIARY = (
             "images"),
     Process("images-mount", "the GlusterFS mount on one controller", Target.ONE, MOUNT_UNIT,
             "images"),
-    Process("chrony", "chrony on one controller", Target.ONE, CHRONY_UNIT, "host"),
+    Process("chrony", "chrony on one controller", Target.ONE, Layout().chrony_unit, "host"),
     Process("ceilometer-central", "Telemetry's central agent", Target.API, CEILOMETER, "api",
             service="ceilometer-central"),
     *(Process(agent.name.removesuffix("-agent"), f"Neutron's {agent.description} agent", Target.NETWORK,

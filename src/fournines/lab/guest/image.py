@@ -10,7 +10,7 @@ import json
 import shutil
 from pathlib import Path
 
-from fournines.distros.debian13 import DEBIAN13
+from fournines.distros.debian13 import DISTRIBUTION as DEBIAN13
 from fournines.lab.events import Event, Progress, silently
 from fournines.lab.image import builder
 from fournines.lab.image.apt_sources import archives

@@ -9,7 +9,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from fournines.cluster.topology import Cluster
-from fournines.distros import DISTROS, Distro
+from fournines.distros import Distro
 from fournines.lab.image.apt_sources import Archive
 from fournines.layers import swift
 from fournines.layers.api.services import chosen, packages_of
@@ -100,10 +100,10 @@ def on_demand_packages(cluster: Cluster) -> tuple[str, ...]:
     """The packages that an image has only for clusters that use them."""
     compute = cluster.spec(ComputeSpec)
     return (*(name for service in chosen(cluster) if service.on_demand for name in service.packages),
-            *(compute.console_packages(DISTROS[cluster.distro]) if compute else ()),
+            *(compute.console_packages(cluster.platform.distro) if compute else ()),
             *(telemetry.packages(cluster) if compute else ()),
             *((REMOTE,) if cluster.remote_nodes else ()),
-            *(swift.PACKAGES if "swift" in cluster.layers else ()))
+            *(swift.packages(cluster, storage=True) if "swift" in cluster.layers else ()))
 
 
 def recipe_for(distro: Distro, archives: tuple[Archive, ...], layers: Collection[str] = (),
@@ -113,7 +113,8 @@ def recipe_for(distro: Distro, archives: tuple[Archive, ...], layers: Collection
     cloud = any(layer in distro.cloud_layers for layer in layers)
     more = [name for names in distro.cloud_layers.values() for name in names] if cloud else []
     more += [name for layer in layers for name in distro.optional_layers.get(layer, ())]
-    packages = tuple(sorted({*distro.packages, *more, *on_demand, *packages_of(distro.release, cloud=cloud)}))
+    more += packages_of(distro.release, cloud=cloud, distro=distro.name)
+    packages = tuple(sorted({*distro.packages, *more, *on_demand}))
     return Recipe(FORMAT, distro.name, distro.codename, tuple(map(str, archives)),
                   tuple(name for name in packages if name != REMOTE), distro.unwanted, APT_OPTIONS,
                   DPKG_OPTIONS, (*HOOKS, REMOTE_HOOK) if REMOTE in packages else HOOKS,

@@ -12,7 +12,6 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from fournines.cluster.topology import Cluster
-from fournines.distros import DISTROS
 from fournines.durable import make_private_directory
 from fournines.errors import CommandFailed, LabError
 from fournines.lab import guest
@@ -79,7 +78,7 @@ def run_tempest(cluster: Cluster, credentials: Mapping[str, str], directory: Pat
         raise LabError(f"{options.regex!r} is not a usable regular expression: {problem.msg}",
                        hint="for example: tempest.api.image or 'identity|volume'") from None
     client = client_argv(cluster, ())
-    root = ensure_tempest_image(DISTROS[cluster.distro], progress, Places(),
+    root = ensure_tempest_image(cluster.platform.distro, progress, Places(),
                                 getattr(cluster.layers.get("api"), "services", ()))
     image = options.guest_image or guest.ensure_guest_image(progress)
     make_private_directory(directory)

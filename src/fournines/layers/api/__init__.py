@@ -69,7 +69,7 @@ def _listeners(cluster: Cluster, service: ApiService, members: tuple[str, ...]) 
 def _contribute(site: Site) -> Contribution:
     services = chosen(site.cluster)
     packages = tuple(dict.fromkeys((*(name for service in services for name in service.packages),
-                                    *site.distro.layers["api"])))
+                                    *site.release.packages["api"], *site.distribution.packages.wsgi_server)))
     directories = tuple(item for service in services for item in service.directories)
     is_active_passive = settings.is_active_passive(site.cluster)
     agents = shipped(service.agent for service in services) if is_active_passive else ()

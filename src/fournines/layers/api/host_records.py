@@ -6,7 +6,7 @@ import json
 from collections.abc import Mapping
 
 from fournines.blueprint.operation import Work
-from fournines.blueprint.requests import Request
+from fournines.blueprint.requests import NODE_PYTHON, Request
 from fournines.blueprint.steps import On, Step
 from fournines.layers import oslo
 from fournines.layers.api import cloud
@@ -23,6 +23,7 @@ def requests(site: Site, command: str, controller: str, *, timeout_s: float = _C
     node = site.cluster.node(controller)
     urls = {each.name: each.member_url(site, node) for each in chosen(site.cluster) if each.hosts}
     return run_once("api", "host_records.py", command, timeout_s=timeout_s,
+                    python=site.release.command(*NODE_PYTHON),
                     stdin=json.dumps({"login": cloud.login(site, node), "urls": urls, **arguments}))
 
 

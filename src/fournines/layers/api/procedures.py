@@ -35,8 +35,8 @@ def migration_requests(site: Site, service: ApiService, database: Database,
     in a unit that continues if ``apply`` is interrupted."""
     connections = {name: url for each in service.databases if not each.owner
                    for name, url in settings.own_database(site, each.account, node, each.section).items()}
-    return tuple(RunInUnit(f"fournines-migrate-{database.name}.service", run.argv, connections, run.user,
-                           run.timeout_s) for run in database.migrate)
+    return tuple(RunInUnit(f"fournines-migrate-{database.name}.service", site.release.command(*run.argv),
+                           connections, run.user, run.timeout_s) for run in database.migrate)
 
 
 def _migrations(site: Site, service: ApiService) -> Iterator[Step]:
@@ -54,7 +54,8 @@ def _load_metadefs(site: Site) -> Iterator[Step]:
     """Only into an empty catalog, so that the administrator's changes stay."""
     for service in (each for each in chosen(site.cluster) if each.name == "glance"):
         loaded = OnAny(site.controllers, Fact(records.FACTS, "metadefs"))
-        command = ("glance-manage", "db", "load_metadefs", site.distro.layout.glance_metadefs)
+        command = site.release.command("glance-manage", "db", "load_metadefs",
+                                       site.release.paths["glance.metadefs"])
         yield Step("api: load Glance's metadata definitions", On.FIRST,
                    {node.name: (RunInUnit("fournines-glance-metadefs.service", command,
                                           settings.own_database(site, service.sql_account, node), "glance",
@@ -89,7 +90,7 @@ def services(site: Site) -> tuple[Service, ...]:
         Service(unit, site.controllers, _files_of(site, service, unit),
                 ready=Gate(health.ready(service, unit), _READY_S),
                 others_ok=OnOthers(site.controllers, health.ready(service, unit)),
-                needs=(*_migration_names(service), BOOTSTRAP if service is KEYSTONE else RECORD,
+                needs=(*_migration_names(service), BOOTSTRAP if service.name == KEYSTONE.name else RECORD,
                        *_started(site, service.needs_services)),
                 group=service.name if len(service.units) > 1 else "")
         for service in chosen(site.cluster) for unit in service.units),

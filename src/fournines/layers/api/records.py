@@ -57,7 +57,7 @@ def facts_request(site: Site) -> Run:
     databases = (":".join((database.package or service.user, database.revisions, service.config,
                            database.section, database.name))
                  for service in chosen(site.cluster) for database in service.databases)
-    return Run((*NODE_PYTHON, SCRIPT, "facts", *databases), timeout_s=15.0)
+    return Run((*site.release.python, SCRIPT, "facts", *databases), timeout_s=15.0)
 
 
 def bootstrap_request(site: Site, node: Node, *, administrator: bool = False) -> Run:
@@ -74,7 +74,7 @@ def bootstrap_request(site: Site, node: Node, *, administrator: bool = False) ->
               for word in (f"--bootstrap-{interface}-url", KEYSTONE.url(site, interface))))
     secrets = {"OS_BOOTSTRAP_PASSWORD": login.password,
                **settings.own_database(site, KEYSTONE.sql_account, node)}
-    return Run(argv, env=secrets, user="keystone", timeout_s=300.0)
+    return Run(site.release.command(*argv), env=secrets, user="keystone", timeout_s=300.0)
 
 
 def apply_request(site: Site, node: Node) -> Run:
@@ -163,7 +163,7 @@ def complete(site: Site, *, former: bool = False) -> Predicate:
 
 def _catalog(site: Site) -> list[ApiService]:
     """Without Keystone's entry, which the bootstrap creates."""
-    return [entry for service in chosen(site.cluster) if service is not KEYSTONE
+    return [entry for service in chosen(site.cluster) if service.name != KEYSTONE.name
             for entry in service.catalog()]
 
 

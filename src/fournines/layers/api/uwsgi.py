@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 
 from fournines.artifacts import ini
 from fournines.cluster.topology import Cluster, Node
-from fournines.distros.distro import Layout
+from fournines.distros import Layout
 from fournines.layers.api import settings
 from fournines.layers.layer import Site
 
@@ -25,8 +25,9 @@ class Application:
     user: str
     """Its system user, whose home directory is the working directory."""
     name: str
+    """Also its key in ``Release.wsgi``."""
     script: str
-    """The WSGI file."""
+    """A WSGI file to load instead of the release's. Usually empty."""
     port: int
     arguments: str = ""
     """Its command line, for applications that take their configuration files from there."""
@@ -71,7 +72,7 @@ def emit(site: Site, node: Node, application: Application) -> bytes:
         # The default of 4 s would cut a client that pauses in a request or a response.
         "socket-timeout": round(site.timers.seconds("haproxy.api.client")),
         "so-keepalive": True,
-        "wsgi-file": application.script,
+        **({"wsgi-file": application.script} if application.script else site.release.wsgi[application.name]),
         **arguments,
         **environment,
         "name": application.name,

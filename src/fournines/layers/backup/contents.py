@@ -27,7 +27,7 @@ def services(cluster: Cluster) -> tuple[str, ...]:
 def description(site: Site, *, images: bool) -> dict[str, object]:
     """The part of backup.json that is the same for every backup of this cluster."""
     cluster = site.cluster
-    return {"fournines": __version__, "cluster": cluster.name, "release": site.distro.release,
+    return {"fournines": __version__, "cluster": cluster.name, "release": site.release.name,
             "services": services(cluster),
             "datasets": {each.name: each.title for each in chosen(site, images=images)},
             "left_out": list(left_out(cluster, images=images))}

@@ -123,7 +123,7 @@ def contribute(site: Site) -> Contribution:
     has_one = OnAny(nodes, Fact(LAST, "at_s", Test.NE, None))
     remedy = f"read journalctl -u {UNIT} on that node, then run systemctl start {UNIT}"
     return Contribution(
-        packages=dict.fromkeys(nodes, site.distro.optional_layers["backup"]),
+        packages=dict.fromkeys(nodes, site.distribution.packages.backup),
         files={name: (*shared, _settings(site, spec, name)) for name in nodes},
         services=(Service(TIMER, nodes, (_TIMER_FILE, f"/etc/systemd/system/{UNIT}"),
                           Gate(Fact(TIMER_ACTIVE), 30.0)),),

@@ -46,7 +46,7 @@ def _contribute(site: Site) -> Contribution:
     guard = Service(artifacts.GUARD_UNIT, names, artifacts.GUARD_FILES, Gate(Fact(health.GUARD), _READY_S))
     reloads = artifacts.reloads(site)
     return Contribution(
-        packages=dict.fromkeys(names, site.distro.layers["cache"]),
+        packages=dict.fromkeys(names, site.distribution.packages.cache),
         files={node.name: artifacts.files(site, node) for node in site.cluster.controllers},
         services=(Service(artifacts.UNIT, names, (artifacts.DROP_IN,), Gate(answers, _READY_S),
                           others_ok=OnOthers(names, answers)),

@@ -45,7 +45,8 @@ def reloads(site: Site) -> tuple[tls.Reload, ...]:
 
 
 def _identity(site: Site) -> tls.Identity:
-    return tls.Identity("/etc/fournines/memcached", group=site.distro.layout.memcached_user, combined=True)
+    return tls.Identity("/etc/fournines/memcached", group=site.distribution.layout.memcached_user,
+                        combined=True)
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
@@ -62,7 +63,7 @@ def _drop_in(site: Site, node: Node) -> systemd.Document:
     """Listen only on the management address and only on TCP. UDP allows amplification attacks."""
     spec = site.cluster.spec(CacheSpec) or CacheSpec()
     command: tuple[Scalar, ...] = (
-        "/usr/bin/memcached", "-u", site.distro.layout.memcached_user, *_listening(site, node),
+        "/usr/bin/memcached", "-u", site.distribution.layout.memcached_user, *_listening(site, node),
         "-p", PORT, "-U", 0, "-m", spec.memory_mb, "-c", spec.connections)
     return systemd.document({
         "Unit": {"After": "network-online.target", "Wants": "network-online.target",

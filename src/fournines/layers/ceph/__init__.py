@@ -77,7 +77,7 @@ def contribute(site: Site) -> Contribution:
     keyring = "".join(user.keyring(site.secrets, with_caps=True) for user in imported)
     joining = tuple(name for name in ceph.storage if name in site.joining)
     return Contribution(
-        packages={name: _packages(ceph, name) for name in names},
+        packages={name: _packages(site, ceph, name) for name in names},
         directories={name: artifacts.directories(ceph, name) for name in names},
         files={node.name: (*artifacts.files(site, ceph, node), *dict.fromkeys(keyrings.get(node.name, ())))
                for node in nodes},
@@ -103,11 +103,10 @@ def _after_change(site: Site, former: Sequence[Cluster]) -> Work:
                                       users.pools(site.exchange.rbd_clients)))
 
 
-def _packages(ceph: topology.Topology, node: str) -> tuple[str, ...]:
-    # ceph-base creates the daemons' directories, and Debian's ceph-mon does not depend on it.
-    return (*external.CLIENT_PACKAGES,
-            *(("ceph-base", "ceph-mgr", "ceph-mon") if node in ceph.monitors else ()),
-            *(("ceph-osd",) if node in ceph.osds else ()))
+def _packages(site: Site, ceph: topology.Topology, node: str) -> tuple[str, ...]:
+    packages = site.distribution.packages
+    return (*packages.ceph_client, *(packages.ceph_monitor if node in ceph.monitors else ()),
+            *(packages.ceph_osd if node in ceph.osds else ()))
 
 
 def _client_keyrings(site: Site) -> dict[str, list[NodeFile]]:

@@ -14,7 +14,6 @@ from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
 
 ACCESS = "ceph.access"
-CLIENT_PACKAGES = ("ceph-common", "python3-rados", "python3-rbd")
 
 
 def contribute(site: Site, external: ExternalCeph) -> Contribution:
@@ -38,7 +37,7 @@ def contribute(site: Site, external: ExternalCeph) -> Contribution:
     remedy = (f"check that the monitors in {external.config} are reachable, that the pools exist, and that "
               f"the keyrings in {external.keyrings} match `ceph auth get client.USER`")
     return Contribution(
-        packages=dict.fromkeys(nodes, CLIENT_PACKAGES),
+        packages=dict.fromkeys(nodes, site.distribution.packages.ceph_client),
         files={node: tuple(dict.fromkeys(items)) for node, items in files.items()},
         checks=(precondition("ceph: check for Ceph daemons", nodes, existing_data.NoOtherCluster(None),
                              why=f"they read {CONFIG}, which would be replaced",

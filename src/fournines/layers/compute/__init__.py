@@ -50,7 +50,7 @@ def _services(site: Site, steps: tuple[Step, ...]) -> tuple[Service, ...]:
                    *(step.name for step in steps))
     up = remote_nodes.or_held_down(site.cluster, health.hypervisor_up(site))
     return (
-        Service(artifacts.LIBVIRT_UNIT, nodes, artifacts.LIBVIRT_FILES,
+        Service(artifacts.LIBVIRT_UNIT, nodes, artifacts.libvirt_files(site),
                 Gate(health.LIBVIRT_ANSWERS, _READY_S)),
         Service(migration.UNIT, nodes, migration.SERVER_FILES, Gate(Fact(health.SSH), _READY_S)),
         Service(artifacts.METADATA_UNIT, nodes, artifacts.METADATA_FILES,
@@ -70,9 +70,9 @@ def _contribute(site: Site) -> Contribution:
     joining = tuple(name for name in nodes if name in site.joining)
     steps = (*checks, *encryption.steps(site, nodes, artifacts.LIBVIRT_UNIT), *identity.steps(joining),
              *remote_nodes.before_nova(site.cluster))
+    packages = sorted((*site.distribution.packages.hypervisor, *site.release.packages["compute"]))
     return Contribution(
-        packages=dict.fromkeys(nodes, (*site.distro.cloud_layers["compute"],
-                                       *spec.console_packages(site.distro),
+        packages=dict.fromkeys(nodes, (*packages, *spec.console_packages(site.distro),
                                        *telemetry.packages(site.cluster))),
         files={node.name: (*artifacts.files(site, spec, node), *telemetry.files(site, node))
                for node in site.cluster.with_role(COMPUTE)},

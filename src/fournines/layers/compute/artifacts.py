@@ -18,7 +18,6 @@ from fournines.layers.compute.spec import ComputeSpec
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
 
-LIBVIRT_FILES = ("/etc/libvirt/libvirtd.conf", "/etc/default/libvirtd")
 NOVA_FILES = ("/etc/nova/nova-compute.conf", f"/etc/systemd/system/{NOVA_UNIT}",
               "/usr/lib/fournines/libvirt_secret")
 METADATA_FILES = ("/etc/neutron/neutron_ovn_metadata_agent.ini", f"/etc/systemd/system/{METADATA_UNIT}")
@@ -32,11 +31,16 @@ _LOCAL_OVSDB = f"tcp:127.0.0.1:{backends.OVSDB_LOCAL_PORT}"
 
 def files(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
     """Everything that the layer writes on one compute."""
-    return (*_libvirt(), *_nova(site, spec, node), *_metadata(site, node), *migration.files(site, node),
+    return (*_libvirt(site), *_nova(site, spec, node), *_metadata(site, node), *migration.files(site, node),
             *encryption.files(site, node))
 
 
-def _libvirt() -> tuple[NodeFile, ...]:
+def libvirt_files(site: Site) -> tuple[str, str]:
+    """libvirtd's configuration, and the environment file of its packaged unit."""
+    return "/etc/libvirt/libvirtd.conf", f"{site.distribution.layout.environment_files}/libvirtd"
+
+
+def _libvirt(site: Site) -> tuple[NodeFile, ...]:
     # Migration is refused between hosts with one UUID, and some mainboards all report the same.
     config = notice() + 'host_uuid_source = "machine-id"\n'
     # Without its default --timeout, libvirtd keeps running while it is idle.
@@ -44,7 +48,8 @@ def _libvirt() -> tuple[NodeFile, ...]:
     # libvirt asks systemd about all guests that resume at boot at once, and D-Bus allows 128 pending replies.
     bus = (f"<!--\n{notice()}-->\n<busconfig>\n"
            '  <limit name="max_replies_per_connection">4096</limit>\n</busconfig>\n')
-    return (NodeFile(LIBVIRT_FILES[0], config.encode()), NodeFile(LIBVIRT_FILES[1], arguments.encode()),
+    paths = libvirt_files(site)
+    return (NodeFile(paths[0], config.encode()), NodeFile(paths[1], arguments.encode()),
             NodeFile(_DBUS_FILE, bus.encode()))
 
 
@@ -54,9 +59,10 @@ def _nova(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
     secrets = ["+" + systemd.command((secret_script, backends.libvirt_secret(site.cluster, user), user))
                for user in CEPH_USERS]
     permitted = ["+" + systemd.command(remote_nodes.MAY_START_NOVA)] if site.cluster.remote_nodes else []
+    command = (site.release.program("nova-compute"), f"--config-file={config}")
     service = {"User": "nova", "Group": "nova", "WorkingDirectory": "~",
                "ExecStartPre": [*permitted, *secrets],
-               "ExecStart": systemd.command(("/usr/bin/nova-compute", f"--config-file={config}"))}
+               "ExecStart": systemd.command(command)}
     return (NodeFile(config, ini.emit(_nova_config(site, spec, node)).encode(), 0o640, "root", "nova",
                      secret=True),
             unit_file(site, unit, "OpenStack Compute hypervisor agent", LIBVIRT_UNIT, service),
@@ -152,7 +158,7 @@ def _metadata(site: Site, node: Node) -> tuple[NodeFile, ...]:
                 **oslo.ovn_tls(cluster, tls.NODE, "sb")},
         "ovs": {"ovsdb_connection": _LOCAL_OVSDB},
     })
-    command = ("/usr/bin/neutron-ovn-metadata-agent", f"--config-file={config}")
+    command = (site.release.program("neutron-ovn-metadata-agent"), f"--config-file={config}")
     service = {"ExecStart": systemd.command(command)}
     return (NodeFile(config, ini.emit(document).encode(), 0o600, secret=True),
             unit_file(site, unit, "OpenStack Networking OVN metadata agent", "ovn-controller.service",

@@ -18,10 +18,6 @@ from fournines.layers.layer import Site
 _CONSOLES = "compute: turn on TLS for consoles"
 _CONSOLE_TLS = "compute.console_tls"
 _QEMU_CONFIG = "/etc/libvirt/qemu.conf"
-# libvirt's default directory, and the names that QEMU expects in it.
-_SERVER, _CLIENT = (tls.Identity("/etc/pki/qemu", owner="libvirt-qemu", certificate_name=f"{end}-cert.pem",
-                                 key_name=f"{end}-key.pem", ca_name="ca-cert.pem")
-                    for end in ("server", "client"))
 # The rest of qemu.conf is the operator's.
 _SET = ('sed -i -E "/^\\s*vnc_tls(_x509_verify)?\\s*=/d" "$0" && '
         'printf "\\nvnc_tls = 1\\nvnc_tls_x509_verify = 1\\n" >> "$0"')
@@ -32,17 +28,25 @@ _RELOAD_CONSOLES = ('domains=$(virsh --connect=qemu:///system list --uuid) || ex
 _READY_S = 120.0
 
 
+def _identity(site: Site, end: str) -> tls.Identity:
+    """In libvirt's default directory, with the names that QEMU expects there."""
+    return tls.Identity("/etc/pki/qemu", owner=site.distribution.layout.qemu_user,
+                        certificate_name=f"{end}-cert.pem", key_name=f"{end}-key.pem", ca_name="ca-cert.pem")
+
+
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Every compute has its certificates one stage before any compute migrates with them."""
     if not site.cluster.tls.backends:
         return ()
-    return tuple(dict.fromkeys((*_SERVER.files(site, node), *_CLIENT.files(site, node))))
+    return tuple(dict.fromkeys(item for end in ("server", "client")
+                               for item in _identity(site, end).files(site, node)))
 
 
-def _reload(nodes: tuple[str, ...]) -> tls.Reload:
+def _reload(site: Site, nodes: tuple[str, ...]) -> tls.Reload:
     """QEMU reads the files for each migration, but for its console only when it starts."""
     request = Run(("sh", "-c", _RELOAD_CONSOLES), timeout_s=600.0)
-    return tls.Reload("compute", "qemu", _SERVER, nodes, dict.fromkeys(nodes, (request,)), needs=(_CONSOLES,))
+    return tls.Reload("compute", "qemu", _identity(site, "server"), nodes, dict.fromkeys(nodes, (request,)),
+                      needs=(_CONSOLES,))
 
 
 def steps(site: Site, nodes: tuple[str, ...], unit: str) -> tuple[Step, ...]:
@@ -54,7 +58,7 @@ def steps(site: Site, nodes: tuple[str, ...], unit: str) -> tuple[Step, ...]:
                  why="VNC has no password here; instances get TLS when they next start or migrate",
                  unless=Fact(_CONSOLE_TLS), until=Gate(health.LIBVIRT_ANSWERS, _READY_S),
                  needs=(restart_of("compute", unit),)),
-            _reload(nodes).step(site))
+            _reload(site, nodes).step(site))
 
 
 def probes(site: Site, nodes: tuple[str, ...]) -> tuple[Probe, ...]:
@@ -62,4 +66,5 @@ def probes(site: Site, nodes: tuple[str, ...]) -> tuple[Probe, ...]:
     if not backends.uses_tls(site.cluster):
         return ()
     is_set = Run(("sh", "-c", _IS_SET, _QEMU_CONFIG), check=False)
-    return Probe(_CONSOLE_TLS, dict.fromkeys(nodes, is_set), health.succeeded), _reload(nodes).probe()
+    return (Probe(_CONSOLE_TLS, dict.fromkeys(nodes, is_set), health.succeeded),
+            _reload(site, nodes).probe())

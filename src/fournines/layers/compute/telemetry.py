@@ -30,7 +30,7 @@ def _is_wanted(cluster: Cluster) -> bool:
 
 def packages(cluster: Cluster) -> tuple[str, ...]:
     """What a compute needs for it."""
-    return ("ceilometer-agent-compute",) if _is_wanted(cluster) else ()
+    return cluster.platform.release.packages["compute.ceilometer"] if _is_wanted(cluster) else ()
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
@@ -41,7 +41,8 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     config = ini.oslo({"DEFAULT": {"use_stderr": True, "host": node.name, **messaging["DEFAULT"]},
                        "oslo_messaging_rabbit": messaging["oslo_messaging_rabbit"],
                        "service_credentials": oslo.service_credentials(site, "ceilometer")})
-    command = ("/usr/bin/ceilometer-polling", f"--config-file={CONFIG}", "--polling-namespaces", "compute")
+    command = (site.release.program("ceilometer-polling"), f"--config-file={CONFIG}",
+               "--polling-namespaces", "compute")
     service = {"User": "ceilometer", "Group": "ceilometer", "ExecStart": systemd.command(command)}
     return (NodeFile(CONFIG, ini.emit(config).encode(), 0o640, "root", "ceilometer", secret=True),
             artifacts.unit_file(site, UNIT_FILE, "OpenStack Telemetry compute agent", artifacts.LIBVIRT_UNIT,

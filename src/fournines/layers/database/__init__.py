@@ -52,9 +52,9 @@ def contribute(site: Site) -> Contribution:
         return active_passive.contribute(site, spec)
     members, reloads = site.controllers, encryption.reloads(site, artifacts.MARIADB_UNIT)
     return Contribution(
-        packages=dict.fromkeys(members, site.distro.layers["database"]),
+        packages=dict.fromkeys(members, site.distribution.packages.galera),
         files={node.name: artifacts.files(site, spec, node) for node in site.cluster.controllers},
-        services=procedures.services(members),
+        services=procedures.services(members, site.distribution.layout),
         steps=(*procedures.steps(site), *(each.step(site) for each in reloads)),
         probes=(*health.probes(site.cluster), foreign_data.probe(site.controllers),
                 *(each.probe() for each in reloads)),

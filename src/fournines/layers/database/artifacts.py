@@ -8,6 +8,7 @@ from fournines.artifacts import ini, systemd
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.timers.waits import health_poll_s
 from fournines.cluster.topology import Node
+from fournines.distros import Layout
 from fournines.layers.database import encryption
 from fournines.layers.database.spec import DatabaseSpec
 from fournines.layers.layer import Site
@@ -24,8 +25,6 @@ HEALTH_ACCOUNT = "fournines-health"   # both system user and SQL account, as uni
 SST_ACCOUNT = "fournines-sst"
 SST_SECRET = "database.sst"           # noqa: S105 - the secret's name
 
-SERVER_FILE = "/etc/mysql/mariadb.conf.d/99-fournines.cnf"
-SST_FILE = "/etc/mysql/mariadb.conf.d/99-fournines-sst.cnf"
 SETTINGS_FILE = "/etc/fournines/galera.json"
 ACCOUNTS_SCRIPT, ACCOUNTS_SETTINGS = f"{SCRIPTS}/sql_accounts.py", "/etc/fournines/sql.json"
 DATA_SCRIPT = f"{SCRIPTS}/mysql_data.py"
@@ -35,13 +34,25 @@ DROP_IN = f"/etc/systemd/system/{MARIADB_UNIT}.d/fournines.conf"
 TOKEN = "/run/fournines/galera-bootstrap"  # noqa: S105 - a one-time permission, not a password
 
 
+def server_file(layout: Layout) -> str:
+    """Our options for the server. It is read after the package's files."""
+    return f"{layout.mariadb_includes}/99-fournines.cnf"
+
+
+def sst_file(layout: Layout) -> str:
+    """The options of state transfers, with their password."""
+    return f"{layout.mariadb_includes}/99-fournines-sst.cnf"
+
+
 def files(site: Site, spec: DatabaseSpec, node: Node) -> tuple[NodeFile, ...]:
     """Everything that the layer writes on one controller."""
     return (
-        NodeFile(SERVER_FILE, ini.emit(server(site, spec, node)).encode()),
-        NodeFile(SST_FILE, ini.emit(state_transfer(site)).encode(), mode=0o640, group="mysql", secret=True),
+        NodeFile(server_file(site.distribution.layout), ini.emit(server(site, spec, node)).encode()),
+        NodeFile(sst_file(site.distribution.layout), ini.emit(state_transfer(site)).encode(), mode=0o640,
+                 group="mysql", secret=True),
         NodeFile(SETTINGS_FILE, (json.dumps(settings(site, spec, node), indent=1) + "\n").encode()),
-        NodeFile(ACCOUNTS_SETTINGS, (json.dumps(accounts_settings(), indent=1) + "\n").encode()),
+        NodeFile(ACCOUNTS_SETTINGS,
+                 (json.dumps(accounts_settings(site.distribution.layout), indent=1) + "\n").encode()),
         NodeFile(DROP_IN, systemd.emit(drop_in(site)).encode()),
         NodeFile(f"/etc/systemd/system/{HEALTH_UNIT}", systemd.emit(health_unit(site)).encode()),
         NodeFile(f"/etc/systemd/system/{GUARD_UNIT}", systemd.emit(guard_unit(site)).encode()),
@@ -66,7 +77,7 @@ def server(site: Site, spec: DatabaseSpec, node: Node) -> ini.Document:
         "innodb_flush_log_at_trx_commit": 1,
         "sync_binlog": 1,
         "wsrep_on": True,
-        "wsrep_provider": site.distro.layout.galera_provider,
+        "wsrep_provider": site.distribution.layout.galera_provider,
         "wsrep_cluster_name": site.cluster.name,
         "wsrep_cluster_address": "gcomm://" + ",".join(f"{each.replication}:{GROUP_PORT}"
                                                        for each in members),
@@ -133,9 +144,9 @@ def settings(site: Site, spec: DatabaseSpec, node: Node) -> dict[str, object]:
     }
 
 
-def accounts_settings() -> dict[str, str]:
+def accounts_settings(layout: Layout | None = None) -> dict[str, str]:
     """The settings of sql_accounts.py."""
-    return {"socket": SOCKET, "account": HEALTH_ACCOUNT, "sst_file": SST_FILE}
+    return {"socket": SOCKET, "account": HEALTH_ACCOUNT, "sst_file": sst_file(layout or Layout())}
 
 
 def drop_in(site: Site) -> systemd.Document:
@@ -202,4 +213,4 @@ def guard_unit(site: Site) -> systemd.Document:
 def isolation(site: Site) -> dict[str, bool]:
     """Turns off snapshot isolation, which is on by default since 11.6.2. It rolls back concurrent updates of
     a row with error 1020, which oslo.db does not retry (Launchpad bug 2116186)."""
-    return {"innodb_snapshot_isolation": False} if site.distro.mariadb >= (11, 6) else {}
+    return {"innodb_snapshot_isolation": False} if site.distribution.mariadb >= (11, 6) else {}

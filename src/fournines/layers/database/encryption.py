@@ -12,7 +12,6 @@ from fournines.layers import backends, tls
 from fournines.layers.layer import Site
 
 IDENTITY = tls.Identity("/etc/mysql/tls", group="mysql")
-SST_FILE = "/etc/mysql/mariadb.conf.d/99-fournines-sst-tls.cnf"
 
 
 def server_options(cluster: Cluster) -> dict[str, Scalar]:
@@ -41,7 +40,8 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         return ()
     transfer = ini.my_cnf({"sst": {"encrypt": 3, "ssl-mode": "VERIFY_CA", "tca": IDENTITY.ca,
                                    "tcert": IDENTITY.certificate, "tkey": IDENTITY.key}})
-    return (*IDENTITY.files(site, node), NodeFile(SST_FILE, ini.emit(transfer).encode()))
+    path = f"{site.distribution.layout.mariadb_includes}/99-fournines-sst-tls.cnf"
+    return (*IDENTITY.files(site, node), NodeFile(path, ini.emit(transfer).encode()))
 
 
 def reloads(site: Site, unit: str) -> tuple[tls.Reload, ...]:

@@ -7,6 +7,7 @@ import json
 from fournines.blueprint.predicate import All, Answers, Either, Fact, OnAny, OnEvery, OnOthers, Test
 from fournines.blueprint.requests import NODE_PYTHON, Run, WriteFile
 from fournines.blueprint.steps import Gate, On, Service, Step, start_of
+from fournines.distros import Layout
 from fournines.layers.database import artifacts, foreign_data, health, retirement
 from fournines.layers.database.node.sql_accounts import Account, digest, native_hash
 from fournines.layers.layer import Site
@@ -22,16 +23,17 @@ _OUT_OF_THE_WAY = ("dump and drop them there, or move the data directory away an
                    "(mariadb-install-db --user=mysql); a dump can be loaded into the cluster later")
 
 
-def services(members: tuple[str, ...]) -> tuple[Service, ...]:
+def services(members: tuple[str, ...], layout: Layout | None = None) -> tuple[Service, ...]:
     """All members start together. galera_start.py decides which one bootstraps, and after a power loss it
     needs all of them to decide."""
+    layout = layout or Layout()
     scripts = tuple(f"{artifacts.SCRIPTS}/{name}" for name in ("galera_health.py", "galera_start.py"))
     return (
         Service(artifacts.HEALTH_UNIT, members,
                 (scripts[0], artifacts.SETTINGS_FILE, f"/etc/systemd/system/{artifacts.HEALTH_UNIT}"),
                 ready=Gate(Answers(health.STATE), 30.0), needs=(CREATE_USER,)),
         Service(artifacts.MARIADB_UNIT, members,
-                (artifacts.SERVER_FILE, artifacts.SST_FILE, artifacts.DROP_IN),
+                (artifacts.server_file(layout), artifacts.sst_file(layout), artifacts.DROP_IN),
                 ready=Gate(health.SERVING, JOIN_WITHIN_S, health.state_transfer(members)),
                 others_ok=OnOthers(members, health.SERVING),
                 needs=(START_GUARD, ALLOW_BOOTSTRAP),

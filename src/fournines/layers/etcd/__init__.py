@@ -35,9 +35,10 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 def _contribute(site: Site) -> Contribution:
     members = _members(site.cluster)
     return Contribution(
-        packages=dict.fromkeys(members, site.distro.cloud_layers["etcd"]),
+        packages=dict.fromkeys(members, site.distribution.packages.etcd),
         files={node.name: artifacts.files(site, node) for node in backends.raft_members(site.cluster)},
-        services=(Service(artifacts.UNIT, members, artifacts.FILES, Gate(health.HEALTHY, _READY_S),
+        services=(Service(artifacts.UNIT, members, (artifacts.settings_path(site), artifacts.DROP_IN),
+                          Gate(health.HEALTHY, _READY_S),
                           others_ok=OnOthers(members, health.HEALTHY), may_start=joining.may_start(site),
                           refusal="bring back a majority of the members", needs=(joining.JOIN,)),),
         steps=(joining.step(site), *encryption.steps(site)),

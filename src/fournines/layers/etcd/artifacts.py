@@ -12,7 +12,7 @@ UNIT = "etcd.service"
 PEER_PORT, PEER_TLS_PORT = 2380, 2382
 # etcd reads it for each new connection.
 IDENTITY = tls.Identity("/etc/fournines/etcd", group="etcd", combined=True)
-SETTINGS, DROP_IN = FILES = ("/etc/default/etcd", f"/etc/systemd/system/{UNIT}.d/fournines.conf")
+DROP_IN = f"/etc/systemd/system/{UNIT}.d/fournines.conf"
 # Not the package's directory, where an etcd that once ran with defaults has a cluster of its own.
 DATA = "/var/lib/etcd/fournines"
 
@@ -37,9 +37,14 @@ def etcdctl(cluster: Cluster, *nodes: Node) -> tuple[str, ...]:
             f"--cert={IDENTITY.certificate}", f"--key={IDENTITY.key}")
 
 
+def settings_path(site: Site) -> str:
+    """The environment file of its packaged unit."""
+    return f"{site.distribution.layout.environment_files}/etcd"
+
+
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its environment, its unit's drop-in and its certificate."""
-    return (NodeFile(SETTINGS, environment.emit(_settings(site, node)).encode()),
+    return (NodeFile(settings_path(site), environment.emit(_settings(site, node)).encode()),
             NodeFile(DROP_IN, systemd.emit(_drop_in(site)).encode()),
             *(IDENTITY.files(site, node) if site.cluster.tls.backends else ()))
 

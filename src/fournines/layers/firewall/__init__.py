@@ -29,7 +29,7 @@ def _contribute(site: Site) -> Contribution:
     nodes, loaded = tuple(rulesets), Fact(TABLE, "", Test.EQ, "loaded")
     shared = (script("firewall", SCRIPT), NodeFile(UNIT_FILE, systemd.emit(_unit()).encode()))
     return Contribution(
-        packages=dict.fromkeys(nodes, site.distro.layers["firewall"]),
+        packages=dict.fromkeys(nodes, site.distribution.packages.firewall),
         directories=dict.fromkeys(nodes, (NodeDirectory("/etc/fournines"),
                                           NodeDirectory("/usr/lib/fournines"))),
         files={node: (NodeFile(RULESET, text.encode()), *shared) for node, text in rulesets.items()},

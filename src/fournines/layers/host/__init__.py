@@ -39,14 +39,17 @@ def contribute(site: Site) -> Contribution:
     kernel, owner = artifacts.kernel(site.timers), site.secret(artifacts.OWNER_SECRET)
     secure = trust.contribution(site)
     links = interfaces.wanted(site.cluster)
+    layout = site.distribution.layout
     return Contribution(
-        before_packages=dict.fromkeys(nodes, apt.files(spec, site.distro)),
+        before_packages=dict.fromkeys(nodes, apt.files(spec, site.distribution)),
         checks=(*interfaces.checks(links), *secure.checks),
-        packages={name: (*site.distro.layers["host"], *secure.packages.get(name, ())) for name in nodes},
+        packages={name: (*site.distribution.packages.host, *secure.packages.get(name, ()))
+                  for name in nodes},
         directories=dict.fromkeys(nodes, artifacts.DIRECTORIES),
         files={name: (*files, *secure.files.get(name, ()))
                for name, files in artifacts.files_by_node(site.cluster, site.timers, spec, owner).items()},
-        services=(Service(artifacts.CHRONY_UNIT, nodes, (artifacts.CHRONY_FILE, artifacts.CHRONY_DROP_IN),
+        services=(Service(layout.chrony_unit, nodes,
+                          (layout.chrony_config, artifacts.time_drop_in_path(layout)),
                           ready=Gate(Answers(health.TIMEKEEPER), 30.0)),),
         steps=(Step("host: load the kernel settings", On.EACH,
                     {name: (Run(("sysctl", "--load", artifacts.SYSCTL_FILE)),) for name in nodes},

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from fournines.artifacts.document import notice
 from fournines.blueprint.files import NodeFile
-from fournines.distros import Distro
+from fournines.distros import Distribution
 from fournines.layers.host.spec import HostSpec
 
 # Debian's installer writes the first, and its cloud images have the second.
@@ -15,7 +15,7 @@ PROXY = "/etc/apt/apt.conf.d/90fournines-proxy"
 _SECURITY = "http://security.debian.org/debian-security"
 
 
-def files(spec: HostSpec, distro: Distro) -> tuple[NodeFile, ...]:
+def files(spec: HostSpec, distro: Distribution) -> tuple[NodeFile, ...]:
     """Nothing without a mirror or a proxy. Other files in sources.list.d stay in use."""
     return (*_sources(spec, distro.codename), *_proxy(spec))
 

@@ -10,14 +10,12 @@ from fournines.artifacts.document import notice, writable
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster, Node
+from fournines.distros import Layout
 from fournines.layers.host.health import OWN_STRATUM
 from fournines.layers.host.spec import HostSpec
 
 HOSTS_FILE = "/etc/hosts"
 SYSCTL_FILE = "/etc/sysctl.d/90-fournines.conf"
-CHRONY_FILE = "/etc/chrony/chrony.conf"
-CHRONY_UNIT = "chrony.service"
-CHRONY_DROP_IN = f"/etc/systemd/system/{CHRONY_UNIT}.d/fournines.conf"
 
 OWNER_FILE = "/etc/fournines/owner"
 OWNER_SECRET = "host.owner"   # noqa: S105 - the name of one
@@ -29,24 +27,25 @@ DIRECTORIES = (NodeDirectory("/etc/fournines"), NodeDirectory("/usr/lib/fournine
 def files_by_node(cluster: Cluster, timers: Timers, spec: HostSpec,
                   owner: str) -> dict[str, tuple[NodeFile, ...]]:
     """Everything that the layer writes, by node. ``owner`` is the secret that identifies the deployment."""
-    shared = _shared_files(timers, owner)
+    shared = _shared_files(cluster, timers, owner)
     return {node.name: (*shared, *_own_files(cluster, spec, node)) for node in cluster.nodes}
 
 
 def files(cluster: Cluster, timers: Timers, spec: HostSpec, node: Node, owner: str) -> tuple[NodeFile, ...]:
     """Everything that the layer writes on one node."""
-    return (*_shared_files(timers, owner), *_own_files(cluster, spec, node))
+    return (*_shared_files(cluster, timers, owner), *_own_files(cluster, spec, node))
 
 
-def _shared_files(timers: Timers, owner: str) -> tuple[NodeFile, ...]:
+def _shared_files(cluster: Cluster, timers: Timers, owner: str) -> tuple[NodeFile, ...]:
     return (NodeFile(OWNER_FILE, _known_by(owner), claims=True),
             NodeFile(SYSCTL_FILE, sysctl.emit(sysctl.document(kernel(timers))).encode()),
-            NodeFile(CHRONY_DROP_IN, systemd.emit(time_drop_in()).encode()))
+            NodeFile(time_drop_in_path(cluster.platform.distribution.layout),
+                     systemd.emit(time_drop_in()).encode()))
 
 
 def _own_files(cluster: Cluster, spec: HostSpec, node: Node) -> tuple[NodeFile, ...]:
     return (NodeFile(HOSTS_FILE, hosts.emit(names(cluster, spec, node)).encode()),
-            NodeFile(CHRONY_FILE, time(cluster, spec, node).encode()))
+            NodeFile(cluster.platform.distribution.layout.chrony_config, time(cluster, spec, node).encode()))
 
 
 def _known_by(owner: str) -> bytes:
@@ -88,17 +87,18 @@ def kernel(timers: Timers) -> Mapping[str, int]:
 def time(cluster: Cluster, spec: HostSpec, node: Node) -> str:
     """chrony.conf(5). Controllers and arbitrators are time servers. The other nodes follow the
     controllers."""
+    layout = cluster.platform.distribution.layout
     lines: list[tuple[str, ...]] = [
         *(_time_server(cluster, spec, node) if node in cluster.voters else _sources(cluster.controllers)),
-        ("keyfile", "/etc/chrony/chrony.keys"),
+        ("keyfile", layout.chrony_keys),
         ("driftfile", "/var/lib/chrony/chrony.drift"),
         ("rtcsync",),
         # Step the clock only at boot. Later it is slewed, which is safer for databases.
         ("makestep", "1", "3"),
         ("leapsectz", "right/UTC"),
     ]
-    return notice() + "".join(" ".join(writable(word, CHRONY_FILE, refuse=" #!%;") for word in line) + "\n"
-                              for line in lines)
+    return notice() + "".join(" ".join(writable(word, layout.chrony_config, refuse=" #!%;")
+                                       for word in line) + "\n" for line in lines)
 
 
 def _time_server(cluster: Cluster, spec: HostSpec, node: Node) -> Iterator[tuple[str, ...]]:
@@ -114,6 +114,11 @@ def _time_server(cluster: Cluster, spec: HostSpec, node: Node) -> Iterator[tuple
 def _sources(nodes: Iterable[Node]) -> Iterator[tuple[str, ...]]:
     """At the default poll interval, nodes without an external server took two minutes to agree."""
     return (("server", str(each.management), "iburst", "minpoll", "2", "maxpoll", "6") for each in nodes)
+
+
+def time_drop_in_path(layout: Layout) -> str:
+    """Where the drop-in of chrony's unit is written."""
+    return f"/etc/systemd/system/{layout.chrony_unit}.d/fournines.conf"
 
 
 def time_drop_in() -> systemd.Document:

@@ -10,15 +10,11 @@ from dataclasses import dataclass
 from fournines.blueprint.predicate import Judgement
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Request, Run, RunInUnit, WriteFile
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.distros import debian
 from fournines.layers.shipped_library import script
 
 PROBE, SCRIPT = "host.updates", "/usr/lib/fournines/package_updates.py"
 LIST_S, INSTALL_S = 600.0, 3600.0
-# Restarting the cluster's units does not renew these. glusterd leaves its bricks running.
-_NEEDS_REBOOT = re.compile(r"linux-image-.*|.*-microcode|glusterfs-server")
-# How many parts of a package's version name its release series. Members of two series may not work together.
-_SERIES = {"base-files": 1, "ceph-base": 1, "keystone": 1, "mariadb-server": 2, "nova-compute": 1,
-           "pacemaker": 1, "rabbitmq-server": 2}
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,12 +31,12 @@ class Update:
     @property
     def needs_reboot(self) -> bool:
         """Whether it takes effect only at a reboot."""
-        return _NEEDS_REBOOT.fullmatch(self.name) is not None
+        return re.fullmatch(debian.NEEDS_REBOOT, self.name) is not None
 
     @property
     def changes_series(self) -> bool:
         """Whether it is a new major version of Debian, OpenStack or a clustered server."""
-        old, new = (re.findall(r"\d+", version.split(":", 1)[-1])[:_SERIES.get(self.name, 0)]
+        old, new = (re.findall(r"\d+", version.split(":", 1)[-1])[:debian.SERIES.get(self.name, 0)]
                     for version in (self.old, self.new))
         return bool(self.old) and old != new
 

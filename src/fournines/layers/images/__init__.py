@@ -23,7 +23,8 @@ def contribute(site: Site) -> Contribution:
     spec = site.cluster.spec(ImagesSpec) or ImagesSpec()
     members = tuple(node.name for node in artifacts.copies(site.cluster))
     return Contribution(
-        packages=dict.fromkeys(site.controllers, site.distro.layers["images"]),
+        packages=dict.fromkeys(site.controllers, (*site.distribution.packages.glusterfs,
+                                                  *site.release.packages["images"])),
         directories=dict.fromkeys(members, artifacts.directories(spec)),
         files={node.name: artifacts.files(site, spec, node) for node in site.cluster.controllers},
         services=procedures.services(site),

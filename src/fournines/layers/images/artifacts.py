@@ -119,7 +119,7 @@ def mount_unit(site: Site, node: Node) -> systemd.Document:
     others = [each for each in copies(site.cluster) if each != node]
     servers = [node, *others] if node in copies(site.cluster) else others
     # Stock Glance never calls fsync, so an image would be acknowledged before it is on the disks.
-    sync = () if Patch.GLANCE in site.distro.patches else ("--fuse-mountopts=sync",)
+    sync = () if Patch.GLANCE in site.release.patches else ("--fuse-mountopts=sync",)
     client = ["/usr/sbin/glusterfs", "--no-daemon", "--process-name", "fuse", *sync,
               *(f"--volfile-server={each.replication}" for each in servers), f"--volfile-id=/{VOLUME}", MOUNT]
     before = ["network-online.target", GLUSTERD_UNIT]

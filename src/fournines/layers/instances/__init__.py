@@ -21,7 +21,6 @@ from fournines.layers.instances.spec import InstancesSpec
 from fournines.layers.layer import Layer, Site
 from fournines.layers.lifecycle import Drain, Lifecycle, Prepare, Resume, Skip, Stop, Upgrade
 
-_PACKAGES = ("pacemaker-cli-utils", "pacemaker-remote")
 _READY_S = 120.0
 _REPORT_S = 180.0   # a monitor waits for the APIs, and a stop for the monitor
 _NOVA_RUNS = restart_of("compute", "nova-compute.service")
@@ -56,7 +55,7 @@ def _contribute(site: Site) -> Contribution:
     if not (computes := health.names(site)):
         return Contribution()
     return Contribution(
-        packages=dict.fromkeys(computes, _PACKAGES),
+        packages=dict.fromkeys(computes, site.distribution.packages.pacemaker_remote),
         directories=dict.fromkeys((*site.controllers, *computes), artifacts.DIRECTORIES),
         files={**dict.fromkeys(site.controllers, artifacts.on_controller(site)),
                **{node.name: artifacts.on_compute(site, node) for node in site.cluster.remote_nodes}},

@@ -35,7 +35,8 @@ def on_compute(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """At a shutdown pacemaker-remote must still have its network, or the node would be fenced."""
     document = systemd.document({
         "Unit": {"Wants": "network-online.target", "StartLimitIntervalSec": 0,
-                 "After": "network-online.target openvswitch-switch.service fournines-ovn-chassis.service"},
+                 "After": f"network-online.target {site.distribution.layout.openvswitch_unit} "
+                          "fournines-ovn-chassis.service"},
         "Service": {"Environment": f"PCMK_remote_address={node.management}",
                     "ExecStartPre": systemd.command(("/bin/sh", "-c", _AFTER_BOOT)),
                     "RestartSec": site.timers.seconds("systemd.restart_delay")}})

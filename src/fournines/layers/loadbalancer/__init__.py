@@ -28,7 +28,7 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 def _contribute(site: Site) -> Contribution:
     reloads = tls_config.reloads(site, restart_of("loadbalancer", artifacts.HAPROXY_UNIT))
     return Contribution(
-        packages=dict.fromkeys(site.controllers, site.distro.layers["loadbalancer"]),
+        packages=dict.fromkeys(site.controllers, site.distribution.packages.load_balancer),
         files={node.name: (*artifacts.files(site, node), *vrrp_quorum.files(site, node),
                            *tls_config.files(site, node))
                for node in site.cluster.controllers},

@@ -134,7 +134,7 @@ def _listener(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
     yield from tls_config.binds(site, listener, _user_timeout(timers))
     yield ("mode", listener.mode)
     yield from _http(timers, listener) if listener.mode == "http" else _tcp(timers, listener)
-    if listener.mode == "tcp" and site.distro.haproxy >= (3, 0):
+    if listener.mode == "tcp" and site.distribution.haproxy >= (3, 0):
         # Without a filter, shutdown-sessions closes only the server side of a session that is still
         # connecting. Its client would wait for the database's greeting until its own timeout.
         yield ("filter", "trace", "quiet")

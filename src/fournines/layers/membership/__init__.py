@@ -14,8 +14,6 @@ from fournines.layers.lifecycle import Drain, Forget, Lifecycle, Resume, Skip, S
 from fournines.layers.membership import ports
 from fournines.layers.membership.spec import MembershipSpec
 
-PACKAGES = ("corosync", "crmsh", "pacemaker", "pacemaker-cli-utils", "resource-agents")
-
 
 def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
     from fournines.layers.membership import arbitrator, artifacts, fencing, watchdog
@@ -39,14 +37,14 @@ def _contribute(site: Site) -> Contribution:
         watchdog,
     )
 
-    members, alone = site.controllers, arbitrator.nodes(site)
-    base = sorted((*PACKAGES, site.distro.fence_base))
-    more = (*(arbitrator.MEMBER_PACKAGES if site.cluster.arbitrated else ()),
-            *(watchdog.PACKAGES if watchdog.entry(site.cluster) else ()),
-            *(reach.PACKAGES if reach.measured(site) else ()), *fencing.packages(site))
+    members, alone, packages = site.controllers, arbitrator.nodes(site), site.distribution.packages
+    base = sorted((*packages.pacemaker, site.distribution.fence_base))
+    more = (*(packages.qdevice if site.cluster.arbitrated else ()),
+            *(packages.sbd if watchdog.entry(site.cluster) else ()),
+            *(packages.ping if reach.measured(site) else ()), *fencing.packages(site))
     return Contribution(
         packages={**dict.fromkeys(members, (*base, *more)),
-                  **dict.fromkeys(alone, arbitrator.PACKAGES)},
+                  **dict.fromkeys(alone, packages.qnetd)},
         directories=dict.fromkeys(members, (*artifacts.DIRECTORIES, *fencing.directories(site.cluster))),
         files={**{node.name: artifacts.files(site, node) for node in site.cluster.controllers},
                **{name: arbitrator.files(site, "arbitrator") for name in alone}},

@@ -28,8 +28,6 @@ from fournines.layers.shipped_library import script
 
 QNETD_UNIT, QDEVICE_UNIT = "corosync-qnetd.service", "corosync-qdevice.service"
 PORT = 5403
-MEMBER_PACKAGES = ("corosync-qdevice", "libnss3-tools", "openssl")
-PACKAGES = ("corosync-qnetd", "libnss3-tools", "openssl")
 BUNDLE = "/etc/fournines/arbitrator.pem"
 IMPORT_SCRIPT = "/usr/lib/fournines/import_certificates.py"
 NSS = {"arbitrator": "/etc/corosync/qnetd/nssdb", "member": "/etc/corosync/qdevice/net/nssdb"}

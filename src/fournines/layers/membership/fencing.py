@@ -87,7 +87,7 @@ def _device(cluster: Cluster, entry: FencingDevice, number: int, node: str) -> D
 def packages(site: Site) -> tuple[str, ...]:
     """The packages of the agents and of their helper programs, such as ipmitool."""
     return tuple(dict.fromkeys(package for entry in entries(site.cluster)
-                               for package in site.distro.fence_agents.get(entry.agent, ())))
+                               for package in site.distribution.fence_agents.get(entry.agent, ())))
 
 
 def agent_parameters(site: Site, device: Device) -> dict[str, str]:

@@ -18,7 +18,6 @@ from fournines.findings import Severity
 from fournines.layers.layer import Site
 from fournines.layers.membership import answers, arbitrator
 
-PACKAGES = ("fping",)   # to ping the gateway
 AGENT = "reach"
 CLONE, PRIMITIVE, REACHED = "cl_reach", "p_reach", "reached-members"
 GATEWAY = "membership.gateway"

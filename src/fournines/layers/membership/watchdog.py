@@ -22,8 +22,7 @@ from fournines.layers.membership.answers import MAY_END, SBD, WATCHDOG_DEVICE, W
 from fournines.layers.membership.spec import WATCHDOG, FencingDevice, MembershipSpec
 from fournines.layers.membership.units import CIB_FILE, COROSYNC_UNIT, LOAD_SCRIPT, PACEMAKER_UNIT
 
-PACKAGES = ("sbd",)
-UNIT, SETTINGS = "sbd.service", "/etc/default/sbd"
+UNIT = "sbd.service"
 NAME = "watchdog"   # Pacemaker requires this id
 ARM, DISARM = "membership: arm the watchdog", "membership: disarm the watchdog"
 LENGTHEN = "membership: lengthen the wait for the watchdog"
@@ -51,7 +50,8 @@ def files(site: Site) -> tuple[NodeFile, ...]:
     found = entry(site.cluster)
     if found is None:
         return ()
-    return (NodeFile(SETTINGS, environment.emit(environment.document({
+    path = f"{site.distribution.layout.environment_files}/sbd"
+    return (NodeFile(path, environment.emit(environment.document({
         "SBD_PACEMAKER": "yes",
         "SBD_STARTMODE": "always",
         "SBD_DELAY_START": "no",

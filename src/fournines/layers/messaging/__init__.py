@@ -49,7 +49,7 @@ def _contribute(site: Site) -> Contribution:
 
         return active_passive.contribute(site, spec)
     plain = Contribution(
-        packages=dict.fromkeys(site.controllers, site.distro.layers["messaging"]),
+        packages=dict.fromkeys(site.controllers, site.distribution.packages.broker),
         files={node.name: artifacts.files(site, node) for node in site.cluster.controllers},
         services=procedures.services(site),
         steps=procedures.steps(site),

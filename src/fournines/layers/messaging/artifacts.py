@@ -110,7 +110,7 @@ def plugin_files(site: Site) -> tuple[str, ...]:
 
 def patches(site: Site) -> tuple[str, ...]:
     """The Erlang files that a clustered broker evaluates at boot. Only RabbitMQ 3.10 gets any."""
-    return (LOAD_CODE, TELL_LEADERS) if Patch.RABBITMQ in site.distro.patches else ()
+    return (LOAD_CODE, TELL_LEADERS) if Patch.RABBITMQ in site.distribution.patches else ()
 
 
 def evaluating(*files: str) -> str:
@@ -188,7 +188,7 @@ def _environment(site: Site, node: Node, spec: MessagingSpec) -> environment.Doc
         **({"ENABLED_PLUGINS_FILE": PLUGINS} if spec.metrics else {}),
         "SERVER_ADDITIONAL_ERL_ARGS": resolver + schedulers,
         # RabbitMQ 4 passes these through ERL_FLAGS, where Erlang removes bare quotes.
-        "CTL_ERL_ARGS": resolver.replace('"', '\\"') if site.distro.rabbitmq >= (4, 0) else resolver,
+        "CTL_ERL_ARGS": resolver.replace('"', '\\"') if site.distribution.rabbitmq >= (4, 0) else resolver,
     })
 
 

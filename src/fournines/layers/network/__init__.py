@@ -57,7 +57,7 @@ def _contribute(site: Site) -> Contribution:
                       for agent in AGENTS)
     files = {node.name: artifacts.files(site, node) for node in site.cluster.controllers}
     return Contribution(
-        packages=dict.fromkeys(site.controllers, tuple(agent.name for agent in AGENTS)),
+        packages=dict.fromkeys(site.controllers, site.release.packages["network"]),
         files={node: (*written, *agents) for node, written in files.items()},
         steps=(left.let_go(DISABLE, why="systemd would start them on every node at boot, which would "
                                         "duplicate the routers"),

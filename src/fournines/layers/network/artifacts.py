@@ -33,7 +33,7 @@ class Agent:
     """One of Neutron's agents."""
 
     name: str
-    """The name of its unit, package and program."""
+    """The name of its unit and program."""
     ocf: str
     """Its resource agent, named as in the HA Guide."""
     file: str
@@ -85,7 +85,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     return (
         _config(CONFIG, _shared(site)),
         *(_config(agent.config, sections) for agent, sections in zip(AGENTS, own, strict=True)),
-        *(_unit(agent) for agent in AGENTS))
+        *(_unit(site, agent) for agent in AGENTS))
 
 
 def _config(path: str, sections: Mapping[str, oslo.Section]) -> NodeFile:
@@ -93,7 +93,7 @@ def _config(path: str, sections: Mapping[str, oslo.Section]) -> NodeFile:
 
 
 def _shared(site: Site) -> Mapping[str, oslo.Section]:
-    messaging = oslo.messaging(site, ACCOUNT)
+    messaging, program = oslo.messaging(site, ACCOUNT), site.release.program
     return {
         "DEFAULT": {
             "use_stderr": True,     # into the journal
@@ -107,8 +107,8 @@ def _shared(site: Site) -> Mapping[str, oslo.Section]:
         },
         "agent": {
             "report_interval": REPORT_INTERVAL_S,
-            "root_helper": "sudo /usr/bin/neutron-rootwrap /etc/neutron/rootwrap.conf",
-            "root_helper_daemon": "sudo /usr/bin/neutron-rootwrap-daemon /etc/neutron/rootwrap.conf",
+            "root_helper": f"sudo {program('neutron-rootwrap')} {FOLDER}/rootwrap.conf",
+            "root_helper_daemon": f"sudo {program('neutron-rootwrap-daemon')} {FOLDER}/rootwrap.conf",
         },
         "experimental": {"linuxbridge": True},
         "oslo_concurrency": {"lock_path": "/run/lock/neutron"},
@@ -140,10 +140,10 @@ def _metadata(site: Site) -> Mapping[str, oslo.Section]:
     }}
 
 
-def _unit(agent: Agent) -> NodeFile:
+def _unit(site: Site, agent: Agent) -> NodeFile:
     """A unit that only Pacemaker starts. Its dnsmasq and keepalived processes stop with it, because another
     node takes them over."""
-    command: Sequence[Scalar] = (f"/usr/bin/{agent.name}", f"--config-file={CONFIG}",
+    command: Sequence[Scalar] = (site.release.program(agent.name), f"--config-file={CONFIG}",
                                  f"--config-file={agent.config}")
     document = systemd.document({
         "Unit": {

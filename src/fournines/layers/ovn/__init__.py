@@ -9,6 +9,7 @@ from fournines.blueprint.contribution import Contribution, Exchange
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import GATEWAY, Cluster
+from fournines.distros import PLATFORMS
 from fournines.layers import backends
 from fournines.layers.availability import ModelService, Tier, Way, replication
 from fournines.layers.layer import Layer, Site
@@ -31,11 +32,11 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 def _contribute(site: Site) -> Contribution:
     files: dict[str, tuple[NodeFile, ...]] = {
         node.name: central.files(site, node) for node in backends.raft_members(site.cluster)}
-    packages = dict.fromkeys(files, site.distro.cloud_layers["ovn"])
+    packages = dict.fromkeys(files, site.distribution.packages.ovn_central)
     for node in chassis.nodes(site.cluster):
         files[node.name] = tuple(dict.fromkeys((*files.get(node.name, ()),
                                                 *chassis.files(site, _spec(site.cluster), node))))
-        packages[node.name] = (*packages.get(node.name, ()), *site.distro.cloud_layers["ovn.chassis"])
+        packages[node.name] = (*packages.get(node.name, ()), *site.distribution.packages.ovn_chassis)
     return Contribution(
         packages=packages, files=files,
         services=procedures.services(site),
@@ -64,7 +65,8 @@ def _lifecycle() -> Lifecycle:
         resume={Resume.CLIENTS: maintenance.resume},
         depart={Forget.MEMBERS: departure.forget},
         # The node's address may be on one of their bridges, so these do not stop for an upgrade either.
-        stop=Stop(keep=(chassis.SWITCH_UNIT, chassis.SETUP_UNIT)),
+        stop=Stop(keep=(*dict.fromkeys(each.distribution.layout.openvswitch_unit for each in PLATFORMS),
+                        chassis.SETUP_UNIT)),
         restore=Restore(before={Reset.SWITCHES: backup.before_restore}),
         upgrade=Upgrade(),
         availability=_availability)

@@ -13,7 +13,7 @@ from fournines.layers.ovn.central import IDENTITY, drop_in, drop_in_path
 from fournines.layers.ovn.spec import OvnSpec
 from fournines.layers.shipped_library import script
 
-SWITCH_UNIT, CONTROLLER_UNIT = "openvswitch-switch.service", "ovn-controller.service"
+CONTROLLER_UNIT = "ovn-controller.service"
 SETUP_UNIT = "fournines-ovn-chassis.service"
 SYSTEM_ID = "/etc/openvswitch/system-id.conf"
 SETUP_FILES = ("/usr/lib/fournines/ovn_chassis.py", "/etc/fournines/ovn-chassis.json",
@@ -94,12 +94,13 @@ def _setup_unit(cluster: Cluster, command: tuple[str, ...]) -> systemd.Document:
     """It runs at every boot, because the host's network configuration puts addresses back on interfaces.
 
     ovn-controller takes its certificate from Open vSwitch's SSL table, which needs no restart."""
+    switch = cluster.platform.distribution.layout.openvswitch_unit
     set_ssl = ("/usr/bin/ovs-vsctl", "--timeout=60", "set-ssl",
                IDENTITY.key, IDENTITY.certificate, IDENTITY.ca)
     return systemd.document({
         "Unit": {"Description": "Configure Open vSwitch as an OVN chassis",
-                 "After": f"network-online.target {SWITCH_UNIT}", "Wants": "network-online.target",
-                 "Requires": SWITCH_UNIT, "StartLimitIntervalSec": 0},
+                 "After": f"network-online.target {switch}", "Wants": "network-online.target",
+                 "Requires": switch, "StartLimitIntervalSec": 0},
         "Service": {"Type": "oneshot", "RemainAfterExit": True, "ExecStart": systemd.command(command),
                     **({"ExecStartPre": systemd.command(set_ssl)} if backends.uses_tls(cluster) else {}),
                     "Restart": "on-failure", "RestartSec": 5},

@@ -88,6 +88,7 @@ def services(site: Site) -> tuple[Service, ...]:
     """A running member is restarted only while all others are healthy."""
     members, every_chassis = health.raft_nodes(site.cluster), health.chassis_nodes(site.cluster)
     databases = tuple(start_of("ovn", each.unit) for each in DATABASES)
+    switch = site.distribution.layout.openvswitch_unit
     return (
         *(Service(each.unit, members, (each.config, drop_in_path(each.unit)),
                   Gate(health.is_member(each), _READY_S), others_ok=OnOthers(members, health.is_member(each)),
@@ -97,9 +98,9 @@ def services(site: Site) -> tuple[Service, ...]:
         Service(central.NORTHD_UNIT, members, (drop_in_path(central.NORTHD_UNIT),),
                 Gate(health.NORTHD_RUNS, _READY_S), others_ok=OnOthers(members, health.NORTHD_RUNS),
                 needs=databases),
-        Service(chassis.SWITCH_UNIT, every_chassis, (chassis.SYSTEM_ID,), Gate(health.SWITCH_RUNS, _READY_S)),
+        Service(switch, every_chassis, (chassis.SYSTEM_ID,), Gate(health.SWITCH_RUNS, _READY_S)),
         Service(chassis.SETUP_UNIT, every_chassis, chassis.SETUP_FILES, Gate(Fact(health.SETUP), _READY_S),
-                needs=(restart_of("ovn", chassis.SWITCH_UNIT),)),
+                needs=(restart_of("ovn", switch),)),
         Service(chassis.CONTROLLER_UNIT, every_chassis, (drop_in_path(chassis.CONTROLLER_UNIT),),
                 Gate(health.CONNECTED, _READY_S), needs=(start_of("ovn", chassis.SETUP_UNIT), *databases)),
     )

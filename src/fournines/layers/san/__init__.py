@@ -12,7 +12,6 @@ from fournines.layers.layer import Layer, Site
 from fournines.layers.lifecycle import Lifecycle, Skip, Stop, Upgrade
 from fournines.layers.san.spec import SanSpec
 
-PACKAGES = ("util-linux", "xfsprogs")
 LAB_DISK_MIB = 640
 
 
@@ -31,7 +30,7 @@ def _contribute(site: Site) -> Contribution:
 
     volumes, nodes = _spec(site.cluster).volumes, site.controllers
     return Contribution(
-        packages=dict.fromkeys(nodes, PACKAGES),
+        packages=dict.fromkeys(nodes, site.distribution.packages.shared_disk),
         files=dict.fromkeys(nodes, artifacts.files(volumes)),
         steps=procedures.steps(volumes, nodes),
         probes=health.probes(nodes),

@@ -13,7 +13,6 @@ from fournines.layers.lifecycle import Forget, Lifecycle, Skip, Stop, Upgrade
 from fournines.layers.storage import ports
 from fournines.layers.storage.spec import StorageSpec
 
-PACKAGES = ("drbd-utils", "kmod", "udev", "util-linux", "xfsprogs")
 SIDES = 2
 MODULES = ("drbd", "xfs")
 LAB_DISK_MIB = 448   # a database, its log and mkfs.xfs's minimum of 300; all is synced once
@@ -62,7 +61,7 @@ def _contribute(site: Site) -> Contribution:
     spec, nodes = _spec(site.cluster), site.controllers
     joining = departure.joining_steps(site, spec.resources)
     return Contribution(
-        packages=dict.fromkeys(nodes, PACKAGES),
+        packages=dict.fromkeys(nodes, site.distribution.packages.drbd),
         files=dict.fromkeys(nodes, artifacts.files(site, spec)),
         steps=(*procedures.steps(spec.resources, nodes, artifacts.options(site, spec)), *joining),
         probes=health.probes(nodes),

@@ -5,7 +5,6 @@ from __future__ import annotations
 from fournines.blueprint.contribution import Contribution, Exchange, SecretKind, SecretNeed
 from fournines.blueprint.datasets import Dataset
 from fournines.blueprint.preconditions import precondition
-from fournines.blueprint.requests import NODE_PYTHON
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.errors import ClusterFileError
@@ -16,8 +15,11 @@ from fournines.layers.swift import artifacts, health, ports, procedures, topolog
 from fournines.layers.swift.spec import SwiftSpec
 from fournines.layers.swift.topology import names
 
-_RING_PACKAGES = ("rsync", "swift")
-PACKAGES = (*_RING_PACKAGES, "swift-account", "swift-container", "swift-object", "xfsprogs")
+
+def packages(cluster: Cluster, *, storage: bool) -> tuple[str, ...]:
+    """What a node needs for the rings, and a storage node besides."""
+    tools, parts = cluster.platform.distribution.packages, cluster.platform.release.packages
+    return (*tools.rsync, *parts["swift.rings"], *((*parts["swift.storage"], *tools.xfs) if storage else ()))
 
 
 def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
@@ -32,14 +34,14 @@ def _datasets(cluster: Cluster, requests: Exchange) -> tuple[Dataset, ...]:
     """The rings, without which the objects on surviving devices could not be found."""
     return (Dataset("swift-rings.zip", "Swift's rings", names(cluster.controllers),
                     ready=("test", "-s", artifacts.RINGS_ARCHIVE), dump=("cat", artifacts.RINGS_ARCHIVE),
-                    load=(*NODE_PYTHON, artifacts.RINGS_SCRIPT, "load"),
+                    load=(*cluster.platform.release.python, artifacts.RINGS_SCRIPT, "load"),
                     traces=(artifacts.RINGS, "-name", "*.zip"), before=(procedures.CATCH_UP,)),)
 
 
 def _contribute(site: Site) -> Contribution:
     swift = topology.topology(site.cluster)
     return Contribution(
-        packages={node.name: PACKAGES if node in swift.storage else _RING_PACKAGES for node in swift.nodes},
+        packages={node.name: packages(site.cluster, storage=node in swift.storage) for node in swift.nodes},
         directories={node.name: artifacts.directories(swift, node) for node in swift.nodes},
         files={node.name: artifacts.files(site, swift, node) for node in swift.nodes},
         checks=(precondition("swift: check for another cluster", names(swift.nodes),
@@ -49,7 +51,7 @@ def _contribute(site: Site) -> Contribution:
                                      "restore them. Otherwise remove the node from that cluster, and move "
                                      f"/etc/swift/*.ring.gz and {artifacts.RINGS} away"),),
         services=tuple(procedures.services(swift)),
-        steps=(*procedures.device_steps(site, swift), *procedures.ring_steps(swift)),
+        steps=(*procedures.device_steps(site, swift), *procedures.ring_steps(swift, site.release.python)),
         probes=health.probes(site, swift),
         invariants=health.invariants(swift),
         members=(health.members(swift),))

@@ -9,7 +9,7 @@ from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Either, Fact, Not, OnAny, OnEvery, Test
-from fournines.blueprint.requests import NODE_PYTHON, Run
+from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Probe
 from fournines.cluster.topology import STORAGE
 from fournines.layers.departure import Departure
@@ -36,10 +36,10 @@ def prepare(site: Site, departure: Departure) -> Work:
         return Work()
     controllers = departure.split(departure.before.controllers).staying
     running = tuple(name for name in leaving if name in departure.running)
-    share = Run((*NODE_PYTHON, artifacts.RINGS_SCRIPT, "share", *leaving), timeout_s=300.0)
+    share = Run((*site.release.python, artifacts.RINGS_SCRIPT, "share", *leaving), timeout_s=300.0)
     return Work(
         probes=(Probe(SHARE, dict.fromkeys(controllers, share), partial(health.parse_report, Share)),
-                health.handoffs_probe(LEFT, running)),
+                health.handoffs_probe(LEFT, running, site.release.python)),
         requires=(
             Invariant(f"every Swift partition keeps two replicas without {name_list(leaving)}",
                       OnEvery(controllers, Fact(SHARE, "replicas", Test.LE, 1)),

@@ -126,19 +126,20 @@ def unused_units(swift: Topology) -> BootDisabled:
     return BootDisabled("swift.unused", artifacts.UNUSED_UNITS, names(swift.storage))
 
 
-def handoffs_probe(name: str, nodes: tuple[str, ...]) -> Probe:
+def handoffs_probe(name: str, nodes: tuple[str, ...], python: tuple[str, ...] = NODE_PYTHON) -> Probe:
     """It lists every partition, so drills skip it while they measure."""
-    return Probe(name, {node: Run((*NODE_PYTHON, artifacts.RINGS_SCRIPT, "handoffs", node), timeout_s=60.0)
+    return Probe(name, {node: Run((*python, artifacts.RINGS_SCRIPT, "handoffs", node), timeout_s=60.0)
                         for node in nodes}, partial(parse_report, Handoffs), costly=True)
 
 
 def probes(site: Site, swift: Topology) -> tuple[Probe, ...]:
     """All probes of the layer."""
+    python = site.release.python
     return (
         owner_probe(names(swift.nodes)),
-        Probe(RINGS, dict.fromkeys(names(swift.nodes), Run((*NODE_PYTHON, artifacts.RINGS_SCRIPT, "status"))),
+        Probe(RINGS, dict.fromkeys(names(swift.nodes), Run((*python, artifacts.RINGS_SCRIPT, "status"))),
               partial(parse_report, Rings)),
-        handoffs_probe(HANDOFFS, names(swift.storage)),
+        handoffs_probe(HANDOFFS, names(swift.storage), python),
         Probe(DEVICES, {node.name: Run((*NODE_PYTHON, artifacts.DEVICES_SCRIPT, "status",
                                         *device_arguments(site, swift, node)), timeout_s=60.0)
                         for node in swift.storage}, partial(parse_report, Devices)),

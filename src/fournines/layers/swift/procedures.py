@@ -60,7 +60,7 @@ def device_steps(site: Site, swift: Topology) -> tuple[Step, ...]:
                                           "their packages enable them, and they are not configured"))
 
 
-def ring_steps(swift: Topology) -> tuple[Step, ...]:
+def ring_steps(swift: Topology, python: tuple[str, ...] = NODE_PYTHON) -> tuple[Step, ...]:
     """Rings cannot be derived from the cluster file alone: a rebalance must start from the previous ones, or
     it would move nearly all data. So one controller changes them, and every node keeps a copy."""
     nodes, controllers, storage = names(swift.nodes), names(swift.controllers), names(swift.storage)
@@ -73,9 +73,9 @@ def ring_steps(swift: Topology) -> tuple[Step, ...]:
         All((Fact(RINGS, "generation", wanted=0), OnEvery(storage, Fact(DEVICES, "empty")))),
         All((Fact(RINGS, "generation", Test.GE, 1), Either((replicated, Fact(RINGS, "losing_devices")))))))
     sources = tuple(f"{node.management}:{RSYNC_PORT}" for node in swift.controllers)
-    fetch = {node.name: (Run((*NODE_PYTHON, artifacts.RINGS_SCRIPT, "fetch", str(node.management), *sources),
+    fetch = {node.name: (Run((*python, artifacts.RINGS_SCRIPT, "fetch", str(node.management), *sources),
                              timeout_s=600.0),) for node in swift.nodes}
-    build = RunInUnit("fournines-swift-rings.service", (*NODE_PYTHON, artifacts.RINGS_SCRIPT, "build"),
+    build = RunInUnit("fournines-swift-rings.service", (*python, artifacts.RINGS_SCRIPT, "build"),
                       timeout_s=_BUILD_S)
     return (
         Step(CATCH_UP, On.EACH, fetch, "a new node, or one that missed a change, gets them from a controller",

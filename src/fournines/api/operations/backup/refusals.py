@@ -10,19 +10,19 @@ from fournines.blueprint.datasets import Dataset
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.preconditions import first_entry
 from fournines.blueprint.snapshot import Absent, Gone
+from fournines.distros import PLATFORMS
 from fournines.errors import Refused
-from fournines.layers.api.services import SERVICES
 from fournines.layers.backup import contents
 from fournines.layers.layer import Site
 
-MIGRATIONS = {pair: tuple(each.name for each in SERVICES if pair in each.migrates)
-              for service in SERVICES for pair in service.migrates}
+MIGRATIONS = {(old, each.release.name): services for each in PLATFORMS
+              for old, services in each.release.upgrades_from.items()}
 """For a pair of releases, the services whose schema migrations can go from one to the other in one run."""
 
 
 def refuse_other_release(header: Header, site: Site) -> None:
     """Raises ``Refused`` unless the cluster's services can use the archive's databases."""
-    old, new = header.release, site.distro.release
+    old, new = header.release, site.release.name
     if old == new:
         return
     if (old, new) not in MIGRATIONS:

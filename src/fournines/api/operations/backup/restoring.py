@@ -101,8 +101,8 @@ class _Restore:
         loading = [*await self._loading(context, datasets),
                    *(self.instances.before_nova() if has_instances else ())
                    ] if self.progress.phase is Phase.LOADING else []
-        upgrade = "" if header.release == context.site.distro.release else (
-            f"migrate the schemas from {header.release} to {context.site.distro.release}, and ")
+        upgrade = "" if header.release == context.site.release.name else (
+            f"migrate the schemas from {header.release} to {context.site.release.name}, and ")
         last = context.of_layers({layer: each.after for layer, each in _entries(context.site).items()
                                   if each.after})
         return [*loading, Local("record that all data are loaded", partial(self._enter, Phase.LOADED)),

@@ -26,11 +26,11 @@ _SERVICES = ("keystone", "glance", "cinder", "heat", "masakari", "nova")
 _TURN_HOURS = 2
 
 
-def _unit(names: tuple[str, ...]) -> NodeFile:
+def _unit(site: Site, names: tuple[str, ...]) -> NodeFile:
     return NodeFile(units.path(UNIT), systemd.emit(systemd.document({
         "Unit": {"Description": "Purge deleted rows from OpenStack's databases"},
         "Service": {"Type": "oneshot", "EnvironmentFile": "-/etc/default/fournines-purge",
-                    "ExecStart": systemd.command((SCRIPT, *names)),
+                    "ExecStart": systemd.command(site.release.command(SCRIPT, *names)),
                     "TimeoutStartSec": _TURN_HOURS * 3600 - 600}})).encode())
 
 
@@ -50,12 +50,12 @@ def parse_result(reply: JsonValue) -> str:
 
 
 def contribute(site: Site) -> Contribution:
-    """Nothing on Zed, or where Pacemaker runs the services."""
+    """Nothing on a release without it, or where Pacemaker runs the services."""
     cluster, nodes = site.cluster, site.controllers
-    if cluster.release == "zed" or settings.is_active_passive(cluster):
+    if not site.release.purges or settings.is_active_passive(cluster):
         return Contribution()
     shared = (script("api", SCRIPT),
-              _unit(tuple(name for name in _SERVICES if name in settings.spec_of(cluster).services)))
+              _unit(site, tuple(name for name in _SERVICES if name in settings.spec_of(cluster).services)))
     result = Run(("systemctl", "show", "-P", "Result", UNIT), timeout_s=10.0)
     return Contribution(
         files={name: (*shared, _timer(turn)) for turn, name in enumerate(nodes)},

@@ -43,6 +43,7 @@ def online_migrations(site: Site) -> Work:
     return Work(tuple(
         Step(f"api: run the online data migrations of {service.name}", On.FIRST,
              dict.fromkeys(site.controllers, (RunInUnit(f"fournines-migrate-{service.name}-data.service",
-                                                        run.argv, user=run.user, timeout_s=run.timeout_s),)),
+                                                        site.release.command(*run.argv), user=run.user,
+                                                        timeout_s=run.timeout_s),)),
              why="every server now runs the new version")
         for service in chosen(site.cluster) if (run := service.migrate_data)))

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from fournines.cluster.topology import Cluster
+from fournines.distros import PLATFORMS, Release
 from fournines.layers.api import settings
 from fournines.layers.api.services import (
     cinder,
@@ -39,7 +42,8 @@ def descriptions(name: str) -> tuple[ApiService, ...]:
 def chosen(cluster: Cluster) -> tuple[ApiService, ...]:
     """The services that the cluster file names, each in the variant that fits its layers and release."""
     named = settings.spec_of(cluster).services
-    variants = (_variant(service, cluster) for service in SERVICES if service.name in named)
+    variants = (_installed_by(cluster.platform.release, _variant(service, cluster))
+                for service in SERVICES if service.name in named)
     return tuple(service.adapt(service, cluster) for service in variants)
 
 
@@ -50,9 +54,17 @@ def _variant(service: ApiService, cluster: Cluster) -> ApiService:
     return service
 
 
-def packages_of(release: str, *, cloud: bool = False) -> tuple[str, ...]:
+def _installed_by(release: Release, service: ApiService) -> ApiService:
+    packages = release.services.get(service.key, service.packages)
+    return service if packages == service.packages else replace(service, packages=packages)
+
+
+def packages_of(release: str, *, cloud: bool = False, distro: str = "") -> tuple[str, ...]:
     """The packages of the services that a release supports, except those ``on_demand``. Without ``cloud``,
     only of those that need no further layer."""
-    return tuple(name for service in (*SERVICES, *VARIANTS) for name in service.packages
+    listed = next((each.release.services for each in PLATFORMS
+                   if each.release.name == release and distro in ("", each.distribution.name)), {})
+    return tuple(name for service in (*SERVICES, *VARIANTS)
+                 for name in listed.get(service.key, service.packages)
                  if release in service.releases and not service.on_demand
                  and (cloud or not service.needs_layers))

@@ -15,7 +15,7 @@ UNIT = "cinder-api.service"
 CONFIG, UWSGI = "/etc/cinder/cinder.conf", "/etc/cinder/fournines-uwsgi.ini"
 PORT = 8776
 IDENTITY_SECRET = "api.cinder.identity"  # noqa: S105 - its name in the secret store
-CINDER_WSGI = uwsgi.Application("cinder", "cinder-api", "/usr/bin/cinder-wsgi", PORT)
+CINDER_WSGI = uwsgi.Application("cinder", "cinder-api", "", PORT)
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
@@ -25,7 +25,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
                  "cinder", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, CINDER_WSGI)),
         units.unit_file(site, UNIT, "cinder", "OpenStack Block Storage API",
-                        uwsgi.command(UWSGI, site.distro.layout), port=PORT),
+                        uwsgi.command(UWSGI, site.distribution.layout), port=PORT),
     )
 
 
@@ -54,11 +54,11 @@ def sections(site: Site, node: Node) -> dict[str, Section]:
 
 
 SERVICE = ApiService(
-    name="cinder", unit=UNIT, agent="cinder-api", port=PORT, packages=("cinder-api",),
+    name="cinder", unit=UNIT, agent="cinder-api", port=PORT,
     hosts=Registry("api.former hosts in cinder", "/v3/{project}/os-services", "services", ("host",)),
     endpoint=Endpoint("volumev3", "OpenStack Block Storage", "/v3/%(project_id)s"),
     synthetic_path="/v3/{project}/types?limit=1", config=CONFIG,
     migrate=Run(("cinder-manage", "db", "sync"), user="cinder", timeout_s=600.0),
     migrate_data=Run(("cinder-manage", "db", "online_data_migrations"), user="cinder", timeout_s=3600.0),
     migrations="db/migrations/versions", files=files, wsgi=CINDER_WSGI, identity_secret=IDENTITY_SECRET,
-    releases=("2025.1", "zed"), listing="/v3/volumes?limit=1")
+    listing="/v3/volumes?limit=1")

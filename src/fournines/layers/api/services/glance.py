@@ -32,8 +32,9 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     # Synthetic checks detect a hung store. Active-passive has none, and relies on the blocked workers failing
     # Pacemaker's monitor.
     threads = () if settings.is_active_passive(site.cluster) else ("--files-in-threads",)
-    patched = Patch.GLANCE in site.distro.patches
-    command = (*((SCRIPT, *threads) if patched else ("/usr/bin/glance-api",)), f"--config-file={CONFIG}")
+    patched = Patch.GLANCE in site.release.patches
+    program = (SCRIPT, *threads) if patched else (site.release.program("glance-api"),)
+    command = (*program, f"--config-file={CONFIG}")
     return (
         NodeFile(CONFIG, ini.emit(ini.oslo(sections(site, node))).encode(), 0o640, "root",
                  "glance", secret=True),
@@ -80,13 +81,12 @@ def sections(site: Site, node: Node) -> dict[str, Section]:
 
 
 SERVICE = ApiService(
-    name="glance", unit=UNIT, agent="glance-api", port=PORT, packages=("glance-api",),
-    migrates=(("zed", "2025.1"),), uses_layers=("images",),
+    name="glance", unit=UNIT, agent="glance-api", port=PORT, uses_layers=("images",),
     endpoint=Endpoint("image", "OpenStack Image"), synthetic_path="/v2/images?limit=1", config=CONFIG,
     migrate=Run(("glance-manage", "db", "sync"), user="glance", timeout_s=600.0),
     expand=tuple(Run(("glance-manage", "db", phase), user="glance", timeout_s=600.0)
                  for phase in ("expand", "migrate")),
     migrations="db/sqlalchemy/alembic_migrations/versions",
-    files=files, store=_store, releases=("2025.1", "zed"), listing="/v2/images?limit=1",
+    files=files, store=_store, listing="/v2/images?limit=1",
     directories=tuple(NodeDirectory(directory, 0o750, "glance", "glance") for directory in (STAGING, TASKS)),
     identity_secret=IDENTITY_SECRET)

@@ -29,9 +29,9 @@ IDENTITY_SECRET = oslo.identity_secret("heat")
 KEY_SECRET = "api.heat.encryption-key"  # noqa: S105 - its name in the secret store
 STACK_DOMAIN = Domain("heat", "heat_domain_admin", "api.heat.domain-admin", roles=("heat_stack_user",))
 # Every request waits for an engine. If those are silent, health checks must still find a free thread.
-API_WSGI = uwsgi.Application("heat", "heat-api", "/usr/bin/heat-wsgi-api", PORT, threads=16)
+API_WSGI = uwsgi.Application("heat", "heat-api", "", PORT, threads=16)
 CFN_ENDPOINT = Endpoint("cloudformation", "OpenStack Orchestration, CloudFormation API", "/v1")
-CFN_WSGI = uwsgi.Application("heat", "heat-api-cfn", "/usr/bin/heat-wsgi-api-cfn", CFN_PORT, threads=16,
+CFN_WSGI = uwsgi.Application("heat", "heat-api-cfn", "", CFN_PORT, threads=16,
                              options={"pythonpath": CFN_FILTERS,
                                       "env": f"OS_PASTE_DEPLOY__API_PASTE_CONFIG={CFN_PASTE}"})
 _HEARTBEAT_S = 15
@@ -42,12 +42,12 @@ _ENGINE_STOP: oslo.Section = {"KillMode": "mixed", "TimeoutStopSec": 120}
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its configuration, uWSGI settings and units, and the daemon that fails the stacks of dead engines."""
-    layout = site.distro.layout
+    layout = site.distribution.layout
     return (
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "heat", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, API_WSGI)),
         NodeFile(CFN_UWSGI, uwsgi.emit(site, node, CFN_WSGI)),
-        NodeFile(CFN_PASTE, ini.emit(_cfn_pipeline()).encode()),
+        NodeFile(CFN_PASTE, ini.emit(_cfn_pipeline(site)).encode()),
         script("api", f"{CFN_FILTERS}/heat_ec2token.py", 0o644),
         NodeFile(GUARD_SETTINGS, _guard_settings(site), 0o640, "root", "heat", secret=True),
         script("api", GUARD),
@@ -56,7 +56,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         units.companion_file(site, CFN_UNIT, "heat", "OpenStack Orchestration CloudFormation API",
                              uwsgi.command(CFN_UWSGI, layout)),
         units.companion_file(site, ENGINE_UNIT, "heat", "OpenStack Orchestration engine",
-                             ("/usr/bin/heat-engine", f"--config-file={CONFIG}"), _ENGINE_STOP),
+                             (site.release.program("heat-engine"), f"--config-file={CONFIG}"), _ENGINE_STOP),
         units.companion_file(site, GUARD_UNIT, "heat", "Fails the stacks of dead Heat engines",
                              (GUARD, GUARD_SETTINGS)),
     )
@@ -93,9 +93,9 @@ def _config(site: Site, node: Node) -> ini.Document:
     })
 
 
-def _cfn_pipeline() -> ini.Document:
+def _cfn_pipeline(site: Site) -> ini.Document:
     """The packaged pipeline of the CloudFormation API, with our filter for EC2 signatures."""
-    packaged = "config:/etc/heat/api-paste.ini"
+    packaged = f"config:{site.release.paths['heat.paste']}"
     filters = ("cors", "request_id", "http_proxy_to_wsgi", "cfnversionnegotiation", "ec2authtoken",
                "authtoken", "context", "osprofiler")
     return ini.paste({
@@ -120,7 +120,7 @@ def _guard_settings(site: Site) -> bytes:
 
 
 SERVICE = ApiService(
-    name="heat", releases=("2025.1",), packages=("heat-api", "heat-api-cfn", "heat-engine"), on_demand=True,
+    name="heat", on_demand=True,
     unit=UNIT, agent="", port=PORT, config=CONFIG, files=files, wsgi=API_WSGI, needs_layers=("messaging",),
     companions=(ENGINE_UNIT, CFN_UNIT, GUARD_UNIT),
     endpoint=Endpoint("orchestration", "OpenStack Orchestration", "/v1/%(project_id)s"),

@@ -24,17 +24,12 @@ CONFIG, UWSGI = "/etc/openstack-dashboard/local_settings.py", "/etc/openstack-da
 PORT = 8780
 KEY_SECRET = "api.horizon.secret-key"  # noqa: S105 - its name in the secret store
 LOGIN_PAGE = "/auth/login/"
-_MANAGE = "/usr/share/openstack-dashboard/manage.py"
-_PLUGINS = {"heat": "python3-heat-dashboard"}
+_MANAGE = "horizon.manage"   # Django's manage.py, in ``Release.paths``
 _OWN_MEMBER = "own_member"
 _UPLOADS = "/var/tmp"  # noqa: S108 - the unit has its own
 
 # A page starts several requests at once, and an image upload keeps its thread for minutes.
-HORIZON_WSGI = uwsgi.Application(
-    "horizon", "horizon", "/usr/share/openstack-dashboard/wsgi.py", PORT, threads=8, options={
-        "static-map": "/static=/var/lib/openstack-dashboard/static",
-        "offload-threads": 1,
-        "unique-cron": f"17 -1 -1 -1 -1 {_MANAGE} clearsessions"})   # Django keeps expired sessions
+HORIZON_WSGI = uwsgi.Application("horizon", "horizon", "", PORT, threads=8)
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
@@ -43,12 +38,15 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     text = settings_file.emit(_settings(site, node), annotated=("ALLOWED_HOSTS",))
     # Django stores an upload before it checks the login. A tmpfs bounds all of them together.
     limit_mib = settings.spec_of(site.cluster).dashboard_upload_mib
-    limited = replace(HORIZON_WSGI, options={**HORIZON_WSGI.options, "limit-post": limit_mib << 20})
+    clear = " ".join(site.release.command(_MANAGE, "clearsessions"))   # Django keeps expired sessions
+    limited = replace(HORIZON_WSGI, options={
+        "static-map": f"/static={site.release.paths['horizon.static']}", "offload-threads": 1,
+        "unique-cron": f"17 -1 -1 -1 -1 {clear}", "limit-post": limit_mib << 20})
     return (
         NodeFile(CONFIG, text.encode(), 0o640, "root", "horizon", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, limited)),
         units.unit_file(site, UNIT, "horizon", "OpenStack Dashboard",
-                        uwsgi.command(UWSGI, site.distro.layout), port=PORT,
+                        uwsgi.command(UWSGI, site.distribution.layout), port=PORT,
                         further={"TemporaryFileSystem": f"{_UPLOADS}:size={limit_mib}M,mode=1777"}),
     )
 
@@ -110,9 +108,9 @@ def _databases(site: Site, node: Node) -> dict[str, object]:
 
 
 def _with_plugins(service: ApiService, cluster: Cluster) -> ApiService:
-    named = settings.spec_of(cluster).services
-    return replace(service, packages=(*service.packages,
-                                      *(package for name, package in _PLUGINS.items() if name in named)))
+    parts = cluster.platform.release.packages
+    plugins = (parts.get(f"horizon.{name}", ()) for name in settings.spec_of(cluster).services)
+    return replace(service, packages=(*service.packages, *(name for names in plugins for name in names)))
 
 
 _MIGRATE = Run((_MANAGE, "migrate", "sessions", "--no-input", f"--database={_OWN_MEMBER}"), user="horizon",
@@ -120,7 +118,7 @@ _MIGRATE = Run((_MANAGE, "migrate", "sessions", "--no-input", f"--database={_OWN
 
 # The cookie of the synthetic check names no session, but Django has to query the database to find that out.
 SERVICE = ApiService(
-    name="horizon", releases=("2025.1",), packages=("openstack-dashboard", "python3-mysqldb"), on_demand=True,
+    name="horizon", on_demand=True,
     adapt=_with_plugins, unit=UNIT, agent="", port=PORT, website=True, config=CONFIG, files=files,
     wsgi=HORIZON_WSGI, uses_broker=False, secrets=(SecretNeed(KEY_SECRET, SecretKind.PASSWORD),),
     databases=(Database("horizon", (_MIGRATE,), "contrib/sessions/migrations", package="django"),),

@@ -24,20 +24,19 @@ CONFIG, UWSGI = "/etc/keystone/keystone.conf", "/etc/keystone/fournines-uwsgi.in
 FERNET_KEYS, CREDENTIAL_KEYS = "/etc/keystone/fernet-keys", "/etc/keystone/credential-keys"
 FERNET_SECRET, CREDENTIAL_SECRET = "api.keystone.fernet-keys", "api.keystone.credential-keys"
 SCRIPT = "/usr/lib/fournines/keystone_wsgi.py"
-KEYSTONE_WSGI = uwsgi.Application("keystone", "keystone-api", "/usr/bin/keystone-wsgi-public",
-                                  settings.IDENTITY_PORT, forks=True)
+KEYSTONE_WSGI = uwsgi.Application("keystone", "keystone-api", "", settings.IDENTITY_PORT, forks=True)
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its configuration, uWSGI settings, wrapper script and unit."""
-    patched = Patch.KEYSTONE in site.distro.patches
+    patched = Patch.KEYSTONE in site.release.patches
     application = replace(KEYSTONE_WSGI, script=SCRIPT) if patched else KEYSTONE_WSGI
     return (
         NodeFile(CONFIG, ini.emit(_config(site)).encode(), 0o640, "root", "keystone", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, application)),
         *((script("api", SCRIPT, 0o644),) if patched else ()),
         units.unit_file(site, UNIT, "keystone", "OpenStack Identity API",
-                        uwsgi.command(UWSGI, site.distro.layout), port=settings.IDENTITY_PORT),
+                        uwsgi.command(UWSGI, site.distribution.layout), port=settings.IDENTITY_PORT),
     )
 
 
@@ -96,9 +95,7 @@ def _config(site: Site) -> ini.Document:
 # because Keystone answers most other requests from its cache.
 SERVICE = ApiService(
     name="keystone", unit=UNIT, agent="keystone", port=settings.IDENTITY_PORT,
-    migrates=(("zed", "2025.1"),),
     repeatable_post="/v3/auth/tokens", synthetic_path="/v3/users/{user}/application_credentials",
-    packages=("keystone",), releases=("2025.1", "zed"),
     endpoint=Endpoint("identity", "OpenStack Identity", "/v3"), config=CONFIG,
     migrate=Run(("keystone-manage", "db_sync"), user="keystone", timeout_s=600.0),
     expand=(Run(("keystone-manage", "db_sync", "--expand"), user="keystone", timeout_s=600.0),),

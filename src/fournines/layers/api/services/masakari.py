@@ -20,8 +20,7 @@ UNIT, ENGINE_UNIT = "masakari-api.service", "masakari-engine.service"
 CONFIG, UWSGI = "/etc/masakari/masakari.conf", "/etc/masakari/fournines-uwsgi.ini"
 PORT = backends.MASAKARI_PORT
 IDENTITY_SECRET = oslo.identity_secret("masakari")
-MASAKARI_WSGI = uwsgi.Application("masakari", "masakari-api", "/usr/bin/masakari-wsgi", PORT,
-                                  amqp_heartbeats=False)
+MASAKARI_WSGI = uwsgi.Application("masakari", "masakari-api", "", PORT, amqp_heartbeats=False)
 TASKS = "/usr/lib/fournines/masakari"
 # Masakari finds a task by its entry point.
 _TASK_PACKAGE = {"METADATA": "Metadata-Version: 2.1\nName: fournines-tasks\nVersion: 1\n",
@@ -54,9 +53,9 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         *(NodeFile(f"{TASKS}/fournines_tasks-1.dist-info/{name}", text.encode())
           for name, text in _TASK_PACKAGE.items()),
         units.unit_file(site, UNIT, "masakari", "OpenStack Instance HA API",
-                        uwsgi.command(UWSGI, site.distro.layout), port=PORT),
+                        uwsgi.command(UWSGI, site.distribution.layout), port=PORT),
         units.companion_file(site, ENGINE_UNIT, "masakari", "OpenStack Instance HA engine",
-                             ("/usr/bin/masakari-engine", f"--config-file={CONFIG}"),
+                             (site.release.program("masakari-engine"), f"--config-file={CONFIG}"),
                              {"Environment": f"PYTHONPATH={TASKS}"}),
     )
 
@@ -93,7 +92,7 @@ def _config(site: Site, node: Node) -> ini.Document:
 
 # It has no agent check and no client path in drills, because only administrators may use it.
 SERVICE = ApiService(
-    name="masakari", releases=("2025.1",), packages=("masakari-api", "masakari-engine"), on_demand=True,
+    name="masakari", on_demand=True,
     unit=UNIT, agent="", port=PORT, config=CONFIG, files=files, wsgi=MASAKARI_WSGI, companions=(ENGINE_UNIT,),
     needs_layers=("messaging",), needs_services=("nova",), check_path="/", admin_check="/v1/segments?limit=1",
     migrate=Run(("masakari-manage", "db", "sync"), user="masakari", timeout_s=600.0),

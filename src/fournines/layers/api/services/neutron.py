@@ -21,7 +21,7 @@ ML2 = "/etc/neutron/plugins/ml2/ml2_conf.ini"
 PORT = 9696
 IDENTITY_SECRET = "api.neutron.identity"  # noqa: S105 - its name in the secret store
 ARGUMENTS = (f"--config-file={CONFIG}", f"--config-file={ML2}")
-NEUTRON_WSGI = uwsgi.Application("neutron", "neutron-api", "/usr/bin/neutron-api", PORT, " ".join(ARGUMENTS))
+NEUTRON_WSGI = uwsgi.Application("neutron", "neutron-api", "", PORT, " ".join(ARGUMENTS))
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
@@ -31,9 +31,9 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(ML2, ini.emit(_ml2()).encode(), 0o640, "root", "neutron"),
         NodeFile(UWSGI, uwsgi.emit(site, node, NEUTRON_WSGI)),
         units.unit_file(site, UNIT, "neutron", "OpenStack Networking API",
-                        uwsgi.command(UWSGI, site.distro.layout), port=PORT),
+                        uwsgi.command(UWSGI, site.distribution.layout), port=PORT),
         units.unit_file(site, RPC_UNIT, "neutron", "OpenStack Networking RPC server",
-                        ("/usr/bin/neutron-rpc-server", *ARGUMENTS)),
+                        (site.release.program("neutron-rpc-server"), *ARGUMENTS)),
     )
 
 
@@ -84,7 +84,6 @@ def _ml2() -> ini.Document:
 SERVICE = ApiService(
     name="neutron", unit=UNIT, companions=(RPC_UNIT,), agent="neutron-server", port=PORT,
     hosts=Registry("api.former hosts in neutron", "/v2.0/agents", "agents", ("host",)),
-    packages=("neutron-api", "neutron-rpc-server"),
     endpoint=Endpoint("network", "OpenStack Networking"), synthetic_path="/v2.0/networks?limit=1",
     config=CONFIG,
     migrate=Run(("neutron-db-manage", *ARGUMENTS, "upgrade", "heads"), user="neutron", timeout_s=900.0),

@@ -25,9 +25,8 @@ CONFIG = "/etc/nova/nova.conf"
 UWSGI, METADATA_UWSGI = "/etc/nova/fournines-uwsgi.ini", "/etc/nova/fournines-metadata-uwsgi.ini"
 PORT = backends.NOVA_PORT
 IDENTITY_SECRET = oslo.identity_secret("nova")
-API_WSGI = uwsgi.Application("nova", "nova-api", "/usr/bin/nova-api-wsgi", PORT, amqp_heartbeats=False)
-METADATA_WSGI = uwsgi.Application("nova", "nova-metadata", "/usr/bin/nova-metadata-wsgi",
-                                  backends.METADATA_PORT, amqp_heartbeats=False)
+API_WSGI = uwsgi.Application("nova", "nova-api", "", PORT, amqp_heartbeats=False)
+METADATA_WSGI = uwsgi.Application("nova", "nova-metadata", "", backends.METADATA_PORT, amqp_heartbeats=False)
 _DISCOVER_HOSTS_S = 15
 _PROXIES = {"novnc": (CONSOLE_UNIT, "noVNC"), "spice": (SPICE_UNIT, "SPICE")}
 
@@ -46,7 +45,7 @@ def _as_nova(*argv: str) -> Run:
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its configuration, uWSGI settings and units."""
-    layout, config = site.distro.layout, f"--config-file={CONFIG}"
+    layout, config = site.distribution.layout, f"--config-file={CONFIG}"
     return (
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "nova", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, API_WSGI)),
@@ -55,11 +54,11 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         units.companion_file(site, METADATA_UNIT, "nova", "OpenStack Compute metadata API",
                              uwsgi.command(METADATA_UWSGI, layout)),
         units.companion_file(site, CONDUCTOR_UNIT, "nova", "OpenStack Compute conductor",
-                             ("/usr/bin/nova-conductor", config)),
+                             (site.release.program("nova-conductor"), config)),
         units.companion_file(site, SCHEDULER_UNIT, "nova", "OpenStack Compute scheduler",
-                             ("/usr/bin/nova-scheduler", config)),
+                             (site.release.program("nova-scheduler"), config)),
         *(units.companion_file(site, unit, "nova", f"OpenStack Compute {title} proxy",
-                               (f"/usr/bin/{unit.removesuffix('.service')}", config))
+                               (site.release.program(unit.removesuffix(".service")), config))
           for console, (unit, title) in _PROXIES.items() if console in backends.consoles(site.cluster)),
     )
 
@@ -118,9 +117,8 @@ _SYNC, _CELL_REVISIONS = _as_nova("nova-manage", "db", "sync"), "db/main/migrati
 _MICROVERSION = {"OpenStack-API-Version": "compute 2.53"}
 
 SERVICE = ApiService(
-    name="nova", releases=("2025.1",), unit=UNIT, agent="", port=PORT, config=CONFIG, files=files,
-    hosts=Registry("api.former hosts in nova", "/v2.1/os-services", "services", ("host",)),
-    wsgi=API_WSGI, packages=("nova-api", "nova-conductor", "nova-consoleproxy", "nova-scheduler"),
+    name="nova", unit=UNIT, agent="", port=PORT, config=CONFIG, files=files,
+    hosts=Registry("api.former hosts in nova", "/v2.1/os-services", "services", ("host",)), wsgi=API_WSGI,
     needs_layers=("compute", "messaging"), needs_services=("glance", "neutron", "placement"),
     companions=(CONDUCTOR_UNIT, SCHEDULER_UNIT, METADATA_UNIT, CONSOLE_UNIT, SPICE_UNIT),
     adapt=_with_chosen_consoles,

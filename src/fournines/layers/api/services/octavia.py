@@ -20,7 +20,7 @@ UNIT, AGENT_UNIT = "octavia-api.service", "octavia-driver-agent.service"
 CONFIG, UWSGI = "/etc/octavia/octavia.conf", "/etc/octavia/fournines-uwsgi.ini"
 PORT = 9876
 IDENTITY_SECRET = oslo.identity_secret("octavia")
-OCTAVIA_WSGI = uwsgi.Application("octavia", "octavia-api", "/usr/bin/octavia-wsgi", PORT)
+OCTAVIA_WSGI = uwsgi.Application("octavia", "octavia-api", "", PORT)
 _LOAD_BALANCERS = "/v2/lbaas/loadbalancers?limit=1"
 _AWAIT_SOCKET = "until [ -S /run/octavia/get.sock ]; do sleep 1; done"
 _RECONNECT_S = 5   # the provider's back-off would reach 180 s
@@ -32,9 +32,9 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "octavia", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, OCTAVIA_WSGI)),
         units.unit_file(site, UNIT, "octavia", "OpenStack Load Balancing API",
-                        uwsgi.command(UWSGI, site.distro.layout), port=PORT),
+                        uwsgi.command(UWSGI, site.distribution.layout), port=PORT),
         units.companion_file(site, AGENT_UNIT, "octavia", "OpenStack Load Balancing driver agent",
-                             ("/usr/bin/octavia-driver-agent", f"--config-file={CONFIG}")),
+                             (site.release.program("octavia-driver-agent"), f"--config-file={CONFIG}")),
         # The provider expects the agent's sockets in /run/octavia, so stopping the API must not remove that.
         _drop_in(UNIT, {"Unit": {"After": AGENT_UNIT},
                         "Service": {"RuntimeDirectory": ["", drain.directory("octavia")]}}),
@@ -78,8 +78,7 @@ def _config(site: Site, node: Node) -> ini.Document:
 
 
 SERVICE = ApiService(
-    name="octavia", releases=("2025.1",), unit=UNIT, agent="", port=PORT, config=CONFIG, files=files,
-    packages=("octavia-api", "octavia-driver-agent", "python3-ovn-octavia-provider"), on_demand=True,
+    name="octavia", unit=UNIT, agent="", port=PORT, config=CONFIG, files=files, on_demand=True,
     wsgi=OCTAVIA_WSGI, companions=(AGENT_UNIT,), needs_layers=("ovn",), needs_services=("neutron",),
     migrate=Run(("octavia-db-manage", "upgrade", "head"), user="octavia", timeout_s=900.0),
     migrations="db/migration/alembic_migrations/versions", uses_broker=False,

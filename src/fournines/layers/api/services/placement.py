@@ -14,7 +14,7 @@ UNIT = "placement-api.service"
 CONFIG, UWSGI = "/etc/placement/placement.conf", "/etc/placement/fournines-uwsgi.ini"
 PORT = 8778
 IDENTITY_SECRET = "api.placement.identity"  # noqa: S105 - its name in the secret store
-PLACEMENT_WSGI = uwsgi.Application("placement", "placement-api", "/usr/bin/placement-api", PORT)
+PLACEMENT_WSGI = uwsgi.Application("placement", "placement-api", "", PORT)
 # The only request that reads the database and that a plain project member may send.
 _USAGES = "/usages?project_id={project}"
 _SYNC = Run(("placement-manage", "db", "sync"), user="placement", timeout_s=600.0)
@@ -26,7 +26,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(CONFIG, ini.emit(_config(site)).encode(), 0o640, "root", "placement", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, PLACEMENT_WSGI)),
         units.unit_file(site, UNIT, "placement", "OpenStack Placement API",
-                        uwsgi.command(UWSGI, site.distro.layout), port=PORT),
+                        uwsgi.command(UWSGI, site.distribution.layout), port=PORT),
     )
 
 
@@ -41,7 +41,7 @@ def _config(site: Site) -> ini.Document:
 
 
 SERVICE = ApiService(
-    name="placement", releases=("2025.1",), packages=("placement-api",), unit=UNIT, agent="", port=PORT,
+    name="placement", unit=UNIT, agent="", port=PORT,
     hosts=Registry("api.former hosts in placement", "/resource_providers", "resource_providers", ("name",)),
     config=CONFIG, files=files, wsgi=PLACEMENT_WSGI, uses_broker=False,
     databases=(Database("placement", (_SYNC,), "db/sqlalchemy/alembic/versions",

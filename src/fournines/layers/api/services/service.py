@@ -18,6 +18,7 @@ from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Probe
 from fournines.cluster.topology import Cluster, Node, Stage
+from fournines.distros import PLATFORMS
 from fournines.layers import tls
 from fournines.layers.api import settings
 from fournines.layers.api.uwsgi import Application
@@ -115,10 +116,11 @@ class ApiService:
     """The systemd unit that serves the API."""
     agent: str
     """The resource agent for the pattern active-passive. Empty if no supported release needs one."""
-    packages: tuple[str, ...]
-    config: str
+    packages: tuple[str, ...] = ()
+    """Leave it empty: ``Release.services`` fills it. ``chosen`` gives those of a cluster's release."""
+    config: str = ""
     """The path of its main configuration file."""
-    files: Callable[[Site, Node], tuple[NodeFile, ...]]
+    files: Callable[[Site, Node], tuple[NodeFile, ...]] = lambda site, node: ()
     """Its files on one node. A change to any of them restarts the service."""
     port: int = 0
     """0 for a service without an API."""
@@ -157,8 +159,8 @@ class ApiService:
     """How uWSGI serves it. None if it has its own server, without a limit on concurrent requests."""
     databases: tuple[Database, ...] = ()
     """Its databases, in the order in which they are migrated."""
-    releases: tuple[str, ...] = ("zed",)
-    """The OpenStack releases on which it is supported."""
+    releases: tuple[str, ...] = ()
+    """The OpenStack releases on which it is supported. By default, those that list it."""
     listing: str = ""
     """The path that drills GET through the VIP, if any. ``{project}`` is as in ``synthetic_path``."""
     headers: Mapping[str, str] = field(default_factory=dict, hash=False)
@@ -190,12 +192,27 @@ class ApiService:
     """The layers that it depends on if the cluster has them, besides ``needs_layers``."""
     hosts: Registry | None = None
     """The list in which it records nodes, with the host as its only field. A removed node's rows go."""
-    migrates: tuple[tuple[str, str], ...] = ()
-    """The pairs of releases between which its schema migrations can go in one run."""
+    variant: str = ""
+    """For a variant: the layer that selects it."""
 
     def __post_init__(self) -> None:
         if self.migrate and not self.databases:
             object.__setattr__(self, "databases", (Database(self.user, (self.migrate,), self.migrations),))
+        listing = [each.release for each in PLATFORMS if self.key in each.release.services]
+        if listing and not self.releases:
+            object.__setattr__(self, "releases", tuple(dict.fromkeys(each.name for each in listing)))
+            object.__setattr__(self, "packages", self.packages or listing[0].services[self.key])
+        elif self.packages and not self.releases:   # one that no release lists is for the oldest
+            object.__setattr__(self, "releases", (PLATFORMS[-1].release.name,))
+
+    def on_layer(self, layer: str) -> ApiService:
+        """The start of its variant for clusters with that layer."""
+        return replace(self, variant=layer, releases=(), packages=())
+
+    @property
+    def key(self) -> str:
+        """Its key in ``Release.services``."""
+        return f"{self.name}.{self.variant}" if self.variant else self.name
 
     @property
     def title(self) -> str:

@@ -28,9 +28,9 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(CONFIG, ini.emit(_proxy(site, node)).encode(), 0o640, "root", "swift", secret=True),
         NodeFile(EXPIRER_CONFIG, ini.emit(_expirer(site)).encode()),
         units.unit_file(site, UNIT, "swift", "OpenStack Object Storage proxy",
-                        ("/usr/bin/swift-proxy-server", CONFIG), port=PORT),
+                        (site.release.program("swift-proxy-server"), CONFIG), port=PORT),
         units.companion_file(site, EXPIRER_UNIT, "swift", "OpenStack Object Storage expirer",
-                             ("/usr/bin/swift-object-expirer", EXPIRER_CONFIG)),
+                             (site.release.program("swift-object-expirer"), EXPIRER_CONFIG)),
     )
 
 
@@ -77,8 +77,7 @@ def _expirer(site: Site) -> ini.Document:
 
 
 SERVICE = ApiService(
-    name="swift", releases=("2025.1",), unit=UNIT, agent="", port=PORT, config=CONFIG, files=files,
-    packages=("python3-keystonemiddleware", "swift-object-expirer", "swift-proxy"), on_demand=True,
+    name="swift", unit=UNIT, agent="", port=PORT, config=CONFIG, files=files, on_demand=True,
     companions=(EXPIRER_UNIT,), needs_layers=("swift", "cache"), uses_broker=False,
     endpoint=Endpoint("object-store", "OpenStack Object Storage", "/v1/AUTH_%(project_id)s"),
     identity_secret=IDENTITY_SECRET, synthetic_path=_CONTAINERS, listing=_CONTAINERS)

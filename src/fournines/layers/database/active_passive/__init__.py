@@ -19,8 +19,6 @@ from fournines.layers.database.artifacts import DATADIR
 from fournines.layers.database.spec import DatabaseSpec
 from fournines.layers.layer import Site
 
-PACKAGES = ("mariadb-server", "python3-pymysql")
-
 
 def exchange(cluster: Cluster, timers: Timers, spec: DatabaseSpec, drill: SqlAccount) -> Exchange:
     """The resource group and the account for drills. Raises ClusterFileError if the volume is missing."""
@@ -37,10 +35,10 @@ def contribute(site: Site, spec: DatabaseSpec) -> Contribution:
     volume, nodes = volume_of(site.cluster, spec), site.controllers
     files = dict.fromkeys(nodes, artifacts.files(site, spec, volume))
     return Contribution(
-        packages=dict.fromkeys(nodes, PACKAGES),
+        packages=dict.fromkeys(nodes, site.distribution.packages.single_database),
         files=files,
         steps=procedures.steps(site, spec, volume),
-        probes=health.probes(nodes, files),
+        probes=health.probes(nodes, files, site.distribution.layout),
         invariants=health.invariants(nodes),
         singletons=health.singletons(nodes),
         members=(health.membership(volume, nodes),))

@@ -14,9 +14,9 @@ from fournines.layers.database.artifacts import (
     DATA_SCRIPT,
     DATADIR,
     DROP_IN,
-    SERVER_FILE,
     SOCKET,
     isolation,
+    server_file,
 )
 from fournines.layers.database.spec import DatabaseSpec
 from fournines.layers.layer import Site
@@ -38,7 +38,7 @@ def files(site: Site, spec: DatabaseSpec, volume: Volume) -> tuple[NodeFile, ...
     data = {"volume": volume.name, "promotes": volume.promotes, "device": volume.device,
             "filesystem": volume.filesystem, "datadir": DATADIR}
     return (
-        NodeFile(SERVER_FILE, ini.emit(server(site, spec)).encode()),
+        NodeFile(server_file(site.distribution.layout), ini.emit(server(site, spec)).encode()),
         NodeFile(DROP_IN, systemd.emit(drop_in()).encode()),
         NodeFile(ACCOUNTS_SETTINGS, (json.dumps({"socket": SOCKET}, indent=1) + "\n").encode()),
         script("database", ACCOUNTS_SCRIPT),
@@ -62,7 +62,7 @@ def server(site: Site, spec: DatabaseSpec) -> ini.Document:
         # An acknowledged write is on this disk, and by DRBD's protocol C on the other node's too.
         "innodb_flush_log_at_trx_commit": 1,
         # The default since 11.0, which deprecates the option.
-        **({"innodb_flush_method": "O_DIRECT"} if site.distro.mariadb < (11, 0) else {}),
+        **({"innodb_flush_method": "O_DIRECT"} if site.distribution.mariadb < (11, 0) else {}),
         **isolation(site),
         # Loading the pool at start-up would compete with clients after a failover.
         "innodb_buffer_pool_load_at_startup": False,

@@ -16,6 +16,7 @@ from fournines.blueprint.running_config import RunningConfig
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.unit_active import active
 from fournines.blueprint.volumes import Volume
+from fournines.distros import Layout
 from fournines.findings import Severity
 from fournines.layers.database.active_passive.resources import MARIADB
 from fournines.layers.database.artifacts import (
@@ -23,7 +24,7 @@ from fournines.layers.database.artifacts import (
     DATA_SCRIPT,
     DROP_IN,
     MARIADB_UNIT,
-    SERVER_FILE,
+    server_file,
 )
 from fournines.layers.database.health import ACCOUNTS, parse_accounts
 
@@ -60,14 +61,15 @@ def effective(nodes: tuple[str, ...]) -> RunningConfig:
     return RunningConfig("database", "mariadb", MARIADB, (MARIADB_UNIT,), nodes)
 
 
-def probes(nodes: tuple[str, ...], files: Mapping[str, Sequence[NodeFile]]) -> tuple[Probe, ...]:
+def probes(nodes: tuple[str, ...], files: Mapping[str, Sequence[NodeFile]],
+           layout: Layout | None = None) -> tuple[Probe, ...]:
     """The probes for both nodes. ``files`` are the rendered files by node."""
     def run(script: str) -> dict[str, Run]:
         return dict.fromkeys(nodes, Run((*NODE_PYTHON, script, "facts"), timeout_s=10))
 
     return (Probe(ACCOUNTS, run(ACCOUNTS_SCRIPT), parse_accounts), Probe(DATA, run(DATA_SCRIPT), parse_data),
             active(READY, MARIADB_UNIT, nodes),
-            left(nodes).asked(), effective(nodes).asked(files, (SERVER_FILE, DROP_IN)))
+            left(nodes).asked(), effective(nodes).asked(files, (server_file(layout or Layout()), DROP_IN)))
 
 
 def invariants(nodes: tuple[str, ...]) -> tuple[Invariant, ...]:

@@ -32,7 +32,7 @@ def contribute(site: Site, spec: MessagingSpec) -> Contribution:
     volume, nodes = volume_of(site.cluster, spec), site.controllers
     files = dict.fromkeys(nodes, artifacts.files(site, spec))
     return Contribution(
-        packages=dict.fromkeys(nodes, site.distro.layers["messaging"]),
+        packages=dict.fromkeys(nodes, site.distribution.packages.broker),
         directories=dict.fromkeys(nodes, artifacts.DIRECTORIES),
         files=files,
         services=procedures.services(nodes),

@@ -70,7 +70,7 @@ def files(site: Site, spec: MessagingSpec) -> tuple[NodeFile, ...]:
 def patches(site: Site) -> tuple[str, ...]:
     """The Erlang files that the broker evaluates at boot. Only RabbitMQ 3.10, which has no Khepri, gets any.
     """
-    return PATCHES if Patch.RABBITMQ in site.distro.patches else ()
+    return PATCHES if Patch.RABBITMQ in site.distribution.patches else ()
 
 
 def _config(site: Site, spec: MessagingSpec) -> rabbitmq.Document:

@@ -21,8 +21,7 @@ CONFIG, UWSGI = "/etc/aodh/aodh.conf", "/etc/aodh/fournines-uwsgi.ini"
 PASTE, FILTERS = "/etc/aodh/fournines-paste.ini", "/usr/lib/fournines/aodh"
 PORT = 8042
 IDENTITY_SECRET = oslo.identity_secret("aodh")
-AODH_WSGI = uwsgi.Application("aodh", "aodh-api", "/usr/share/aodh-common/app.wsgi", PORT, threads=4,
-                              options={"pythonpath": FILTERS})
+AODH_WSGI = uwsgi.Application("aodh", "aodh-api", "", PORT, threads=4, options={"pythonpath": FILTERS})
 _DAEMONS = ("evaluator", "listener", "notifier")
 _ALARMS = "/v2/alarms?limit=1"
 # Aodh always installs OSProfiler's error handler, which crashes when SQLAlchemy's pre-ping finds a dead
@@ -38,16 +37,16 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(PASTE, ini.emit(_pipeline(site)).encode()),
         script("api", f"{FILTERS}/aodh_ownership.py", 0o644),
         units.unit_file(site, UNIT, "aodh", "OpenStack Alarming API",
-                        uwsgi.command(UWSGI, site.distro.layout), port=PORT),
+                        uwsgi.command(UWSGI, site.distribution.layout), port=PORT),
         *(units.companion_file(site, f"aodh-{daemon}.service", "aodh", f"OpenStack Alarming {daemon}",
-                               (f"/usr/bin/aodh-{daemon}", f"--config-file={CONFIG}"))
+                               (site.release.program(f"aodh-{daemon}"), f"--config-file={CONFIG}"))
           for daemon in _DAEMONS),
     )
 
 
 def _pipeline(site: Site) -> ini.Document:
     """The packaged pipeline, with our filter after the login."""
-    packaged = "config:/usr/share/aodh-common/api-paste.ini"
+    packaged = f"config:{site.release.paths['aodh.paste']}"
     filters = ("cors", "http_proxy_to_wsgi", "request_id", "osprofiler", "authtoken")
     return ini.paste({
         "composite:aodh+keystone": {"use": "egg:Paste#urlmap", "/": f"{packaged}#aodhversions_pipeline",
@@ -79,8 +78,7 @@ def _config(site: Site) -> ini.Document:
 
 # Its user reads every project's metrics, and is the trustee of the trust+https:// actions.
 SERVICE = ApiService(
-    name="aodh", releases=("2025.1",), on_demand=True, unit=UNIT, agent="", port=PORT, config=CONFIG,
-    packages=("aodh-api", *(f"aodh-{daemon}" for daemon in _DAEMONS), "python3-etcd3gw"), files=files,
+    name="aodh", on_demand=True, unit=UNIT, agent="", port=PORT, config=CONFIG, files=files,
     wsgi=AODH_WSGI, companions=tuple(f"aodh-{daemon}.service" for daemon in _DAEMONS),
     needs_layers=("etcd", "messaging"), needs_services=("gnocchi",),
     databases=(Database("aodh", (Run(("aodh-dbsync",), user="aodh", timeout_s=600.0),),

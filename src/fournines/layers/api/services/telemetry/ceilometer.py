@@ -24,7 +24,8 @@ IDENTITY_SECRET = "api.ceilometer.identity"  # noqa: S105 - its name in the secr
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its configuration and unit."""
-    command = ("/usr/bin/ceilometer-polling", f"--config-file={CONFIG}", "--polling-namespaces", "central")
+    command = (site.release.program("ceilometer-polling"), f"--config-file={CONFIG}",
+               "--polling-namespaces", "central")
     return (
         NodeFile(CONFIG, ini.emit(_config(site)).encode(), 0o640, "root", "ceilometer", secret=True),
         units.unit_file(site, UNIT, "ceilometer", "OpenStack Telemetry central agent", command),
@@ -54,5 +55,4 @@ def _config(site: Site) -> ini.Document:
 
 SERVICE = ApiService(
     name="ceilometer-central", project="ceilometer", unit=UNIT, agent="ceilometer-agent-central",
-    packages=("ceilometer-agent-central",), config=CONFIG, files=files, identity_secret=IDENTITY_SECRET,
-    role="admin")
+    config=CONFIG, files=files, identity_secret=IDENTITY_SECRET, role="admin")

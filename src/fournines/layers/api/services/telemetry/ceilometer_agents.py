@@ -35,14 +35,14 @@ _PUBLISHERS = ("aodh", "ceilometer", "cinder", "glance", "heat", "keystone", "ne
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its configuration, event pipeline and units. The stock pipeline of samples leads to Gnocchi."""
-    config = f"--config-file={CONFIG}"
+    config, program = f"--config-file={CONFIG}", site.release.program
     return (
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "ceilometer", secret=True),
         NodeFile(EVENT_PIPELINE, _event_pipeline(site)),
         units.companion_file(site, UNIT, "ceilometer", "OpenStack Telemetry notification agent",
-                             ("/usr/bin/ceilometer-agent-notification", config), _upgrade(site.cluster)),
+                             (program("ceilometer-agent-notification"), config), _upgrade(site)),
         units.companion_file(site, CENTRAL_UNIT, "ceilometer", "OpenStack Telemetry central agent",
-                             ("/usr/bin/ceilometer-polling", config, "--polling-namespaces", "central")),
+                             (program("ceilometer-polling"), config, "--polling-namespaces", "central")),
         script("api", GUARD),
         units.companion_file(site, GUARD_UNIT, "root", "Restarts a central agent that has left its group",
                              (GUARD, CENTRAL_UNIT)),
@@ -57,11 +57,11 @@ def _etcdctl(cluster: Cluster) -> tuple[str, ...]:
     return ("/usr/bin/etcdctl", f"--endpoints={endpoints}", *(login if encrypted else ()))
 
 
-def _upgrade(cluster: Cluster) -> oslo.Section:
+def _upgrade(site: Site) -> oslo.Section:
     """Creates Ceilometer's resource types in Gnocchi, unless they exist. Controllers take turns, because two
     that add the same attribute leave the type in the state updating_error."""
-    command = (*_etcdctl(cluster), "lock", "--ttl=60", "ceilometer-upgrade", "--",
-               "/usr/bin/ceilometer-upgrade", f"--config-file={CONFIG}", "--retry=3")
+    command = (*_etcdctl(site.cluster), "lock", "--ttl=60", "ceilometer-upgrade", "--",
+               site.release.program("ceilometer-upgrade"), f"--config-file={CONFIG}", "--retry=3")
     return {"ExecStartPre": systemd.command(command), "TimeoutStartSec": 600}
 
 
@@ -109,9 +109,7 @@ def _invariants(site: Site) -> tuple[Invariant, ...]:
 
 # Its user lists every project's resources, and Gnocchi derives the IDs of some resources from that user's.
 SERVICE = ApiService(
-    name="ceilometer", releases=("2025.1",), on_demand=True, unit=UNIT, agent="", config=CONFIG, files=files,
-    packages=("ceilometer-agent-central", "ceilometer-agent-notification", "etcd-client", "python3-etcd3gw",
-              "python3-gnocchiclient"),
+    name="ceilometer", on_demand=True, unit=UNIT, agent="", config=CONFIG, files=files,
     companions=(CENTRAL_UNIT, GUARD_UNIT), probes=_probes, invariants=_invariants,
     needs_layers=("etcd", "messaging"), needs_services=("gnocchi",),
     identity_secret=IDENTITY_SECRET, keeps_user=True, administrator=True, client_certificate=True)

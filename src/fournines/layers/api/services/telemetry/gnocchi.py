@@ -20,7 +20,7 @@ UNIT, WORKER_UNIT = "gnocchi-api.service", "gnocchi-metricd.service"
 CONFIG, UWSGI = "/etc/gnocchi/gnocchi.conf", "/etc/gnocchi/fournines-uwsgi.ini"
 PORT = 8041
 IDENTITY_SECRET = oslo.identity_secret("gnocchi")
-GNOCCHI_WSGI = uwsgi.Application("gnocchi", "gnocchi-api", "/usr/bin/gnocchi-api", PORT, threads=4)
+GNOCCHI_WSGI = uwsgi.Application("gnocchi", "gnocchi-api", "", PORT, threads=4)
 CEPH_USER = RbdClient("gnocchi", ("metrics",), (), "gnocchi")
 _POLICIES = "/v1/archive_policy"
 # The workers visit every sack for each pass. The default of 32768 is for clouds with millions of metrics.
@@ -35,10 +35,10 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     return (
         NodeFile(CONFIG, ini.emit(_config(site)).encode(), 0o640, "root", "gnocchi", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, GNOCCHI_WSGI)),
-        units.unit_file(site, UNIT, "gnocchi", "Gnocchi API", uwsgi.command(UWSGI, site.distro.layout),
+        units.unit_file(site, UNIT, "gnocchi", "Gnocchi API", uwsgi.command(UWSGI, site.distribution.layout),
                         port=PORT),
         units.companion_file(site, WORKER_UNIT, "gnocchi", "Gnocchi metric processing",
-                             ("/usr/bin/gnocchi-metricd", f"--config-file={CONFIG}")),
+                             (site.release.program("gnocchi-metricd"), f"--config-file={CONFIG}")),
     )
 
 
@@ -58,8 +58,7 @@ def _config(site: Site) -> ini.Document:
 
 
 SERVICE = ApiService(
-    name="gnocchi", releases=("2025.1",), on_demand=True, unit=UNIT, agent="", port=PORT, config=CONFIG,
-    packages=("gnocchi-api", "gnocchi-metricd", "python3-etcd3gw", "python3-rados"), files=files,
+    name="gnocchi", on_demand=True, unit=UNIT, agent="", port=PORT, config=CONFIG, files=files,
     wsgi=GNOCCHI_WSGI, companions=(WORKER_UNIT,), needs_layers=("ceph", "etcd"), uses_broker=False,
     databases=(Database("gnocchi", (Run(("sh", "-c", _UPGRADE), user="gnocchi", timeout_s=900.0),),
                         "indexer/alembic/versions"),),

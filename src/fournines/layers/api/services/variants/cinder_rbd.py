@@ -27,11 +27,11 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(cinder.CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "cinder", secret=True),
         NodeFile(cinder.UWSGI, uwsgi.emit(site, node, cinder.CINDER_WSGI)),
         units.unit_file(site, cinder.UNIT, "cinder", "OpenStack Block Storage API",
-                        uwsgi.command(cinder.UWSGI, site.distro.layout), port=cinder.PORT),
+                        uwsgi.command(cinder.UWSGI, site.distribution.layout), port=cinder.PORT),
         units.companion_file(site, SCHEDULER_UNIT, "cinder", "OpenStack Block Storage scheduler",
-                             ("/usr/bin/cinder-scheduler", config)),
+                             (site.release.program("cinder-scheduler"), config)),
         units.companion_file(site, VOLUME_UNIT, "cinder", "OpenStack Block Storage volume service",
-                             ("/usr/bin/cinder-volume", config)),
+                             (site.release.program("cinder-volume"), config)),
     )
 
 
@@ -65,9 +65,8 @@ def _config(site: Site, node: Node) -> ini.Document:
 
 
 SERVICE = replace(
-    cinder.SERVICE, releases=("2025.1",), needs_layers=("ceph", "etcd", "messaging"), agent="", files=files,
-    packages=("cinder-api", "cinder-scheduler", "cinder-volume", "python3-etcd3gw"), administrator=True,
-    companions=(SCHEDULER_UNIT, VOLUME_UNIT), client_certificate=True,
+    cinder.SERVICE.on_layer("ceph"), needs_layers=("ceph", "etcd", "messaging"), agent="", files=files,
+    administrator=True, companions=(SCHEDULER_UNIT, VOLUME_UNIT), client_certificate=True,
     rbd=RbdClient("cinder", (backends.VOLUMES_POOL,), (), "cinder", (backends.IMAGES_POOL,)),
     registries=(Registry("api.cinder_services", "/v3/{project}/os-services", "services",
                          ("binary", "host", "state"), programs=("cinder-scheduler", "cinder-volume")),))

@@ -19,7 +19,8 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     return (
         NodeFile(glance.CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "glance", secret=True),
         units.unit_file(site, glance.UNIT, "glance", "OpenStack Image API",
-                        ("/usr/bin/glance-api", f"--config-file={glance.CONFIG}"), port=glance.PORT),
+                        (site.release.program("glance-api"), f"--config-file={glance.CONFIG}"),
+                        port=glance.PORT),
     )
 
 
@@ -36,7 +37,7 @@ def _config(site: Site, node: Node) -> ini.Document:
 
 
 SERVICE = replace(
-    glance.SERVICE, releases=("2025.1",), needs_layers=("ceph",), agent="", files=files,
+    glance.SERVICE.on_layer("ceph"), needs_layers=("ceph",), agent="", files=files,
     # Before it deletes an image, Glance looks for its clones in the other pools.
     rbd=RbdClient("glance", (backends.IMAGES_POOL,), (), "glance",
                   (backends.VOLUMES_POOL, backends.DISKS_POOL)))

@@ -30,11 +30,11 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(neutron.ML2, ini.emit(_ml2(site)).encode(), 0o640, "root", "neutron"),
         NodeFile(neutron.UWSGI, uwsgi.emit(site, node, neutron.NEUTRON_WSGI) + _START_TIME),
         units.unit_file(site, neutron.UNIT, "neutron", "OpenStack Networking API",
-                        uwsgi.command(neutron.UWSGI, site.distro.layout), port=neutron.PORT),
+                        uwsgi.command(neutron.UWSGI, site.distribution.layout), port=neutron.PORT),
         units.companion_file(site, PERIODIC_UNIT, "neutron", "OpenStack Networking periodic workers",
-                             ("/usr/bin/neutron-periodic-workers", *neutron.ARGUMENTS)),
+                             (site.release.program("neutron-periodic-workers"), *neutron.ARGUMENTS)),
         units.companion_file(site, MAINTENANCE_UNIT, "neutron", "OpenStack Networking OVN maintenance worker",
-                             ("/usr/bin/neutron-ovn-maintenance-worker", *neutron.ARGUMENTS)),
+                             (site.release.program("neutron-ovn-maintenance-worker"), *neutron.ARGUMENTS)),
     )
 
 
@@ -92,9 +92,7 @@ def _ml2(site: Site) -> ini.Document:
 
 
 SERVICE = replace(
-    neutron.SERVICE, releases=("2025.1",), needs_layers=("ovn",), agent="", files=files, administrator=True,
-    packages=("neutron-api", "neutron-ovn-maintenance-worker", "neutron-periodic-workers",
-              "python3-ovsdbapp"),
+    neutron.SERVICE.on_layer("ovn"), needs_layers=("ovn",), agent="", files=files, administrator=True,
     companions=(PERIODIC_UNIT, MAINTENANCE_UNIT), client_certificate=True,
     registries=(Registry(service_registry.NETWORK_AGENTS, "/v2.0/agents", "agents",
                          ("binary", "host", "alive")),))

@@ -1,0 +1,62 @@
+"""Release: one release of OpenStack, as it is installed on a node."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from fournines.distros.distribution import Names, Patch
+
+_SYSTEM_PROGRAMS = "/usr/bin"
+
+
+@dataclass(frozen=True, slots=True)
+class Release:
+    """Layers read it as ``site.release``."""
+
+    name: str
+    """The value of ``release`` in a cluster file: ``2025.1``."""
+    options: str
+    """The list in options.json against which ``config`` is checked: ``Epoxy``."""
+    oslo_messaging: tuple[int, int]
+    """The version of oslo.messaging."""
+    services: Mapping[str, Names]
+    """The supported services, each with the packages to install for it. A variant is ``service.layer``."""
+    packages: Mapping[str, Names]
+    """The packages to install for its other parts, such as the agents of a compute."""
+    wsgi: Mapping[str, Mapping[str, str]]
+    """For each WSGI application, the options with which uWSGI loads it."""
+    paths: Mapping[str, str]
+    """The data files that services need, and the programs that are not in ``programs``."""
+    programs: str = _SYSTEM_PROGRAMS
+    """The directory of its programs."""
+    python: tuple[str, ...] = ("python3", "-I", "-S")
+    """The interpreter of node scripts that need its Python packages. They look in the system's last."""
+    aliases: Names = ()
+    """Other accepted names."""
+    upgrades_from: Mapping[str, Names] = field(default_factory=dict)
+    """For each earlier release, the services whose databases it can migrate in one run."""
+    unsupported_layers: Mapping[str, str] = field(default_factory=dict)
+    """Layers that a cluster file may not name, each with the reason."""
+    successors: Mapping[str, str] = field(default_factory=dict)
+    """The layer to use instead of an unsupported one, if there is one."""
+    backend_tls: bool = True
+    """Whether TLS can go beyond the API endpoints."""
+    purges: bool = True
+    """Whether a timer purges deleted rows."""
+    patches: frozenset[Patch] = frozenset()
+
+    def program(self, name: str) -> str:
+        """The path of one of its programs, such as ``nova-conductor``."""
+        return self.paths.get(name, f"{self.programs}/{name}")
+
+    def command(self, program: str, *arguments: str) -> tuple[str, ...]:
+        """A manage command, or a script that runs some. It finds this release's programs by their names."""
+        search = ("/usr/bin/env", f"PATH={self.programs}:/usr/sbin:/usr/bin")
+        return (*(() if self.programs == _SYSTEM_PROGRAMS else search), self.paths.get(program, program),
+                *arguments)
+
+
+def wsgi_files(scripts: Mapping[str, str]) -> dict[str, Mapping[str, str]]:
+    """``Release.wsgi`` for applications that are script files."""
+    return {name: {"wsgi-file": script} for name, script in scripts.items()}
