@@ -76,7 +76,7 @@ def test_invalid_host_names_are_refused(settings: dict[str, object], what: str) 
 
 
 def test_a_container_only_measures(site: Site) -> None:
-    unit = systemd.parse(written(site, artifacts.CHRONY_DROP_IN))
+    unit = systemd.parse(written(site, artifacts.time_drop_in_path(Layout())))
     values = [entry.value for section in unit.sections for entry in section.entries]
     assert any("[ -e /run/systemd/container ] && echo -x" in value for value in values)
 

@@ -12,6 +12,7 @@ import real_haproxy
 from fournines.artifacts import haproxy
 from fournines.cluster.notation import Wrong
 from fournines.cluster.timers import derive
+from fournines.distros import DISTROS
 from fournines.layers.layer import Site
 from fournines.layers.loadbalancer import alive, artifacts
 from fournines.layers.loadbalancer.source_address import checked_by
@@ -105,7 +106,7 @@ def test_sessions_to_a_dead_member_are_cut_everywhere(site: Site) -> None:
 @pytest.mark.parametrize(("distro", "has_filter"), [("debian12", False), ("debian13", True)])
 def test_haproxy_3_needs_a_filter_to_close_a_connecting_client(site: Site, distro: str,
                                                                has_filter: bool) -> None:
-    there = replace(site, cluster=replace(site.cluster, distro=distro))
+    there = replace(site, cluster=replace(site.cluster, distro=distro, release=DISTROS[distro].release))
     assert (("filter", "trace", "quiet") in lines_of(there, "listen", "database")) == has_filter
 
 

@@ -13,11 +13,13 @@ import pytest
 from fournines.api.context import open_cluster
 from fournines.audit.spof.model import model_of
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
+from fournines.cluster import timers
 from fournines.cluster.rules import advice
 from fournines.engine import graph
 from fournines.errors import ClusterFileError
 from fournines.lab.image.recipe import on_demand_packages
 from fournines.layers.departure import Departure
+from fournines.layers.layer import Site
 from fournines.layers.swift import artifacts, departure, health, procedures
 from fournines.layers.swift.health import Devices, Handoffs, Rings
 from fournines.layers.swift.topology import topology
@@ -227,17 +229,19 @@ def test_a_node_with_other_rings_or_another_hash_is_refused(opened, tmp_path):
 
 
 def test_a_node_is_removed_only_if_its_data_are_elsewhere(opened):
-    gone = Departure(opened().cluster, ("sto1",), NODES[:3], returns=False, running=("sto1",))
+    cluster = opened().cluster
+    site = Site(cluster, timers.derive(cluster), {})
+    gone = Departure(cluster, ("sto1",), NODES[:3], returns=False, running=("sto1",))
 
     def truths(share, left):
         values = {**{node: {departure.SHARE: share} for node in NODES[:3]}, "sto1": {departure.LEFT: left}}
         return [each.holds.judge(Snapshot(values, {}), "").truth
-                for each in departure.prepare(None, gone).requires]
+                for each in departure.prepare(site, gone).requires]
 
     assert truths(departure.Share(["sto1"], 1), Handoffs(0)) == [True, True]
     assert truths(departure.Share(["sto1"], 2), Handoffs(3)) == [False, False]
     assert truths(departure.Share([], 0), Absent("it runs only Ceph")) == [True, True]
-    assert not departure.prepare(None, replace(gone, returns=True)).requires
+    assert not departure.prepare(site, replace(gone, returns=True)).requires
 
 
 def test_the_audit_and_the_lab_know_the_storage_nodes(opened):
