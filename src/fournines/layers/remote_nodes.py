@@ -78,7 +78,8 @@ def resources(cluster: Cluster, timers: Timers, levels: Iterable[int] = ()) -> R
         (Operation("start", 0, _CONNECT_S), Operation("stop", 0, default_s),
          Operation("monitor", MONITOR_S, spec.fence_after_s, on_fail="restart")),
         # One failure moves the connection to the next member. It expires after reconnect_interval.
-        meta={"migration-threshold": "1"}) for node in cluster.remote_nodes)
+        # With any other value of requires, its start would wait for the fencing that the guard refuses.
+        meta={"migration-threshold": "1", "requires": "nothing"}) for node in cluster.remote_nodes)
     guards = tuple(Primitive(guard(level), f"stonith:{GUARD_AGENT}", {
         "at_most": str(spec.most_lost(len(connections))), "pcmk_host_check": "static-list",
         "pcmk_host_list": " ".join(each.id for each in connections), "pcmk_action_limit": "-1",
