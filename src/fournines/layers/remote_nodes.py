@@ -78,8 +78,7 @@ def resources(cluster: Cluster, timers: Timers, levels: Iterable[int] = ()) -> R
         (Operation("start", 0, _CONNECT_S), Operation("stop", 0, default_s),
          Operation("monitor", MONITOR_S, spec.fence_after_s, on_fail="restart")),
         # One failure moves the connection to the next member. It expires after reconnect_interval.
-        # With any other value of requires, its start would wait for the fencing that the guard refuses.
-        meta={"migration-threshold": "1", "requires": "nothing"}) for node in cluster.remote_nodes)
+        meta={"migration-threshold": "1"}) for node in cluster.remote_nodes)
     guards = tuple(Primitive(guard(level), f"stonith:{GUARD_AGENT}", {
         "at_most": str(spec.most_lost(len(connections))), "pcmk_host_check": "static-list",
         "pcmk_host_list": " ".join(each.id for each in connections), "pcmk_action_limit": "-1",
@@ -87,8 +86,10 @@ def resources(cluster: Cluster, timers: Timers, levels: Iterable[int] = ()) -> R
         operations(timers, monitor_s=timers.seconds("pacemaker.fencing_interval")))
         for level in sorted(set(levels)))
     # The node is fenced all the same. By default the failed connection could not even stop before that.
+    # No monitor: one would fail with the connection, and Pacemaker would then not reconnect before a fencing.
     instances = Primitive(_PRIMITIVE, "ocf:pacemaker:Dummy", {"state": _STATE_FILE},
-                          operations(timers, monitor_s=default_s), meta={"requires": "quorum"})
+                          (Operation("start", 0, default_s), Operation("stop", 0, default_s)),
+                          meta={"requires": "quorum"})
     reach = Primitive(REACH, f"ocf:openstack:{REACH_AGENT}", {}, operations(timers, monitor_s=_ANSWER_S))
     return Resources((*connections, *guards, instances, reach),
                      clones=(Clone(_CLONE, _PRIMITIVE), Clone("cl_compute_reach", REACH)),
