@@ -22,6 +22,8 @@ def test_the_connection_moves_on_without_a_fencing(tool: str, tmp_path: Path) ->
     assert cib.xpath("//fencing-level[@target='cmp1']/@devices") == [
         "guard_of_computes_1,fence_cmp1_1", "guard_of_computes_2,fence_cmp1_2"]
     assert cib.xpath("//fencing-level[@target='ctl1']/@devices") == ["fence_ctl1_1", "fence_ctl1_2"]
+    # A monitor on the compute would fail with the connection, which this simulation does not model.
+    assert cib.xpath("//primitive[@id='p_instances']//op/@name") == ["start", "stop"]
     for name in MEMBERS:
         etree.SubElement(cib.find(".//nodes"), "node", id=name[-1], uname=name)
     for name in ("cmp1", "cmp2"):

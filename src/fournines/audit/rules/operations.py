@@ -24,6 +24,8 @@ def unwatched(cloud: Cloud) -> Hits:
         for each in cluster.primitives:
             if not each.agent or each.partial:
                 continue   # what it refers to may have one
+            if each.agent.endswith(":Dummy"):
+                continue   # it runs nothing that could die
             off = [monitor for monitor in each.monitors
                    if (enabled := monitor.settings.get("enabled")) is not None and enabled.off]
             if len(off) == len(each.monitors):
