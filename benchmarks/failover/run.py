@@ -2,7 +2,8 @@
 
 All profiles (profiles.yaml) use one lab, and fournines apply changes only the timers. Profiles alternate
 within each round, so that other load on the host affects all of them. Every second round runs in reverse
-order, which saves one apply.
+order, which saves one apply. Name a power loss last: with oslo.cache's default, services go without the cache
+for five minutes after it, which would slow the next drills.
 
 Run folders are kept under runs/. --keep FILE appends one line per run for table.py, and skips runs that the
 file already has. With --within 90m, a series can be spread over several sittings.
@@ -53,11 +54,11 @@ def main(arguments: Sequence[str]) -> int:
     end = time.monotonic() + (duration("--within", options.within, "24h") if options.within else math.inf)
     before = list(read(options.keep)) if options.keep is not None and options.keep.exists() else []
     _refuse_other_labs()
-    _set(example, known[OURS])
+    rounds = list(missing(before, options.example, options.profiles, options.drill, options.times))
+    _set(example, known[rounds[0][1] if rounds else OURS])
     subprocess.run([FOURNINES, "lab", "up", _file()], check=True)
     runs: list[Run] = []
     try:
-        rounds = missing(before, options.example, options.profiles, options.drill, options.times)
         for number, name, drills in rounds:
             if time.monotonic() > end:
                 break
