@@ -193,3 +193,8 @@ def refusal(line: str) -> str:
     except typer.TyperException as problem:
         return problem.format_message()
     return ""
+
+
+def test_the_performance_page_stays_short() -> None:
+    words = [word for word in PERFORMANCE.read_text(encoding="utf-8").split() if re.search(r"\w", word)]
+    assert len(words) <= 1800
