@@ -1,9 +1,11 @@
 """Write options.json and option_types.json in src/fournines/distros: the options of each OpenStack service.
 
-    PYTHONPATH=src python scripts/oslo_options
+    PYTHONPATH=src python scripts/oslo_options [RELEASE [IMAGES]]
 
 Unpacks the packages of three Debian releases and their dependencies into temporary trees, using this host's
-apt, and runs listing.py in each. Needs root and mmdebstrap, and takes several minutes.
+apt, and runs listing.py in each. With RELEASE, such as 2026.1, it builds an image with that release's lock
+instead, keeps it in the directory IMAGES if that is given, and writes the two files beside the lock.
+Needs root and mmdebstrap, and takes several minutes.
 """
 
 import json
@@ -16,8 +18,11 @@ from dataclasses import replace
 from pathlib import Path
 
 from fournines.audit.formats import SERVICES
-from fournines.distros import PLATFORMS
+from fournines.distros import PLATFORMS, platform_of
+from fournines.distros.environment import split
+from fournines.lab.image import builder
 from fournines.lab.image.apt_sources import access_settings, archives
+from fournines.lab.image.recipe import recipe_for
 from fournines.layers.api.services import SERVICES as DEPLOYED
 
 HERE = Path(__file__).parent
@@ -71,6 +76,20 @@ def listed(codename, work):
     return json.loads(out.read_text(encoding="utf-8"))
 
 
+def listed_in_image(platform, images):
+    """The output of listing.py in an image with every part of a release's environment."""
+    release, distro = platform.release, platform.distro
+    lists = (*release.services.values(), *release.packages.values(),
+             platform.distribution.packages.wsgi_server, ("python3-rbd", "systemd"))
+    packages, parts = split(sorted({name for names in lists for name in names}))
+    recipe = replace(recipe_for(distro, archives(distro.codename)), packages=packages, parts=parts)
+    image = builder.ensure(images, recipe, lambda event: print(event.message, file=sys.stderr))
+    root = builder.root_of(image)
+    script = (HERE / "listing.py").read_text(encoding="utf-8")
+    return json.loads(subprocess.run(builder.in_namespaces([*release.python, "-B", "-c", script], root),
+                                     stdout=subprocess.PIPE, check=True).stdout)
+
+
 def owner(distribution):
     """The service that owns these options, or an empty string for a library that any service may use."""
     name = distribution.lower().replace("_", "-").split(".")[0]
@@ -84,13 +103,16 @@ def normal(section):
     return section if section == "DEFAULT" else section.lower()
 
 
-def main():
+def main(locked="", images=""):
     known = defaultdict(int)     # (owner, section, name) -> bits of releases
     moved = {}                   # (owner, old section, old name) -> [bits, section and name]
     login, releases, incomplete, listings = set(), [], set(), {}
     with tempfile.TemporaryDirectory() as name:
-        for number, (release, debian, codename) in enumerate(RELEASES):
-            listing = listings[release] = listed(codename, Path(name))
+        platform = locked and platform_of(locked)
+        for number, (release, debian, codename) in enumerate(
+                [(platform.release.options, platform.distro.os_release[1], "")] if locked else RELEASES):
+            listing = listings[release] = (listed_in_image(platform, Path(images or name)) if locked else
+                                           listed(codename, Path(name)))
             versions = {package: each for package, each in listing["packages"].items() if each}
             releases.append({"release": release, "debian": debian, "packages": versions})
             login |= set(listing["login"])
@@ -106,9 +128,10 @@ def main():
                         moved[of, normal(old_section), old] = (bits | 1 << number, f"{section} {option}")
             print(f"{release}: {len(listing['listed'])} lists of options", file=sys.stderr)
     services = sorted({of for of, _, _ in known if of in SERVICES} - incomplete)
-    KEPT.write_text(written(releases, services, known, moved, sorted(login)), encoding="utf-8")
-    TYPES.write_text(written_types(listings), encoding="utf-8")
-    print(f"{len(known)} options, {len(moved)} old names in {KEPT}; incomplete and therefore not checked: "
+    kept, types = (each.parent / locked / each.name for each in (KEPT, TYPES))
+    kept.write_text(written(releases, services, known, moved, sorted(login)), encoding="utf-8")
+    types.write_text(written_types(listings), encoding="utf-8")
+    print(f"{len(known)} options, {len(moved)} old names in {kept}; incomplete and therefore not checked: "
           f"{', '.join(sorted(set(SERVICES) - set(services))) or 'none'}")
 
 
@@ -136,7 +159,7 @@ def written_types(listings):
 
     Options that accept any text are left out, and so are those that are listed with two different types."""
     found, owners = defaultdict(set), {"", *(service.name for service in DEPLOYED)}
-    for release in {each.release.options for each in PLATFORMS}:
+    for release in {each.release.options for each in PLATFORMS} & listings.keys():
         for distribution, _, rows in listings[release]["listed"]:
             for section, option, _, kind in rows if rows and owner(distribution) in owners else ():
                 found[release, owner(distribution), normal(section), option].add(json.dumps(limited(kind)))
@@ -161,4 +184,4 @@ def limited(kind):
 
 
 if __name__ == "__main__":
-    main()
+    main(*sys.argv[1:])

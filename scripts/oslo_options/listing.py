@@ -1,4 +1,4 @@
-"""Print the options of all ``oslo.config.opts`` entry points as JSON. Runs in a tree of Debian packages.
+"""Print the options of all ``oslo.config.opts`` entry points as JSON. Runs in a tree that has the services.
 
 oslo-config-generator uses the same entry points. Each is a function that returns (group, [options]) pairs.
 """
@@ -53,8 +53,8 @@ def of_packages(wanted=""):
 
 def alone(name):
     """Load an entry point in a new process, because some conflict with others. None if it fails."""
-    output = subprocess.run([sys.executable, __file__, "--only", name], stdout=subprocess.PIPE,
-                          check=True).stdout
+    output = subprocess.run([*sys.orig_argv[:len(sys.orig_argv) - len(sys.argv) + 1], "--only", name],
+                            stdout=subprocess.PIPE, check=True).stdout
     listed = [rows for _, _, rows in json.loads(output)]
     return None if None in listed else [row for rows in listed for row in rows]
 

@@ -11,7 +11,7 @@ import markdown
 from markdown import block, code, table
 from ruamel.yaml import YAML
 
-from fournines.cluster import document, notation, rules
+from fournines.cluster import document, notation, rules, wheels
 from fournines.cluster.changes import keys
 from fournines.cluster.changes.compare import sections
 from fournines.cluster.changes.impact import Impact, Kind
@@ -36,6 +36,8 @@ _IN_WORDS = {
     notation.REASON_PATTERN: "text",
     notation.FQDN_PATTERN: "DNS name",
     notation.OVERRIDE_PATTERN: "duration, or an integer for a count",
+    wheels.URL_PATTERN: "URL",
+    wheels.PIN_PATTERN: "`VERSION sha256:HASH`",
 }
 
 

@@ -15,7 +15,7 @@ from tests.golden.rendering import blueprint
 
 from fournines import distros
 from fournines.distros import PLATFORMS, Layout, Platform
-from fournines.distros.options import releases
+from fournines.distros.options import locked, releases
 from fournines.layers.api.services import SERVICES, VARIANTS
 
 ROOT = Path(__file__).parents[2]
@@ -113,7 +113,7 @@ def test_no_layer_names_a_package_or_a_path_of_the_platform(example: str,
 @pytest.mark.parametrize("platform", PLATFORMS, ids=lambda each: each.release.name)
 def test_a_release_lists_known_services_with_their_entry_points_and_options(platform: Platform) -> None:
     release, known = platform.release, {service.key: service for service in (*SERVICES, *VARIANTS)}
-    assert release.options in releases()
+    assert release.options in (*releases(), *locked())
     assert {*release.services}.union(*release.upgrades_from.values()) <= {*known}
     served = (each for key in release.services for each in (known[key], *known[key].frontends))
     assert {each.wsgi.name for each in served if each.wsgi} == {*release.wsgi}

@@ -23,6 +23,7 @@ from fournines.cluster.secrets import SecretStore
 from fournines.engine.apply import COMES_LATE_S, ActionOutcome
 from fournines.engine.apply import apply as run_plan
 from fournines.engine.compile import Blueprint
+from fournines.engine.environment import wheels
 from fournines.engine.events import CARRIED_OUT, ApplyEnded, Event, NodeSkipped
 from fournines.engine.journal import Journal, last_run
 from fournines.engine.lock import only_one
@@ -89,6 +90,7 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
         resumes = before.resumes if before and not predates_lab(opened, via, before.began) else ""
         on_plan(plan)
         if not plan.blocking:
+            await wheels.fetch_for(plan, blueprint, on_notice, stop)
             await applied.save(opened, store, nodes, files)
             await roster.record(members.begun(), members, nodes)
         with Journal(opened.state) as journal, \

@@ -209,3 +209,5 @@ class Contribution:
     """Further files, which are written before any package is installed, such as apt's sources."""
     handovers: Mapping[str, Mapping[str, Step]] = field(default_factory=dict)
     """For other layers' units, by unit: the ``Step.handover`` of its restart."""
+    release_parts: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """The parts of the release's virtual environment. The engine moves them here from ``packages``."""

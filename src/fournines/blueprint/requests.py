@@ -9,7 +9,10 @@ from __future__ import annotations
 import base64
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
-from typing import ClassVar, TypeAlias
+from typing import TYPE_CHECKING, ClassVar, TypeAlias
+
+if TYPE_CHECKING:
+    from fournines.distros.environment import Wheel
 
 JsonValue: TypeAlias = "bool | int | float | str | list[JsonValue] | dict[str, JsonValue] | None"
 
@@ -287,6 +290,21 @@ class InstallPackages(Request):
 
     def describe(self) -> str:
         return f"install {' '.join(self.names)}"
+
+
+@dataclass(frozen=True, slots=True)
+class SendWheels(Request):
+    """Put wheels of a package index below ``directory``, each in a folder that is named by its SHA-256.
+
+    The agent never gets it. The engine fetches them before a plan runs, and sends each as a ``WriteFile``."""
+
+    verb: ClassVar[str] = "send_wheels"
+    directory: str
+    wheels: tuple[Wheel, ...]
+    pip_options: tuple[str, ...]
+
+    def describe(self) -> str:
+        return f"send {len(self.wheels)} wheels"
 
 
 @dataclass(frozen=True, slots=True)

@@ -41,7 +41,8 @@ from fournines.cluster.spelling import respelled, unwritable_settings
 from fournines.cluster.timers.derive import BY_NAME, derive
 from fournines.cluster.timers.overrides import ALIASES, read_overrides
 from fournines.cluster.tls.settings import CertificateFiles, Stage, Tls
-from fournines.cluster.topology import ROLES, Cluster, DrillRules, Network, Node, Reach, Recovery, Vip
+from fournines.cluster.topology import ROLES, Cluster, DrillRules, Network, Node, Reach, Recovery, Vip, Wheels
+from fournines.cluster.wheels import wheel_errors
 from fournines.cluster.wording import problems_of
 from fournines.distros import platform_of
 from fournines.errors import ClusterFileError
@@ -73,7 +74,7 @@ def load(path: FilePath, specs: Mapping[str, type]) -> Cluster:
     if refused := [*usage_errors(cluster), *tls_errors(cluster)] or _wrong_certificates(cluster, path):
         raise _refusal(path, document, refused)
     policies, unread = read_policies(cluster, model.policies, path.parent)
-    if refused := [*interface_errors(cluster), *config_errors(cluster), *unread]:
+    if refused := [*interface_errors(cluster), *config_errors(cluster), *wheel_errors(cluster), *unread]:
         raise _refusal(path, document, refused)
     cluster = replace(cluster, policies=policies)
     try:
@@ -236,7 +237,8 @@ def _cluster(model: ClusterFile, draft: Draft) -> Cluster:
         overrides={ALIASES.get(name, name): value for name, value in (model.overrides or {}).items()},
         availability=model.availability.seconds() if model.availability is not None else {},
         drills=DrillRules(model.drills.allow) if model.drills is not None else DrillRules(),
-        accepted=model.audit.accept if model.audit is not None else {})
+        accepted=model.audit.accept if model.audit is not None else {},
+        wheels=model.wheels.settings() if model.wheels is not None else Wheels())
 
 
 def _tls(model: ClusterFile) -> Tls:

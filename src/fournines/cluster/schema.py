@@ -29,6 +29,7 @@ from fournines.cluster import notation, platforms
 from fournines.cluster.changes import keys
 from fournines.cluster.changes.impact import HARMLESS, Harmless
 from fournines.cluster.config.values import Config
+from fournines.cluster.wheels import WheelsSection
 from fournines.distros import DISTROS, PLATFORMS
 
 DIALECT = "https://json-schema.org/draft/2020-12/schema"
@@ -326,6 +327,7 @@ class ClusterFile(Section):
     policies: Harmless[dict[str, str]] = Field(
         default={}, examples=[{"nova": "policy/nova.yaml"}],
         description="An oslo.policy file for each service, relative to the cluster file.")
+    wheels: Harmless[WheelsSection | None] = None
     drills: Harmless[DrillsSection | None] = None
     audit: Harmless[AuditSection | None] = None
     availability: Harmless[AvailabilitySection | None] = None

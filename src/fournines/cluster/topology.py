@@ -11,6 +11,7 @@ from typing import Any, TypeVar
 from fournines.cluster.tls.settings import Stage as Stage  # re-exported for the layers
 from fournines.cluster.tls.settings import Tls
 from fournines.distros import Platform, platform_of
+from fournines.distros.environment import Wheel
 
 LayerSpec = TypeVar("LayerSpec")
 
@@ -148,6 +149,15 @@ class DrillRules:
     allow: tuple[str, ...] = ()
 
 
+@dataclass(frozen=True, slots=True)
+class Wheels:
+    """For a release that is installed from a lock."""
+
+    index: str = ""
+    """The URL of the package index. Empty for the one that pip is configured for."""
+    pins: tuple[Wheel, ...] = ()
+
+
 @dataclass(frozen=True)   # no slots: cached_property needs a __dict__
 class Cluster:
     """A validated cluster file."""
@@ -173,11 +183,14 @@ class Cluster:
     """The operator's options for the services on every node."""
     policies: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     """The operator's oslo.policy rules, by service and rule name."""
+    wheels: Wheels = Wheels()
 
-    @property
+    @cached_property
     def platform(self) -> Platform:
-        """The distribution and the release that ``distro`` and ``release`` name."""
-        return platform_of(self.release, self.distro)
+        """The distribution and the release that ``distro`` and ``release`` name, with the pins."""
+        found, pins = platform_of(self.release, self.distro), self.wheels.pins
+        pinned = found.release.pinned
+        return Platform(found.distribution, pinned(pins)) if pins and pinned else found
 
     def node(self, name: str) -> Node:
         """The node with that name. Raises KeyError if there is none."""

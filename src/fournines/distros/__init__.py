@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from types import MappingProxyType
 
-from fournines.distros import debian12, debian13, openstack_2025_1, openstack_zed
+from fournines.distros import debian12, debian13, openstack_2025_1, openstack_2026_1, openstack_zed
 from fournines.distros.distribution import Distribution, Layout, Patch
 from fournines.distros.distro import Distro, Platform
 from fournines.distros.release import Release
@@ -15,6 +15,7 @@ __all__ = ["DISTROS", "PLATFORMS", "Distribution", "Distro", "Layout", "Patch", 
 
 # The newest release comes first. Of one release's distributions, the first is the default.
 PLATFORMS = (
+    Platform(debian13.DISTRIBUTION, openstack_2026_1.RELEASE),
     Platform(debian13.DISTRIBUTION, openstack_2025_1.RELEASE),
     Platform(debian12.DISTRIBUTION, openstack_zed.RELEASE),
 )

@@ -51,6 +51,9 @@ RELEASE = Release(
         "horizon.manage": "/usr/share/openstack-dashboard/manage.py",
         "horizon.static": "/var/lib/openstack-dashboard/static",
     },
+    default_policies="/etc/*/policy.d/00_default_policy.yaml",
+    later_revisions=("e8725d6fa226", "742c857f1dfb",    # Keystone 2026.1
+                     "d553edeb540f", "b1bca967e19d"),   # Neutron 2026.1
     upgrades_from={"zed": ("keystone", "glance")},
     unsupported_layers={"network": "its Neutron has no Linux bridge driver. There, OVN's highly available "
                                    "gateways replace the network controller group"},

@@ -9,6 +9,8 @@ from functools import cache
 from importlib.resources import files
 from typing import Any
 
+from fournines.distros.options import locked
+
 
 @dataclass(frozen=True, slots=True)
 class OptionType:
@@ -28,7 +30,8 @@ class OptionType:
 @cache
 def types_of(service: str, release: str) -> Mapping[tuple[str, str], OptionType]:
     """By section and name, for a release such as ``Epoxy``. Options that accept any text may be missing."""
-    table = json.loads(files(__package__).joinpath("option_types.json").read_text(encoding="utf-8"))
+    path = files(__package__).joinpath(locked().get(release, ""), "option_types.json")
+    table = json.loads(path.read_text(encoding="utf-8"))
     return {(key.removeprefix(prefix), name): _type(described)
             for prefix in (f"{release}  ", f"{release} {service} ")   # the libraries' options, then its own
             for key, groups in table.items() if key.startswith(prefix)

@@ -1,7 +1,7 @@
 """The options of OpenStack services, as their packages in three Debian releases list them.
 
 scripts/oslo_options writes options.json. The releases that know an option are a bit set, starting with the
-oldest.
+oldest. A release that is installed from a lock has its list beside that, for the services that it supports.
 """
 
 from __future__ import annotations
@@ -12,6 +12,8 @@ from dataclasses import dataclass, field
 from functools import cache
 from importlib.resources import files
 from typing import Any
+
+from fournines.distros import PLATFORMS
 
 DEFAULT = "DEFAULT"
 
@@ -66,31 +68,37 @@ def section_key(section: str) -> str:
 
 
 @cache
-def _told() -> dict[str, Any]:
-    text = files(__package__).joinpath("options.json").read_text(encoding="utf-8")
+def _told(folder: str = "") -> dict[str, Any]:
+    text = files(__package__).joinpath(folder, "options.json").read_text(encoding="utf-8")
     told: dict[str, Any] = json.loads(text)
     return told
 
 
+def locked() -> dict[str, str]:
+    """The releases that are installed from a lock, oldest first, each with the folder of its lists."""
+    return {each.release.options: each.release.environment.release for each in reversed(PLATFORMS)
+            if each.release.environment}
+
+
 @cache
 def releases() -> tuple[str, ...]:
-    """The OpenStack releases, oldest first."""
+    """The OpenStack releases that Debian packages, oldest first."""
     return tuple(each["release"] for each in _told()["releases"])
 
 
 def named(bits: int) -> str:
     """The names of a set of releases, such as ``Victoria and Zed``."""
-    return " and ".join(name for number, name in enumerate(releases()) if bits >> number & 1)
+    return " and ".join(name for number, name in enumerate((*releases(), *locked())) if bits >> number & 1)
 
 
 def release_bit(release: str) -> int:
     """The bit of a release, such as ``Epoxy``."""
-    return 1 << releases().index(release)
+    return 1 << (*releases(), *locked()).index(release)
 
 
 @cache
 def newest() -> int:
-    """The bit of the newest release."""
+    """The bit of the newest release whose list covers every service."""
     return 1 << len(releases()) - 1
 
 
@@ -107,22 +115,25 @@ def login() -> frozenset[str]:
 
 
 @cache
-def options_of(service: str) -> Options:
-    """The options of one service, such as ``nova``, and of all libraries."""
+def options_of(service: str, release: str = "") -> Options:
+    """The options of one service, such as ``nova``, and of all libraries. A ``release`` that is installed
+    from a lock adds its own."""
     known: dict[str, dict[str, int]] = {}
     moved: dict[str, dict[str, Moved]] = {}
-    for key, groups in _told()["known"].items():
-        owner, _, section = key.partition(" ")
-        if owner in ("", service):
-            found = known.setdefault(section, {})
-            for bits, names in groups.items():
-                for name in names.split():
-                    found[name] = found.get(name, 0) | int(bits)
-    for key, olds in _told()["moved"].items():
-        owner, _, section = key.partition(" ")
-        if owner in ("", service):
-            names = moved.setdefault(section, {})
-            for old, said in olds.items():   # a library's come first; a service may repeat them elsewhere
-                bits, new = said.split(" ", 1)
-                names.setdefault(old, Moved(int(bits), *new.rsplit(" ", 1)))
+    own = [(_told(locked()[release]), release_bit(release))] if release in locked() else []
+    for told, first_bit in (*own, (_told(), 1)):
+        for key, groups in told["known"].items():
+            owner, _, section = key.partition(" ")
+            if owner in ("", service):
+                found = known.setdefault(section, {})
+                for bits, names in groups.items():
+                    for name in names.split():
+                        found[name] = found.get(name, 0) | int(bits) * first_bit
+        for key, olds in told["moved"].items():
+            owner, _, section = key.partition(" ")
+            if owner in ("", service):
+                names = moved.setdefault(section, {})
+                for old, said in olds.items():   # a library's come first; a service may repeat them elsewhere
+                    bits, new = said.split(" ", 1)
+                    names.setdefault(old, Moved(int(bits) * first_bit, *new.rsplit(" ", 1)))
     return Options(known, moved, frozenset(name for names in known.values() for name in names))

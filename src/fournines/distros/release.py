@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from typing import TypeAlias
 
 from fournines.distros.distribution import Names, Patch
+from fournines.distros.environment import Environment, Wheel
 
 _SYSTEM_PROGRAMS = "/usr/bin"
+
+Options: TypeAlias = Mapping[tuple[str, str], str]
+"""Values by section and name."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +50,25 @@ class Release:
     purges: bool = True
     """Whether a timer purges deleted rows."""
     patches: frozenset[Patch] = frozenset()
+    environment: Environment | None = None
+    """How it is installed, unless the distribution packages it. The lists of packages name its parts."""
+    pinned: Callable[[tuple[Wheel, ...]], Release] | None = None
+    """With ``environment``: the release with these wheels in place of the lock's."""
+    settings: Mapping[str, Options] = field(default_factory=dict)
+    """By configuration file, the options that it needs besides those of the layers."""
+    renamed: Options = field(default_factory=dict)
+    """The new names of options that the layers write in the files of ``settings``."""
+    rootwrap: Mapping[str, str] = field(default_factory=dict)
+    """With ``environment``: the configuration files whose daemons use rootwrap, each with its project."""
+    default_policies: str = ""
+    """The pattern of the files in which its packages spell out the default policies."""
+    later_revisions: Names = ()
+    """The Alembic revisions that an upgrade which was rolled back leaves. This release works with them."""
+
+    @property
+    def unit_settings(self) -> Mapping[str, str]:
+        """For the section Service of its units, so that a daemon finds the helpers of its own version."""
+        return {"ExecSearchPath": f"{self.programs}:/usr/sbin:/usr/bin"} if self.environment else {}
 
     def program(self, name: str) -> str:
         """The path of one of its programs, such as ``nova-conductor``."""
@@ -52,7 +76,8 @@ class Release:
 
     def command(self, program: str, *arguments: str) -> tuple[str, ...]:
         """A manage command, or a script that runs some. It finds this release's programs by their names."""
-        search = ("/usr/bin/env", f"PATH={self.programs}:/usr/sbin:/usr/bin")
+        programs = f"{self.environment.link}/bin" if self.environment else self.programs
+        search = ("/usr/bin/env", f"PATH={programs}:/usr/sbin:/usr/bin")
         return (*(() if self.programs == _SYSTEM_PROGRAMS else search), self.paths.get(program, program),
                 *arguments)
 

@@ -20,6 +20,7 @@ from fournines.cluster.timers import Timers
 from fournines.cluster.topology import COMPUTE, Cluster
 from fournines.distros import Distro
 from fournines.engine import os_release
+from fournines.engine.environment import contributions, install
 from fournines.engine.steps import desired_state
 from fournines.engine.steps.service_steps import service_steps
 from fournines.engine.steps.step_order import ordered_steps, refuse_twice
@@ -109,8 +110,10 @@ def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
             layers: Sequence[Layer], joining: frozenset[str] = frozenset()) -> Blueprint:
     """Phase two: merge the layers' contributions and order their steps."""
     site = Site(cluster, timers, secrets, exchange(cluster, timers, layers), joining)
-    parts = {layer.name: tls.with_trust_files(site, config.configured(site, layer.contribute(site)))
+    parts = {layer.name: tls.with_trust_files(site, config.configured(
+                 site, contributions.for_release(site, layer.contribute(site))))
              for layer in chosen(cluster, layers)}
+    environment = install.steps(site, parts.values())
     nodes = tuple(node.name for node in cluster.nodes)
     handovers = {unit: steps for part in parts.values() for unit, steps in part.handovers.items()}
     services = {layer: [service_steps(layer, service, part.files, _gates(service, parts),
@@ -126,13 +129,14 @@ def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
     _refuse_shared_paths(files, directories)
     blueprint = Blueprint(
         cluster.name, nodes, _without_layers(packages), _without_layers(directories), _without_layers(files),
-        steps=ordered_steps(layers, parts, services), probes=(), stamps=stamps, distro=site.distro,
-        computes=compute_only(cluster),
+        steps=ordered_steps(layers, parts, services, environment), probes=(), stamps=stamps,
+        distro=site.distro, computes=compute_only(cluster),
         invariants=tuple(item for part in parts.values() for item in part.invariants),
         singletons=tuple(item for part in parts.values() for item in part.singletons),
         members=tuple(item for part in parts.values() for item in part.members),
         self_tests=tuple(item for part in parts.values() for item in part.self_tests))
-    probes = (*_own_probes(blueprint, parts), *(probe for part in parts.values() for probe in part.probes))
+    probes = (*_own_probes(blueprint, parts, install.marks(site, parts.values())),
+              *(probe for part in parts.values() for probe in part.probes))
     refuse_twice("probe", (probe.name for probe in probes))
     return replace(blueprint, probes=probes)
 
@@ -178,13 +182,15 @@ def _refuse_shared_paths(files: Mapping[str, Sequence[tuple[str, NodeFile]]],
                 raise ValueError(f"layers {other} and {layer} both write {item.path} on {node}")
 
 
-def _own_probes(blueprint: Blueprint, parts: Mapping[str, Contribution]) -> tuple[Probe, ...]:
+def _own_probes(blueprint: Blueprint, parts: Mapping[str, Contribution],
+                marks: Mapping[str, Sequence[NodeFile]]) -> tuple[Probe, ...]:
     """The engine's probes of every node: managed paths, packages, service units and the distribution."""
     paths: dict[str, list[str]] = {}
     for node in blueprint.nodes:
         stamps = [by_node[node].path for by_node in blueprint.stamps.values() if node in by_node]
         paths[node] = [*(item.path for item in blueprint.directories[node]),
-                       *(item.path for item in blueprint.files[node]), *dict.fromkeys(stamps)]
+                       *(item.path for item in blueprint.files[node]), *dict.fromkeys(stamps),
+                       *(item.path for item in marks.get(node, ()))]
     units: dict[str, list[str]] = {node: [] for node in blueprint.nodes}
     for part in parts.values():
         for service in part.services:

@@ -15,12 +15,14 @@ from fournines.blueprint.requests import (
     InstallPackages,
     MakeDirectory,
     Request,
+    SendWheels,
     Unit,
     WriteFile,
 )
 from fournines.blueprint.snapshot import Snapshot, combined
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.engine.compile import Blueprint
+from fournines.engine.environment import wheels
 from fournines.engine.events import ActionBegan, ActionWaiting, Event
 from fournines.engine.observe import Asked, consulted, observe_twice
 from fournines.engine.steps.decide import (
@@ -44,6 +46,7 @@ Tell = Callable[[Event], None]
 PATIENCE_S = 60.0   # the probe timeout: a node that is copying data answers slowly
 DAEMON_RELOAD = Unit("daemon-reload")
 _BATCH_BYTES = 4 << 20
+_SLOWEST_BYTES_PER_S = 50_000   # a batch of computes shares the workstation's link
 _ENGINE_PROBES = (FILES, PACKAGES, UNITS)
 
 
@@ -157,8 +160,11 @@ class Acting:
                 raise Interrupted("interrupted", hint="run the same command to continue")
             if batch == [DAEMON_RELOAD]:
                 await self._reloads[name].after_now()
-                continue
-            await _send(self._nodes[name], batch)
+            elif isinstance(send := batch[0], SendWheels):
+                for wheel in send.wheels:   # one at a time, because each is held in memory
+                    await self._run(name, (await asyncio.to_thread(wheels.as_file, wheel, send.directory),))
+            else:
+                await _send(self._nodes[name], batch)
 
     async def _run_until(self, step: Step, node: str, requests: Sequence[Request], gate: Gate) -> None:
         """Send the requests, and wait for the gate."""
@@ -231,7 +237,9 @@ class Reloads(_Shared[None]):
 
 
 async def _send(node: Node, batch: Sequence[Request]) -> None:
-    for request, reply in zip(batch, await node.ask(batch), strict=True):
+    size = sum(len(request.content) for request in batch if isinstance(request, WriteFile))
+    replies = await node.ask(batch, timeout_s=PATIENCE_S + size // _SLOWEST_BYTES_PER_S)
+    for request, reply in zip(batch, replies, strict=True):
         if isinstance(reply, Failed):
             raise RequestFailed(node.name, f"{request.describe()}: {reply.reason}")
 

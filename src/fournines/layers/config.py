@@ -57,6 +57,13 @@ def configured(site: Site, part: Contribution) -> Contribution:
     return replace(part, files=files, directories=directories)
 
 
+def with_values(file: NodeFile, values: Mapping[tuple[str, str], str],
+                renamed: Mapping[tuple[str, str], str]) -> NodeFile:
+    """A file of oslo.config with these options too, and with new names for some of its own."""
+    own = {(key[0], renamed.get(key, key[1])): lines for key, lines in _parsed(file).items()}
+    return replace(file, content=_emitted(own | {key: (value,) for key, value in values.items()}))
+
+
 def replaced_options(cluster: Cluster, files: Mapping[str, Sequence[NodeFile]]) -> Iterator[Problem]:
     """The options that change a value of the layers. ``files``: each node's files without ``config``."""
     parse = cache(_parsed)

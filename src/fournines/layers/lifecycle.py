@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, TypeAlias
 if TYPE_CHECKING:
     from fournines.blueprint.contribution import Invariant
     from fournines.blueprint.operation import Work
+    from fournines.blueprint.requests import Run
     from fournines.blueprint.steps import Step
     from fournines.cluster.topology import Cluster
     from fournines.layers.availability import ModelService
@@ -109,6 +110,22 @@ class Migrations:
     """Whether an invariant is checked in that time."""
     finish: Callable[[Site], Work]
     """Once no node has old code."""
+    checks: Callable[[Site], Sequence[Run]] | None = None
+    """Upstream's ``upgrade check`` commands, for a controller that has the new code but does not run it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Daemon:
+    """A unit that runs OpenStack's code, and so moves when the release changes."""
+
+    unit: str
+    nodes: tuple[str, ...]
+    group: str
+    """A group moves after the one before it has moved on all nodes."""
+    can_return: bool = False
+    """It may run beside old servers for long, and writes nothing that they cannot read."""
+    pins_rpc: bool = False
+    """It keeps the RPC version of the oldest peer that it saw, until it is restarted."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -122,6 +139,8 @@ class Upgrade:
     uses_schemas: bool = False
     """Migrations are completed only when no node has an update left for it."""
     migrations: Migrations | None = None
+    daemons: Callable[[Cluster], Sequence[Daemon]] | None = None
+    """In upstream's order."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -10,6 +10,7 @@ from fournines.blueprint.operation import Work
 from fournines.blueprint.snapshot import Snapshot
 from fournines.engine.apply import ActionOutcome, apply
 from fournines.engine.compile import Blueprint
+from fournines.engine.environment import wheels
 from fournines.engine.events import Event
 from fournines.engine.observe import consulted, consulted_by
 from fournines.engine.plan import Plan, Wave
@@ -76,6 +77,7 @@ async def run_steps(context: Context, stage: Steps, on_plan: Callable[[Plan], No
     if plan.blocking:
         raise Refused("\n".join(": ".join(filter(None, (each.summary, each.detail)))
                                 for each in plan.blocking), hint=plan.blocking[0].remedy)
+    await wheels.fetch_for(plan, blueprint, context.notice, context.stop)
     on_plan(plan)
     ended = await apply(plan, blueprint, context.nodes, on_event, context.mask, stop=context.stop,
                         comes_late_s=stage.healthy_within_s or 0.0, always_wait=True,

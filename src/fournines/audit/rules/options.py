@@ -17,6 +17,7 @@ from fournines.distros.options import (
     GONE,
     Options,
     listed_services,
+    locked,
     login,
     named,
     newest,
@@ -78,7 +79,7 @@ def _known(cloud: Cloud) -> Iterator[tuple[Daemon, str, Options]]:
         if (service.project not in listed_services() or _OTHER_FORMATS.fullmatch(service.file.path)
                 or (service.node, service.project) in of_older_release(cloud)):
             continue
-        options = options_of(service.project)
+        options = options_of(service.project, [*releases(), *locked()][-1])
         if any(section_key(option.section) in options.known for option in service.options):
             yield service, service.project, options
 
@@ -182,7 +183,7 @@ def old_option(cloud: Cloud) -> Hits:
             section = section_key(option.section)
             bits = options.known.get(section, {}).get(option.name, 0)
             moved = options.moved.get(section, {}).get(option.name)
-            if option.name in GONE or bits & newest():
+            if option.name in GONE or bits >= newest():
                 continue
             if moved is not None and (section_key(moved.section), moved.name) != (section, option.name):
                 now = options.known.get(section_key(moved.section), {}).get(moved.name, 0)

@@ -78,7 +78,8 @@ def _unknown(cluster: Cluster, path: Path, node: Node | None, option: ServiceOpt
     if option.value.unchecked:
         return None
     service, section, name = option.service, section_of(option.section), option.name
-    options, bit = options_of(service), release_bit(cluster.platform.release.options)
+    listed = cluster.platform.release.options
+    options, bit = options_of(service, listed), release_bit(listed)
     known = [each for each, bits in options.known.get(section, {}).items() if bits & bit]
     siblings = [each for each in (*cluster.config, *(node.config if node else ())) if each.service == service]
     if section in _own_sections(service, siblings):

@@ -6,6 +6,7 @@ a second process waits, then uses the result.
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import fcntl
 import json
@@ -16,6 +17,7 @@ import time
 from collections.abc import Callable, Collection, Iterator, Sequence
 from pathlib import Path
 
+from fournines.distros import PLATFORMS
 from fournines.errors import GateTimeout
 from fournines.lab.events import Event, Progress
 from fournines.lab.image.apt_sources import access_settings
@@ -33,10 +35,13 @@ def root_of(image: Path) -> Path:
     return image / "root"
 
 
-def ensure(images: Path, recipe: Recipe, progress: Progress, in_use: Collection[str] = ()) -> Path:
-    """Return the recipe's image, building it unless it is cached. Raises ``CommandFailed`` if that fails."""
-    return cached(image_path(images, recipe), lambda directory: _build(directory, recipe, progress), progress,
-                  in_use)
+def ensure(images: Path, recipe: Recipe, progress: Progress, in_use: Collection[str] = (),
+           index: str = "") -> Path:
+    """Return the recipe's image, building it unless it is cached. Raises ``CommandFailed`` if that fails.
+
+    ``index`` is the package index for OpenStack's wheels, if not pip's."""
+    return cached(image_path(images, recipe), lambda directory: _build(directory, recipe, progress, index),
+                  progress, in_use)
 
 
 def cached(image: Path, build: Callable[[Path], None], progress: Progress,
@@ -117,7 +122,7 @@ def in_namespaces(argv: Sequence[str], root: Path | None = None) -> list[str]:
             "--fork", "--kill-child=KILL", "--mount-proc", *([f"--root={root}"] if root else []), "--", *argv]
 
 
-def _build(directory: Path, recipe: Recipe, progress: Progress) -> None:
+def _build(directory: Path, recipe: Recipe, progress: Progress, index: str = "") -> None:
     progress(Event("image", f"building {recipe.key}: {recipe.codename} with {len(recipe.packages)} packages "
                             "and their dependencies"))
     root = bootstrap(directory, recipe.codename, recipe.archives, progress, [
@@ -125,9 +130,29 @@ def _build(directory: Path, recipe: Recipe, progress: Progress) -> None:
         *(f"--aptopt={option}" for option in recipe.apt_options),
         *(f"--dpkgopt={option}" for option in recipe.dpkg_options),
         *(f"--{moment}-hook={command}" for moment, command in recipe.hooks)])
+    if recipe.environment:
+        _add_environment(root, recipe, index, progress)
     progress(Event("image", "finishing"))
     _finish(root, recipe)
     (directory / "recipe.json").write_text(recipe.as_json())
+
+
+def _add_environment(root: Path, recipe: Recipe, index: str, progress: Progress) -> None:
+    """With the requests that install it on a node."""
+    from fournines.engine.environment import install, wheels  # imported late: few images need the engine
+
+    environment = next(found for each in PLATFORMS
+                       if (found := each.release.environment) and found.root == recipe.environment)
+    send, unpack = install.requests(environment, recipe.parts, index)
+    asyncio.run(wheels.fetch((send,), lambda text: progress(Event("image", text))))
+    progress(Event("image", f"installing {len(send.wheels)} wheels of OpenStack {environment.release}"))
+    for wheel in send.wheels:
+        file = wheels.as_file(wheel, send.directory)
+        path = root / file.path.removeprefix("/")
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(file.content)
+    run(in_namespaces(unpack.argv, root), stdin=unpack.stdin, timeout_s=unpack.timeout_s, inherit=False,
+        env={**unpack.env, "PATH": "/usr/sbin:/usr/bin", "LANG": "C.UTF-8"})
 
 
 class _BuildLog:

@@ -9,7 +9,8 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from fournines.cluster.topology import Cluster
-from fournines.distros import Distro
+from fournines.distros import Distro, platform_of
+from fournines.distros.environment import split
 from fournines.lab.image.apt_sources import Archive
 from fournines.layers import swift
 from fournines.layers.api.services import chosen, packages_of
@@ -86,6 +87,9 @@ class Recipe:
     files: tuple[tuple[str, str], ...]
     per_node: tuple[str, ...]
     leftovers: tuple[str, ...]
+    environment: str = ""
+    """The directory of OpenStack's virtual environment, if it has one. Its name covers the lock."""
+    parts: tuple[str, ...] = ()
 
     @property
     def key(self) -> str:
@@ -93,7 +97,9 @@ class Recipe:
         return hashlib.sha256(self.as_json().encode()).hexdigest()[:16]
 
     def as_json(self) -> str:
-        return json.dumps(asdict(self), indent=1, sort_keys=True) + "\n"
+        absent = () if self.environment else ("environment", "parts")
+        return json.dumps({name: value for name, value in asdict(self).items() if name not in absent},
+                          indent=1, sort_keys=True) + "\n"
 
 
 def on_demand_packages(cluster: Cluster) -> tuple[str, ...]:
@@ -114,12 +120,16 @@ def recipe_for(distro: Distro, archives: tuple[Archive, ...], layers: Collection
     more = [name for names in distro.cloud_layers.values() for name in names] if cloud else []
     more += [name for layer in layers for name in distro.optional_layers.get(layer, ())]
     more += packages_of(distro.release, cloud=cloud, distro=distro.name)
-    packages = tuple(sorted({*distro.packages, *more, *on_demand}))
-    return Recipe(FORMAT, distro.name, distro.codename, tuple(map(str, archives)),
+    packages, parts = split(sorted({*distro.packages, *more, *on_demand}))
+    environment = platform_of(distro.release, distro.name).release.environment if parts else None
+    # Pruning counts the images of each name separately.
+    name = f"{distro.name}-{distro.release}" if environment else distro.name
+    return Recipe(FORMAT, name, distro.codename, tuple(map(str, archives)),
                   tuple(name for name in packages if name != REMOTE), distro.unwanted, APT_OPTIONS,
                   DPKG_OPTIONS, (*HOOKS, REMOTE_HOOK) if REMOTE in packages else HOOKS,
                   tuple((FILES | CLOUD_FILES if cloud else FILES).items()), PER_NODE,
-                  LEFTOVERS + CLOUD_LEFTOVERS if cloud else LEFTOVERS)
+                  LEFTOVERS + CLOUD_LEFTOVERS if cloud else LEFTOVERS,
+                  environment.root if environment else "", parts)
 
 
 def image_path(images: Path, recipe: Recipe) -> Path:

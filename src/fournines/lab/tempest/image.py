@@ -23,5 +23,6 @@ def ensure_tempest_image(distro: Distro, progress: Progress, places: Places,
                          services: Collection[str] = ()) -> Path:
     """Return the root directory of the image with the plugins of ``services``, built unless it is cached."""
     packages = (*PACKAGES, *(plugin for service, plugin in PLUGINS.items() if service in services))
-    recipe = replace(recipe_for(distro, archives(distro.codename)), packages=packages, unwanted=(), files=())
+    recipe = replace(recipe_for(distro, archives(distro.codename)), distro=distro.name, packages=packages,
+                     unwanted=(), files=(), environment="", parts=())
     return builder.root_of(builder.ensure(places.tools, recipe, progress))

@@ -172,7 +172,8 @@ def unit_file(site: Site, path: str, description: str, after: str,
         "Unit": {"Description": f"{description} (written by Fournines)",
                  "After": f"network-online.target fournines-ovn-chassis.service {after}",
                  "Wants": f"network-online.target {after}", "StartLimitIntervalSec": 0},
-        "Service": {**service, "Restart": "always", "RestartSec": 5, "LimitNOFILE": 65535},
+        "Service": {**service, **site.release.unit_settings, "Restart": "always", "RestartSec": 5,
+                    "LimitNOFILE": 65535},
         "Install": {"WantedBy": "multi-user.target"},
     })
     return NodeFile(path, systemd.emit(document).encode())

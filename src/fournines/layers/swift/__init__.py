@@ -10,7 +10,7 @@ from fournines.cluster.topology import Cluster
 from fournines.errors import ClusterFileError
 from fournines.layers.availability import ModelService, Way
 from fournines.layers.layer import Layer, Site
-from fournines.layers.lifecycle import Below, Lifecycle, Prepare, Skip, Stop, Upgrade
+from fournines.layers.lifecycle import Below, Daemon, Lifecycle, Prepare, Skip, Stop, Upgrade
 from fournines.layers.swift import artifacts, health, ports, procedures, topology
 from fournines.layers.swift.spec import SwiftSpec
 from fournines.layers.swift.topology import names
@@ -50,7 +50,7 @@ def _contribute(site: Site) -> Contribution:
                              refusal="if the secrets swift.hash-prefix or swift.hash-suffix were changed, "
                                      "restore them. Otherwise remove the node from that cluster, and move "
                                      f"/etc/swift/*.ring.gz and {artifacts.RINGS} away"),),
-        services=tuple(procedures.services(swift)),
+        services=tuple(procedures.services(swift, own_units=site.release.environment is not None)),
         steps=(*procedures.device_steps(site, swift), *procedures.ring_steps(swift, site.release.python)),
         probes=health.probes(site, swift),
         invariants=health.invariants(swift),
@@ -63,6 +63,12 @@ def _availability(cluster: Cluster, below: Below) -> list[ModelService]:
                          domains={name: zone or name for name, zone in zones.items()})]
 
 
+def _daemons(cluster: Cluster) -> list[Daemon]:
+    """They move before the proxies, as upstream advises."""
+    return [Daemon(each.unit, each.nodes, "swift storage")
+            for each in procedures.services(topology.topology(cluster)) if each.unit != artifacts.RSYNC_UNIT]
+
+
 def _lifecycle() -> Lifecycle:
     from fournines.layers.swift import departure
 
@@ -72,7 +78,7 @@ def _lifecycle() -> Lifecycle:
         depart={Prepare.CHECK: departure.prepare},
         stop=Stop(),
         restore=Skip("its dataset is enough"),
-        upgrade=Upgrade(),
+        upgrade=Upgrade(daemons=_daemons),
         availability=_availability)
 
 

@@ -44,6 +44,11 @@ def config_path(kind: str) -> str:
     return f"/etc/swift/{kind}-server.conf"
 
 
+def unit_path(unit: str) -> str:
+    """Where a unit is written if no package has it."""
+    return f"/etc/systemd/system/{unit}"
+
+
 def drop_in_path(unit: str) -> str:
     """Where a unit's drop-in is written."""
     return f"/etc/systemd/system/{unit}.d/fournines.conf"
@@ -85,7 +90,9 @@ def files(site: Site, swift: Topology, node: Node) -> tuple[NodeFile, ...]:
                   *(_mount_unit(site, node, device) for device in swift.devices(node) if device.path)]
         for kind in SERVER_PORTS:
             found += [NodeFile(config_path(kind), ini.emit(_server(site, swift, node, kind)).encode()),
-                      *(_drop_in(site, unit) for unit in (server_unit(kind), *daemon_units(kind)))]
+                      *(_drop_in(site, unit) for unit in (server_unit(kind), *daemon_units(kind))),
+                      *(_unit(site, kind, unit) for unit in (server_unit(kind), *daemon_units(kind))
+                        if site.release.environment)]
     return tuple(found)
 
 
@@ -116,6 +123,18 @@ def _server(site: Site, swift: Topology, node: Node, kind: str) -> ini.Document:
 
 def _restart(site: Site) -> dict[str, Scalar]:
     return {"Restart": "always", "RestartSec": site.timers.seconds("systemd.restart_delay")}
+
+
+def _unit(site: Site, kind: str, unit: str) -> NodeFile:
+    program = f"swift-{kind}-server" if unit == server_unit(kind) else unit.removesuffix(".service")
+    document = systemd.document({
+        "Unit": {"Description": f"OpenStack Object Storage {program} (written by Fournines)",
+                 "After": "network-online.target", "Wants": "network-online.target"},
+        "Service": {"User": "swift", "Group": "swift", "WorkingDirectory": "~", "CacheDirectory": "swift",
+                    "ExecStart": systemd.command((site.release.program(program), config_path(kind))),
+                    **site.release.unit_settings, "LimitNOFILE": 65535},
+        "Install": {"WantedBy": "multi-user.target"}})
+    return NodeFile(unit_path(unit), systemd.emit(document).encode())
 
 
 def _drop_in(site: Site, unit: str) -> NodeFile:

@@ -18,18 +18,21 @@ BUILD, DISTRIBUTE = "swift: build and rebalance the rings", "swift: distribute t
 _READY_S, _FORMAT_S, _BUILD_S = 120.0, 900.0, 7200.0
 
 
-def services(swift: Topology) -> Iterator[Service]:
+def services(swift: Topology, own_units: bool = False) -> Iterator[Service]:
     """A server restarts only while it answers on all other nodes. Swift reloads changed rings by itself."""
+    def files(unit: str) -> tuple[str, ...]:
+        return (config, artifacts.drop_in_path(unit), *((artifacts.unit_path(unit),) if own_units else ()))
+
     storage = names(swift.storage)
     yield Service(artifacts.RSYNC_UNIT, names(swift.nodes), (artifacts.RSYNC_UNIT_FILE,),
                   Gate(health.RSYNC_ANSWERS, _READY_S))
     for kind in SERVER_PORTS:
         config, server = artifacts.config_path(kind), artifacts.server_unit(kind)
-        yield Service(server, storage, (config, artifacts.drop_in_path(server)),
+        yield Service(server, storage, files(server),
                       Gate(health.answers(kind), _READY_S), others_ok=OnOthers(storage, health.answers(kind)),
                       needs=(DISTRIBUTE,))
         for unit in artifacts.daemon_units(kind):
-            yield Service(unit, storage, (config, artifacts.drop_in_path(unit)),
+            yield Service(unit, storage, files(unit),
                           Gate(health.runs(unit), _READY_S), needs=(start_of("swift", server),),
                           before_change=(restart_of("swift", server),))
 

@@ -16,6 +16,7 @@ Installed as /usr/lib/fournines/stack_guard.py. SETTINGS has the arguments of ``
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 import sys
 import time
@@ -99,7 +100,7 @@ def reset(stack: str, is_still_abandoned: Callable[[], bool]) -> str:
     """Fail one stack, and describe the outcome. heat-manage takes seconds to start, in which the stack's
     owner may have updated it. So its question is answered from a new reading."""
     with subprocess.Popen((*RESET, stack), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-                          env={"PATH": "/usr/bin", "PYTHONUNBUFFERED": "1"}) as process:
+                          env={"PATH": os.environ["PATH"], "PYTHONUNBUFFERED": "1"}) as process:
         agreed = any(PROMPT in line for line in process.stdout or ()) and is_still_abandoned()
         process.communicate("y\n" if agreed else "n\n")
     if process.returncode:

@@ -61,4 +61,4 @@ SERVICE = ApiService(
     migrate=Run(("cinder-manage", "db", "sync"), user="cinder", timeout_s=600.0),
     migrate_data=Run(("cinder-manage", "db", "online_data_migrations"), user="cinder", timeout_s=3600.0),
     migrations="db/migrations/versions", files=files, wsgi=CINDER_WSGI, identity_secret=IDENTITY_SECRET,
-    listing="/v3/volumes?limit=1")
+    listing="/v3/volumes?limit=1", can_return=True)

@@ -89,4 +89,4 @@ SERVICE = ApiService(
     migrations="db/sqlalchemy/alembic_migrations/versions",
     files=files, store=_store, listing="/v2/images?limit=1",
     directories=tuple(NodeDirectory(directory, 0o750, "glance", "glance") for directory in (STAGING, TASKS)),
-    identity_secret=IDENTITY_SECRET)
+    identity_secret=IDENTITY_SECRET, can_return=True)

@@ -104,4 +104,5 @@ SERVICE = ApiService(
     directories=tuple(NodeDirectory(directory, 0o700, "keystone", "keystone")
                       for directory in (FERNET_KEYS, CREDENTIAL_KEYS)),
     secrets=(SecretNeed(FERNET_SECRET, SecretKind.FERNET_KEYS),
-             SecretNeed(CREDENTIAL_SECRET, SecretKind.FERNET_KEYS)))
+             SecretNeed(CREDENTIAL_SECRET, SecretKind.FERNET_KEYS)),
+    can_return=True)

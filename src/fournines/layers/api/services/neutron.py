@@ -89,4 +89,4 @@ SERVICE = ApiService(
     migrate=Run(("neutron-db-manage", *ARGUMENTS, "upgrade", "heads"), user="neutron", timeout_s=900.0),
     expand=(Run(("neutron-db-manage", *ARGUMENTS, "upgrade", "--expand"), user="neutron", timeout_s=900.0),),
     migrations="db/migration/alembic_migrations/versions", files=files, wsgi=NEUTRON_WSGI,
-    identity_secret=IDENTITY_SECRET, listing="/v2.0/networks?limit=1")
+    identity_secret=IDENTITY_SECRET, listing="/v2.0/networks?limit=1", can_return=True)

@@ -194,6 +194,13 @@ class ApiService:
     """The list in which it records nodes, with the host as its only field. A removed node's rows go."""
     variant: str = ""
     """For a variant: the layer that selects it."""
+    has_upgrade_check: bool = True
+    """Whether upstream has the command ``NAME-status upgrade check``."""
+    can_return: bool = False
+    """Whether a server of the next release writes nothing that this one cannot read. Only such services move
+    before an upgrade's point of no return."""
+    pins_rpc: tuple[str, ...] = ()
+    """Its units that keep the RPC version of their oldest peer until they are restarted."""
 
     def __post_init__(self) -> None:
         if self.migrate and not self.databases:
@@ -201,7 +208,7 @@ class ApiService:
         listing = [each.release for each in PLATFORMS if self.key in each.release.services]
         if listing and not self.releases:
             object.__setattr__(self, "releases", tuple(dict.fromkeys(each.name for each in listing)))
-            object.__setattr__(self, "packages", self.packages or listing[0].services[self.key])
+            object.__setattr__(self, "packages", self.packages or listing[-1].services[self.key])
         elif self.packages and not self.releases:   # one that no release lists is for the oldest
             object.__setattr__(self, "releases", (PLATFORMS[-1].release.name,))
 

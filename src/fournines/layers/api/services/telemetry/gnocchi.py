@@ -63,4 +63,4 @@ SERVICE = ApiService(
     databases=(Database("gnocchi", (Run(("sh", "-c", _UPGRADE), user="gnocchi", timeout_s=900.0),),
                         "indexer/alembic/versions"),),
     endpoint=Endpoint("metric", "Gnocchi"), identity_secret=IDENTITY_SECRET, rbd=CEPH_USER,
-    client_certificate=True, synthetic_path=_POLICIES, listing=_POLICIES)
+    client_certificate=True, synthetic_path=_POLICIES, listing=_POLICIES, has_upgrade_check=False)

@@ -67,6 +67,7 @@ def _config(site: Site, node: Node) -> ini.Document:
 SERVICE = replace(
     cinder.SERVICE.on_layer("ceph"), needs_layers=("ceph", "etcd", "messaging"), agent="", files=files,
     administrator=True, companions=(SCHEDULER_UNIT, VOLUME_UNIT), client_certificate=True,
+    pins_rpc=(cinder.UNIT, SCHEDULER_UNIT, VOLUME_UNIT),
     rbd=RbdClient("cinder", (backends.VOLUMES_POOL,), (), "cinder", (backends.IMAGES_POOL,)),
     registries=(Registry("api.cinder_services", "/v3/{project}/os-services", "services",
                          ("binary", "host", "state"), programs=("cinder-scheduler", "cinder-volume")),))

@@ -1,0 +1,125 @@
+"""Environment: a release that is installed from a lock of wheels, into a virtual environment of its own."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
+from importlib.resources import files
+from typing import NamedTuple
+
+from fournines.distros.distribution import Names
+
+HOME = "/opt/fournines/openstack"
+PART = "part:"
+"""In a release's lists of packages, a name with this prefix is a key of ``Environment.parts``."""
+INSTALLER = "installer"
+"""The project that unpacks the wheels on a node."""
+
+
+class Wheel(NamedTuple):
+    """One file of a package index."""
+
+    name: str
+    version: str
+    sha256: str
+
+    def __str__(self) -> str:
+        return f"{self.name}=={self.version} --hash=sha256:{self.sha256}"
+
+
+@dataclass(frozen=True, slots=True)
+class Part:
+    """What a node installs for one service or agent. In its texts, ``{root}`` stands for the environment's
+    directory, and ``{site}`` for its site-packages. Existing users and directories are left as they are."""
+
+    projects: Names
+    """The projects in the lock that it runs. Their dependencies come with them."""
+    user: str = ""
+    """Its system user, whose home is in /var/lib."""
+    user_options: Names = ()
+    """Further options of useradd."""
+    directories: Names = ()
+    """Further directories of that user."""
+    files: Mapping[str, str] = field(default_factory=dict)
+    """Texts by path. Those in ``{root}/bin`` are programs."""
+    commands: tuple[Names, ...] = ()
+    """What root runs last. They must be safe to repeat."""
+
+
+@dataclass(frozen=True)
+class Environment:
+    """Another lock, pin or part gives another directory, so a running service never sees its code change."""
+
+    release: str
+    """Its lock is ``RELEASE/wheels.lock`` beside this module. scripts/openstack_lock writes it."""
+    python: str
+    """The version of the distribution's Python."""
+    glibc: int
+    """The minor version of the distribution's C library."""
+    series: Mapping[str, str]
+    """For the script: the versions of the projects that upstream's constraints leave open."""
+    parts: Mapping[str, Part]
+    borrowed: Mapping[str, Names]
+    """The projects that do not come from the index, each with the patterns of the distribution's files that
+    are linked into the environment instead."""
+    pins: tuple[Wheel, ...] = ()
+    """The operator's replacements for wheels of the lock."""
+
+    @cached_property
+    def _lock(self) -> str:
+        path = files(__package__).joinpath(self.release, "wheels.lock")
+        return path.read_text(encoding="utf-8") if path.is_file() else ""   # missing until the script has run
+
+    @cached_property
+    def root(self) -> str:
+        """Its directory on the nodes."""
+        inputs = repr((self._lock, self.parts, self.borrowed, sorted(self.pins)))
+        return f"{self.link}-{hashlib.sha256(inputs.encode()).hexdigest()[:8]}"
+
+    @property
+    def link(self) -> str:
+        """A link to the directory of the release that was installed last, for commands and probes."""
+        return f"{HOME}/{self.release}"
+
+    @property
+    def site(self) -> str:
+        """Its site-packages."""
+        return f"{self.root}/lib/python{self.python}/site-packages"
+
+    @property
+    def pip_options(self) -> Names:
+        """They select the nodes' wheels, whatever machine pip runs on."""
+        platforms = (*(f"manylinux_2_{minor}" for minor in range(self.glibc, 4, -1)), "manylinux2014")
+        return ("--only-binary=:all:", "--implementation=cp", f"--python-version={self.python}",
+                *(f"--platform={each}_x86_64" for each in platforms))
+
+    @cached_property
+    def locked(self) -> Mapping[str, tuple[Wheel, Names]]:
+        """By project: its wheel in the lock, and the projects that it needs."""
+        found = {}
+        for line in self._lock.splitlines():
+            requirement, _, needs = line.partition("# needs ")
+            if not line.startswith("#"):
+                pinned, _, sha256 = requirement.strip().partition(" --hash=sha256:")
+                name, _, version = pinned.partition("==")
+                found[name] = Wheel(name, version, sha256), tuple(needs.split())
+        return found
+
+    def wheels(self, parts: Iterable[str]) -> tuple[Wheel, ...]:
+        """Those that a node with these parts needs."""
+        left, names = [INSTALLER, *(name for part in parts for name in self.parts[part].projects)], set()
+        while left:
+            if (name := left.pop()) not in names and name not in self.borrowed:
+                names.add(name)
+                left += self.locked[name][1]
+        pins = {each.name: each for each in self.pins}
+        return tuple(pins.get(name, self.locked[name][0]) for name in sorted(names))
+
+
+def split(names: Iterable[str]) -> tuple[Names, Names]:
+    """The distribution's packages in a list, and the environment's parts."""
+    names = tuple(names)
+    return (tuple(name for name in names if not name.startswith(PART)),
+            tuple(name.removeprefix(PART) for name in names if name.startswith(PART)))

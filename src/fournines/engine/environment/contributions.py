@@ -1,0 +1,56 @@
+"""Add to a layer's contribution what depends on how the release is installed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from fournines.artifacts import ini
+from fournines.artifacts.document import notice
+from fournines.blueprint.contribution import Contribution
+from fournines.blueprint.files import NodeFile
+from fournines.distros import Release
+from fournines.distros.environment import Environment, split
+from fournines.layers import config
+from fournines.layers.site import Site
+
+
+def for_release(site: Site, part: Contribution) -> Contribution:
+    """With the release's own options and sudo rules, and its parts taken out of the packages."""
+    release = site.release
+    if not (release.environment or release.settings):
+        return part
+    names = {node: split(each) for node, each in part.packages.items()}
+    return replace(
+        part, packages={node: each[0] for node, each in names.items()},
+        release_parts={node: each[1] for node, each in names.items()},
+        files={node: tuple(each for file in files for each in _files(release, file))
+               for node, files in part.files.items()},
+        # They change with the unit, because a daemon and its privileged helper must be of one version.
+        services=tuple(replace(service, files=(*service.files, *(
+            each for path in service.files if path in release.rootwrap
+            for each in _rootwrap_paths(release.rootwrap[path])))) for service in part.services))
+
+
+def _files(release: Release, file: NodeFile) -> Iterator[NodeFile]:
+    values = dict(release.settings.get(file.path, {}))
+    if release.environment and (project := release.rootwrap.get(file.path)):
+        values["DEFAULT", "rootwrap_config"] = _rootwrap_paths(project)[0]
+        yield from _rootwrap(release.environment, project)
+    is_changed = values or file.path in release.settings
+    yield config.with_values(file, values, release.renamed) if is_changed else file
+
+
+def _rootwrap_paths(project: str) -> tuple[str, str]:
+    return f"/etc/fournines/{project}-rootwrap.conf", f"/etc/sudoers.d/fournines-{project}"
+
+
+def _rootwrap(environment: Environment, project: str) -> tuple[NodeFile, NodeFile]:
+    """The daemon runs ``sudo PROJECT-rootwrap`` by name, so sudo's search path selects the version."""
+    (settings, rules), root = _rootwrap_paths(project), environment.root
+    programs = (f"{root}/bin", "/usr/sbin", "/usr/bin")
+    document = ini.oslo({"DEFAULT": {"filters_path": f"{root}/etc/{project}/rootwrap.d",
+                                     "exec_dirs": ",".join(programs), "rlimit_nofile": 1024}})
+    sudo = (f'{notice()}Defaults:{project} secure_path="{":".join(programs)}"\n'
+            f"{project} ALL = (root) NOPASSWD: {root}/bin/{project}-rootwrap {settings} *\n")
+    return NodeFile(settings, ini.emit(document).encode()), NodeFile(rules, sudo.encode(), 0o440)

@@ -1,0 +1,63 @@
+"""The step that builds the release's virtual environment on the nodes. No I/O."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import asdict
+from importlib.resources import files
+
+from fournines.blueprint.contribution import Contribution
+from fournines.blueprint.files import NodeFile
+from fournines.blueprint.requests import NODE_PYTHON, Run, SendWheels
+from fournines.blueprint.steps import On, Step
+from fournines.distros.environment import INSTALLER, Environment
+from fournines.engine.steps.desired_state import FilesAsWanted, PathState
+from fournines.layers.layer import Site
+
+STEP = "packages: install OpenStack"
+_INCOMING = "/var/cache/fournines/wheels"
+_INSTALL_S = 3600.0
+
+
+def steps(site: Site, layers: Collection[Contribution]) -> tuple[Step, ...]:
+    """None for a release that the distribution packages."""
+    environment, by_node = site.release.environment, _parts(layers)
+    if environment is None or not by_node:
+        return ()
+    made = {parts: requests(environment, parts, site.cluster.wheels.index) for parts in set(by_node.values())}
+    wanted = {node: tuple(map(PathState.wanted, each)) for node, each in marks(site, layers).items()}
+    return (Step(STEP, On.EACH, {node: made[parts] for node, parts in by_node.items()},
+                 why=f"{environment.root} has the code of release {site.release.name}; whatever runs now "
+                     "keeps its own", unless=FilesAsWanted(wanted)),)
+
+
+def marks(site: Site, layers: Iterable[Contribution]) -> dict[str, tuple[NodeFile, ...]]:
+    """By node, the files that the installer writes last. They are read through the link, to check it too."""
+    if (environment := site.release.environment) is None:
+        return {}
+    return {node: tuple(NodeFile(f"{environment.link}/parts/{name}", environment.root.encode())
+                        for name in parts) for node, parts in _parts(layers).items()}
+
+
+def requests(environment: Environment, parts: Collection[str], index: str = "") -> tuple[SendWheels, Run]:
+    """What installs these parts on a node, or in a lab's image."""
+    wheels = environment.wheels(parts)
+    asked = {"root": environment.root, "link": environment.link, "site": environment.site,
+             "python": environment.python, "incoming": _INCOMING, "wheels": [each.sha256 for each in wheels],
+             "installer": next(each.sha256 for each in wheels if each.name == INSTALLER),
+             "borrowed": [each for patterns in environment.borrowed.values() for each in patterns],
+             "parts": {name: asdict(part) for name, part in environment.parts.items() if name in parts}}
+    script = files("fournines.layers.node").joinpath("install_environment.py").read_text(encoding="utf-8")
+    return (SendWheels(_INCOMING, wheels,
+                       (*environment.pip_options, *((f"--index-url={index}",) if index else ()))),
+            Run((*NODE_PYTHON, "-", "install", *parts), stdin=script,
+                env={"FOURNINES_ENVIRONMENT": json.dumps(asked)}, timeout_s=_INSTALL_S))
+
+
+def _parts(layers: Iterable[Contribution]) -> Mapping[str, tuple[str, ...]]:
+    found: dict[str, set[str]] = {}
+    for layer in layers:
+        for node, names in layer.release_parts.items():
+            found.setdefault(node, set()).update(names)
+    return {node: tuple(sorted(names)) for node, names in found.items() if names}
