@@ -18,8 +18,8 @@ TRIXIE = b'PRETTY_NAME="Debian GNU/Linux 13 (trixie)"\nVERSION_ID="13"\nID=debia
 @pytest.mark.parametrize(("second", "refusals"), [
     (BOOKWORM, []),
     (TRIXIE, [("release zed needs Debian 12, but /etc/os-release says Debian GNU/Linux 13 (trixie) on node2",
-               "write release: 2025.1, or install Debian 12 there; Fournines does not upgrade between "
-               "releases")]),
+               "write release: 2025.1, or install Debian 12 there; Fournines does not upgrade the "
+               "distribution")]),
     (b"# no pretty name\nID='other'\nVERSION_ID=12\n",
      [("release zed needs Debian 12, but /etc/os-release says other 12 on node2",
        "install Debian 12 there")])])

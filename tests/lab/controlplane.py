@@ -149,11 +149,13 @@ class ControlPlane:
 
 @contextmanager
 def up_and_applied(folder: Path, example: Path, changes: Mapping[str, str],
-                   before: Callable[[Lab], None] | None = None) -> Iterator[ControlPlane]:
+                   before: Callable[[Lab], None] | None = None,
+                   reapply: bool = True) -> Iterator[ControlPlane]:
     """Boot and apply the example with ``changes``, which must include its name, and remove it afterwards.
     ``before`` runs on the booted nodes before the first apply.
 
-    With $KEEP_LAB, that folder is used instead, and the lab stays up for the next run.
+    With $KEEP_LAB, that folder is used instead, and the lab stays up for the next run. Without
+    ``reapply``, that run takes the lab as it is.
     """
     kept = os.environ.get("KEEP_LAB")
     text = example.read_text()
@@ -169,8 +171,10 @@ def up_and_applied(folder: Path, example: Path, changes: Mapping[str, str],
             bare = made.run("lab", "up", "--machines-only", file)
             assert bare.code == 0, bare.out + bare.err
             before(made.lab)
-        up = made.run("lab", "up", file)
-        assert up.code == 0, up.out + up.err
+        if reapply or not file.with_name("applied").exists():
+            up = made.run("lab", "up", file)
+            assert up.code == 0, up.out + up.err
+            file.with_name("applied").touch()
         yield made
     finally:
         assert kept or made.run("lab", "down", file).code == 0

@@ -31,9 +31,9 @@ with kombu.Connection(url, ssl=tls, transport_options={"confirm_publish": True})
 """
 
 
-def released(folder, *argv):
+def released(folder, *argv, timeout_s=1800):
     """Run a command of the release."""
-    subprocess.run([sys.executable, "-m", "fournines", *argv], cwd=folder, check=True, timeout=1800,
+    subprocess.run([sys.executable, "-m", "fournines", *argv], cwd=folder, check=True, timeout=timeout_s,
                    env={**os.environ, "HOME": str(folder), "PYTHONPATH": str(folder / "release" / "src")})
 
 

@@ -52,6 +52,10 @@ class Opened:
     """The timers derived from the recovery target, with the file's overrides."""
     joining: frozenset[str] = field(default=frozenset(), kw_only=True)
     """The nodes that enter the running cluster. ``plan`` and ``apply`` find them out from the nodes."""
+    upgrading: bool = field(default=False, kw_only=True)
+    """The nodes may run another release than the file names."""
+    repairing: bool = field(default=False, kw_only=True)
+    """The same, but only during an unfinished upgrade: a lost node is being replaced or removed."""
 
     @property
     def state(self) -> Path:

@@ -67,14 +67,15 @@ def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
 
 def status(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None) -> Status:
     """Get each service's state, the singleton roles, each layer's health and the failure tolerance."""
+    from fournines.api.record import releases
     from fournines.engine.observe import observe, observe_paced
-    from fournines.engine.status import status as status_of
 
     poll = observe_paced if is_cloud_lab(opened, via) else observe
 
     async def run() -> Status:
         async with _prepared(opened, opened.store(), via, ssh_config) as (nodes, blueprint):
-            return status_of(opened.cluster, blueprint, await poll(nodes, blueprint.probes))
+            return releases.status(opened.cluster, blueprint,
+                                   await poll(nodes, (*blueprint.probes, releases.probe(opened.cluster))))
 
     return asyncio.run(run())
 
@@ -98,8 +99,8 @@ def verify(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_conf
 def health(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_config: Path | None = None,
            on_wait: Callable[[str, float], None] | None = None) -> tuple[Status, tuple[Checked, ...]]:
     """The results of ``status`` and ``verify`` from the same probes, after waiting as ``verify`` does."""
+    from fournines.api.record import releases
     from fournines.engine.observe import observe_twice
-    from fournines.engine.status import status as status_of
     from fournines.engine.verify import verify as evaluate
     from fournines.engine.wait_healthy import check
 
@@ -109,8 +110,9 @@ def health(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_conf
         async with _prepared(opened, opened.store(), via, ssh_config) as (nodes, blueprint):
             if wait_s:
                 await check(blueprint, nodes, wait_s, on_wait, paced=paced)
-            snapshot = await observe_twice(nodes, blueprint.probes, paced=paced)
-            return status_of(opened.cluster, blueprint, snapshot), evaluate(blueprint, snapshot)
+            snapshot = await observe_twice(nodes, (*blueprint.probes, releases.probe(opened.cluster)),
+                                           paced=paced)
+            return releases.status(opened.cluster, blueprint, snapshot), evaluate(blueprint, snapshot)
 
     return asyncio.run(run())
 

@@ -58,4 +58,4 @@ def _remedy(distro: Distro, seen: OsRelease) -> str:
     install = f"install {distro.title} there"
     if not fitting:
         return install
-    return f"write release: {fitting[0].release}, or {install}; Fournines does not upgrade between releases"
+    return f"write release: {fitting[0].release}, or {install}; Fournines does not upgrade the distribution"

@@ -112,6 +112,10 @@ class Status:
     """The required invariants that fail, then those that are unknown."""
     warnings: tuple[Condition, ...] = ()
     """The same for the other invariants."""
+    releases: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """By node, the OpenStack releases of its services. A node has two while an upgrade moves it."""
+    upgrade: str = ""
+    """What is left of a change of release, if anything."""
 
     @property
     def state(self) -> State:

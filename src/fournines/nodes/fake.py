@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import base64
 import hashlib
+import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
@@ -19,6 +20,7 @@ from fournines.blueprint.requests import (
     MakeDirectory,
     PackageFacts,
     ReadFile,
+    ReadTree,
     RemoveFile,
     Reply,
     Request,
@@ -116,7 +118,7 @@ class FakeNode:
 
     def changing(self) -> list[Request]:
         """The requests received, without the read-only ones and those for the lock."""
-        questions = (FileFacts, ReadFile, UnitFacts, PackageFacts, TcpConnect, HoldLock)
+        questions = (FileFacts, ReadFile, ReadTree, UnitFacts, PackageFacts, TcpConnect, HoldLock)
         return [request for request in self.asked if not isinstance(request, questions)]
 
     def _reply(self, request: Request) -> Reply:
@@ -136,6 +138,11 @@ class FakeNode:
                 return {path: self.files[path].facts() if path in self.files else None for path in paths}
             case ReadFile():
                 return self._read(request)
+            case ReadTree(paths, pattern):
+                return {"unread": {}, "files": {
+                    path: {"content": base64.b64encode(file.content).decode(), "mode": file.mode}
+                    for path, file in self.files.items()
+                    if file.content is not None and path.startswith(paths) and re.fullmatch(pattern, path)}}
             case WriteFile(path, content, mode, owner, group):
                 return self._put(path, FakeFile(content, mode, owner, group))
             case MakeDirectory(path, mode, owner, group):

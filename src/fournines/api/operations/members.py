@@ -31,13 +31,14 @@ def replace_nodes(*names: str) -> Operation:
     """Admit reinstalled nodes to every layer again. They may have other addresses than before."""
     names = tuple(dict.fromkeys(names))
     return Operation(f"replace {name_list(names)}", partial(_replace, names),
-                     f"Replace {name_list(names)}?")
+                     f"Replace {name_list(names)}?", repairs=True)
 
 
 def remove_nodes(*names: str) -> Operation:
     """Take nodes that are no longer in the cluster file out of every layer, whether they run or not."""
     names = tuple(dict.fromkeys(names))
-    return Operation(f"remove {name_list(names)}", partial(_remove, names), f"Remove {name_list(names)}?")
+    return Operation(f"remove {name_list(names)}", partial(_remove, names), f"Remove {name_list(names)}?",
+                     repairs=True)
 
 
 async def _replace(names: tuple[str, ...], context: Context) -> Sequence[Stage]:

@@ -201,3 +201,5 @@ class Operation:
     """What the command line asks before running it, if anything."""
     uses_secrets: bool = True
     """If not, it works without the secret store, and ``Context.blueprint`` is good only for its probes."""
+    repairs: bool = False
+    """It may run during an unfinished upgrade to another release, which a lost node would block for good."""

@@ -6,7 +6,7 @@ import json
 import time
 from collections.abc import Callable, Sequence
 from contextlib import AsyncExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 from urllib.parse import quote
@@ -88,6 +88,8 @@ async def _stages(context: Context, operation: Operation, *, announce: bool = Fa
     if operation.uses_secrets:
         await refuse_outdated_store(context.opened, context.store, context.nodes, context.via,
                                     context.ssh_config, context.notice)
+    if operation.repairs:
+        context.opened = replace(context.opened, repairing=True)
     stages = await operation.stages(context)
     if any(isinstance(stage, Apply) for stage in stages):   # its apply must not be refused halfway
         changes = await pending(context.opened, context.store, context.nodes)

@@ -1,4 +1,4 @@
-"""Install the platform's package updates, one drained node at a time.
+"""Install the platform's package updates, one drained node at a time, or hand over to ``release_upgrade``.
 
 The layers that use an updated package lose their stamps on the node before the installation. An ordinary
 apply then restarts their units in its own order and with its own gates. So whatever stops an upgrade, the
@@ -12,9 +12,12 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import NamedTuple
 
+from fournines.api.operations import release_upgrade
 from fournines.api.operations.maintenance import drain_stages, drained, reboot_stages, resume_stages
 from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage, Steps
+from fournines.api.operations.release_upgrade import at_release, data_migrations, migrations, while_mixed
 from fournines.api.operations.settled import pending_changes, require_settled
+from fournines.api.record import releases
 from fournines.blueprint.contribution import Contribution, Invariant
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work, can_spare
@@ -24,7 +27,8 @@ from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import COMPUTE, CONTROLLER
 from fournines.cluster.wording import proposal
-from fournines.engine.compile import Blueprint, chosen
+from fournines.engine.compile import chosen
+from fournines.engine.environment.contributions import for_release
 from fournines.engine.steps.desired_state import Phase, UnitIn, When
 from fournines.errors import Refused
 from fournines.layers import LAYERS
@@ -34,7 +38,7 @@ from fournines.layers.layer import Site
 from fournines.layers.lifecycle import Migrations
 
 _STOP_S = 900.0
-_TURN = "turn"
+_TURN, _LOCK = "turn", "lock"
 
 
 class _Turn(NamedTuple):
@@ -46,9 +50,37 @@ class _Turn(NamedTuple):
     reboots: bool
 
 
-def upgrade(nodes: Collection[str] = (), *, refresh: bool = True) -> Operation:
-    """Upgrade every node, or those in ``nodes``. With ``refresh``, planning runs ``apt-get update``."""
-    return Operation("upgrade", _Upgrade(tuple(nodes), refresh).stages, "Install these updates?")
+def upgrade(nodes: Collection[str] = (), *, refresh: bool = True, stop_after_first: bool = False,
+            rollback: bool = False) -> Operation:
+    """Move to the file's release if the nodes run another. Otherwise update the packages of every node, or of
+    those in ``nodes``. With ``refresh``, planning runs ``apt-get update``.
+
+    ``stop_after_first`` ends a change of release after the first controller, and ``rollback`` undoes that."""
+    packages = _Upgrade(tuple(nodes), refresh)
+    if rollback and (nodes or not refresh or stop_after_first):
+        raise Refused("--rollback cannot be combined with --node, --no-refresh or --stop-after-first",
+                      hint="leave those out")
+
+    async def stages(context: Context) -> Sequence[Stage]:
+        cluster = context.opened.cluster
+        found = releases.known(await releases.of_controllers(cluster, context.nodes))
+        progress = releases.progress_of(found)
+        old = progress.old if progress else releases.other_release(found, cluster.release)
+        if rollback:
+            if progress is None:
+                context.notice("no upgrade to another release is unfinished")
+            return release_upgrade.rollback(context, progress) if progress else []
+        if old and (nodes or not refresh):
+            raise Refused("--node and --no-refresh are for package updates, not for a change of release",
+                          hint="leave them out; --stop-after-first moves one controller")
+        if old:
+            return await release_upgrade.forward(context, old, progress, pause=stop_after_first)
+        if stop_after_first:
+            raise Refused(f"--stop-after-first needs a new release, but the nodes run {cluster.release}",
+                          hint="leave it out; --node updates the packages of one node")
+        return await packages.stages(context, found)
+
+    return Operation("upgrade", stages, "Roll back?" if rollback else "Install these updates?")
 
 
 @dataclass
@@ -58,7 +90,7 @@ class _Upgrade:
     found: dict[str, Updates] = field(default_factory=dict)
     """By node. It is kept from the preview, so that the run installs the versions that were confirmed."""
 
-    async def stages(self, context: Context) -> Sequence[Stage]:
+    async def stages(self, context: Context, running: Mapping[str, releases.Running]) -> Sequence[Stage]:
         site, is_resumed = context.site, _stopped_at(context) is not None
         names = _in_order(site)
         if unknown := [name for name in self.only if name not in names]:
@@ -67,7 +99,8 @@ class _Upgrade:
         if lost := [name for name in self.only if name in context.skipped]:
             raise Refused(f"{lost[0]} is unreachable", hint="bring it back first")
         names = [name for name in names if name not in context.skipped]
-        parts = {layer.name: layer.contribute(site) for layer in chosen(site.cluster, LAYERS)}
+        parts = {layer.name: for_release(site, layer.contribute(site))
+                 for layer in chosen(site.cluster, LAYERS)}
         if not self.found.keys() >= set(names):
             self.found = await _survey(context, parts, refresh=self.refresh)
             _describe(context, {name: self.found[name] for name in self.only or names})
@@ -75,15 +108,29 @@ class _Upgrade:
                    if self.found[name].packages and name in (self.only or names)}
         context.result["updates"] = {name: [{"name": each.name, "old": each.old, "new": each.new}
                                             for each in packages] for name, packages in pending.items()}
-        if not pending and not is_resumed:
+        lock = self._new_lock(context, running)
+        if not pending and not is_resumed and not lock:
             return []
         _refuse_new_series(pending)
-        if not is_resumed:
+        if not is_resumed and not lock:
             await require_settled(context, await pending_changes(context))
-        awaits = partial(_holds_meanwhile, _migrations(context))
+        elif lock and not context.remembered.get(_LOCK):
+            await context.require_healthy()
+        context.remembered[_LOCK] = bool(lock)
+        awaits = partial(_holds_meanwhile, migrations(context))
         stages = [replace(each, awaits=awaits) if isinstance(each, Steps) else each
                   for each in await _node_stages(context, parts, pending)]
-        return [*_download(pending), *stages, *self._last_stages(context, pending)]
+        return [*lock, *_download(pending), *stages, *self._last_stages(context, pending)]
+
+    def _new_lock(self, context: Context, running: Mapping[str, releases.Running]) -> list[Stage]:
+        """A newer lock or a pin gives another environment, to which an ordinary apply moves the units."""
+        environment = context.site.release.environment
+        named = {root for each in running.values() for root in each.environments}
+        if environment is None or not (named - {environment.root} or context.remembered.get(_LOCK)):
+            return []
+        if self.only:
+            raise Refused("the lock or a pin has changed, which concerns every node", hint="leave --node out")
+        return [Apply(f"move to the new wheels in {environment.root}"), *data_migrations(context)]
 
     def _last_stages(self, context: Context, pending: Mapping[str, Sequence[Update]]) -> list[Stage]:
         """Migrations are completed by the run that leaves no node with old OpenStack code."""
@@ -94,9 +141,7 @@ class _Upgrade:
         context.remembered["openstack"] = changed
         if not changed or openstack - pending.keys():
             return []
-        data = sum((each.finish(context.site) for each in _migrations(context)), Work())
-        return [Apply("complete the schema migrations"),
-                *([Steps("run the online data migrations", data)] if data.steps else [])]
+        return [Apply("complete the schema migrations"), *data_migrations(context)]
 
 
 def _in_order(site: Site) -> list[str]:
@@ -107,8 +152,13 @@ def _in_order(site: Site) -> list[str]:
 
 async def _survey(context: Context, parts: Mapping[str, Contribution], *,
                   refresh: bool) -> dict[str, Updates]:
-    requests = {node: updates.listing({layer: part.packages.get(node, ()) for layer, part in parts.items()},
-                                      refresh=refresh)
+    """An upgraded node keeps the former release's packages, whose scripts would restart our units."""
+    release = context.site.release
+    former = [at_release(context, name).site for name in release.upgrades_from if release.environment]
+    lists = {layer.name: [parts[layer.name].packages, *(layer.contribute(site).packages for site in former)]
+             for layer in chosen(context.site.cluster, LAYERS)}
+    requests = {node: updates.listing({layer: [name for by_node in each for name in by_node.get(node, ())]
+                                       for layer, each in lists.items()}, refresh=refresh)
                 for node in context.nodes if node not in context.skipped}
     snapshot = await context.observe([Probe(updates.PROBE, requests, updates.parse_updates)])
     found = {}
@@ -183,7 +233,7 @@ async def _turn(context: Context, turn: _Turn, install: Sequence[Stage]) -> list
     node = turn.node
     begin = [Local(f"begin with {node}", note), *drain_stages(context, node), *install]
     restart = Apply(f"restart the services of {node}", every_node=True,
-                    adapt=partial(_while_mixed, context.site, _migrations(context), node))
+                    adapt=partial(while_mixed, context.site, migrations(context), node))
     reboot = await reboot_stages(context, node) if turn.reboots else []
     resume = [] if turn.stays_drained else resume_stages(context, node)
     if not any(life.upgrade.resume_first for life in context.lifecycles.values()):
@@ -216,17 +266,5 @@ def _install(context: Context, parts: Mapping[str, Contribution], node: str,
     return Steps(f"install the updates on {node}", Work((step,), (updates.probe((node,)),), requires=spared))
 
 
-def _migrations(context: Context) -> list[Migrations]:
-    return [life.upgrade.migrations for life in context.lifecycles.values() if life.upgrade.migrations]
-
-
-def _holds_meanwhile(migrations: Sequence[Migrations], invariant: Invariant) -> bool:
-    return all(each.holds_meanwhile(invariant) for each in migrations)
-
-
-def _while_mixed(site: Site, migrations: Sequence[Migrations], node: str, blueprint: Blueprint) -> Blueprint:
-    """The blueprint for the time in which old and new servers run."""
-    for each in migrations:
-        blueprint = replace(blueprint, steps=each.expand(site, node, blueprint.steps),
-                            invariants=tuple(filter(each.holds_meanwhile, blueprint.invariants)))
-    return blueprint
+def _holds_meanwhile(schemas: Sequence[Migrations], invariant: Invariant) -> bool:
+    return all(each.holds_meanwhile(invariant) for each in schemas)

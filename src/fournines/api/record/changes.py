@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from fournines import layers
-from fournines.api.record import applied
+from fournines.api.record import applied, releases
 from fournines.blueprint.predicate import All, Either, Judgement
 from fournines.blueprint.requests import Run
 from fournines.blueprint.steps import Gate, On, Step
@@ -118,8 +118,9 @@ class Changes:
 async def pending(opened: Opened, store: SecretStore, nodes: Mapping[str, Node]) -> Changes:
     """Only the last completed file decides what is refused, so that a failed apply can be corrected."""
     record = (await applied.read(applied.controllers(opened, nodes), store.identity)).newest(store.contents)
+    release = await releases.refused_change(opened, nodes)
     if record is None or record.completed is None:
-        return Changes()
+        return Changes(release)
     content = opened.file.read_bytes()
     others = [each for each in (record.completed, *record.begun) if each != content]
     now = version_of(content, layers.SPECS) if others else None
@@ -131,7 +132,7 @@ async def pending(opened: Opened, store: SecretStore, nodes: Mapping[str, Node])
             for change in compare(was, now):
                 if each is record.completed or not change.is_refused:
                     found.setdefault((change.key, change.impact), change)
-    return Changes(tuple(found.values()), tuple(former), is_known=True)
+    return Changes((*release, *found.values()), tuple(former), is_known=True)
 
 
 def announce(disruptive: tuple[Finding, ...], accepted: Collection[Finding] | None,

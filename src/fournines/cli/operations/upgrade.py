@@ -24,17 +24,27 @@ def upgrade(
         "--no-refresh", help="Use the package lists that the nodes have, without apt-get update.")] = False,
     dry_run: DryRun = False, yes: Yes = False, as_json: JsonOperation = False, via: ViaOption = Via.AUTO,
     ssh_config: SshConfig = None, verbose: Verbose = False,
+    stop_after_first: Annotated[bool, typer.Option(
+        "--stop-after-first", help="End a change of release after the first controller.")] = False,
+    rollback: Annotated[bool, typer.Option(
+        "--rollback", help="Undo a change of release that has not passed its point of no return.")] = False,
 ) -> int:
-    """Install the platform's package updates, one node at a time.
+    """Install updates one node at a time, or move to the OpenStack release in the file.
 
     It lists the packages and versions, and asks. Each node is then drained, upgraded and resumed, and is
     rebooted for a new kernel. The first failure stops the upgrade and leaves that node drained, while the
-    others keep serving. Run it again to continue. It does not move to another release.
+    others keep serving. Run it again to continue.
 
-    Examples: `fournines upgrade --dry-run` · `fournines upgrade --node ctl1` · `fournines upgrade --yes`
+    If the file names a newer release, it installs that beside the old one, runs upstream's checks and writes
+    a backup to the current directory. The services then move one node at a time, and instances keep running.
+
+    Examples: `fournines upgrade --dry-run` · `fournines upgrade --node ctl1` · `fournines upgrade
+    --stop-after-first` · `fournines upgrade --rollback`
     """
     from fournines.api.operations.upgrade import upgrade as operation
     from fournines.cli.operations.run import run_operation
 
-    return run_operation(open_cluster(file), operation(nodes or (), refresh=not no_refresh), dry_run=dry_run,
-                         yes=yes, as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)
+    chosen = operation(nodes or (), refresh=not no_refresh, stop_after_first=stop_after_first,
+                       rollback=rollback)
+    return run_operation(open_cluster(file), chosen, dry_run=dry_run, yes=yes, as_json=as_json, via=via,
+                         ssh_config=ssh_config, verbose=verbose)

@@ -23,6 +23,8 @@ class Change:
     what: str
     """The difference in words."""
     impact: Impact
+    is_edit: bool = True
+    """False if undoing an edit of the file would not help."""
 
     @property
     def is_refused(self) -> bool:
@@ -35,6 +37,8 @@ class Change:
         impact = self.impact
         if not self.is_refused:
             return Finding(Severity.WARNING, f"{self.key} {self.what}: {impact.effect}", impact.remedy)
+        if not self.is_edit:
+            return Finding(Severity.ERROR, f"{self.key} {self.what}: {impact.effect}", impact.remedy)
         return Finding(Severity.ERROR, f"{self.key} {self.what}, which apply cannot do to a running cluster: "
                        f"{impact.effect}", "; ".join(filter(None, ("undo the edit", impact.remedy))))
 

@@ -73,9 +73,9 @@ def _breaks_racks(edit: Edit) -> bool:
 
 
 NAME = impossible("it names the secret store, and the clusters of Galera and Corosync")
-PLATFORM = Impact(Kind.OPERATION, "each release has its own distribution",
-                  "take a backup, reinstall the nodes, and run fournines restore with the new file",
-                  from_nodes=True)
+PLATFORM = Impact(Kind.OPERATION, "the databases must be migrated",
+                  "run fournines upgrade. For another distribution, take a backup, reinstall the nodes, and "
+                  "run fournines restore with the new file", from_nodes=True)
 
 _CLIENTS = "then give clients the new address, or update their DNS record; see fournines credentials"
 _MOVE = Impact(Kind.DISRUPTIVE, "the APIs stop on all controllers, and start again at the new address. That "

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import partial
 
 from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.predicate import All, Answers, Either, Fact, Judgement, OnAny, OnEvery, Predicate
@@ -27,11 +28,13 @@ class Schema:
 
     at: tuple[str, ...]
     heads: tuple[str, ...]
+    later: tuple[str, ...] = ()
+    """The next release's revisions with which the installed version works."""
 
     @property
     def current(self) -> bool:
-        """Every branch is at its newest revision."""
-        return bool(self.heads) and set(self.heads) <= set(self.at)
+        """Every branch is at its newest revision, or was expanded beyond it."""
+        return bool(self.heads) and len(set(self.heads) - set(self.at)) <= len(set(self.at) & set(self.later))
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,11 +124,11 @@ def parse_status(reply: JsonValue) -> int:
     return status
 
 
-def parse_records(reply: JsonValue) -> Records:
+def parse_records(reply: JsonValue, later: tuple[str, ...] = ()) -> Records:
     """Parse the output of ``identity_records.py facts``."""
     try:
         said = json.loads(_stdout(reply))
-        schemas = {name: Schema(tuple(map(str, schema["at"])), tuple(map(str, schema["heads"])))
+        schemas = {name: Schema(tuple(map(str, schema["at"])), tuple(map(str, schema["heads"])), later)
                    for name, schema in said["schemas"].items()}
         return Records(schemas, str(said["mark"]), tuple(" ".join(row) for row in said["endpoints"]),
                        tuple(map(str, said["users"])), said.get("metadefs") is True)
@@ -181,7 +184,8 @@ def probes(site: Site) -> tuple[Probe, ...]:
     own = (probe for service in chosen(site.cluster) for probe in service.probes(site))
     checks = {node.name: records.check_request(site, node) for node in nodes}
     return (*pages, *others, *frontends, *own,
-            Probe(records.FACTS, {node.name: facts for node in nodes}, parse_records, costly=True),
+            Probe(records.FACTS, {node.name: facts for node in nodes},
+                  partial(parse_records, later=site.release.later_revisions), costly=True),
             Probe(AGENT_CHECK, checks, _all_served, costly=True),
             Probe(REQUESTS, checks, parse_requests, costly=True))
 

@@ -15,7 +15,7 @@ from fournines.layers.availability import HYPERVISORS, ModelService, Tier, Way
 from fournines.layers.compute import artifacts, encryption, health, identity, migration, ports, telemetry
 from fournines.layers.compute.spec import ComputeSpec
 from fournines.layers.layer import Layer, Site
-from fournines.layers.lifecycle import Below, Lifecycle, Reset, Restore, Skip, Stop, Upgrade
+from fournines.layers.lifecycle import Below, Daemon, Lifecycle, Reset, Restore, Skip, Stop, Upgrade
 
 _READY_S, _REGISTERED_S = 120.0, 600.0
 _CHECK_KVM = "compute: check that KVM is available"
@@ -92,6 +92,13 @@ def _availability(cluster: Cluster, below: Below) -> list[ModelService]:
                          tier=Tier.TENANT)]
 
 
+def _daemons(cluster: Cluster) -> list[Daemon]:
+    nodes = _nodes(cluster)
+    units = (artifacts.METADATA_UNIT, artifacts.NOVA_UNIT,
+             *(each.unit for each in telemetry.services(cluster, nodes)))
+    return [Daemon(unit, nodes, "compute", pins_rpc=unit == artifacts.NOVA_UNIT) for unit in units]
+
+
 def _lifecycle() -> Lifecycle:
     from fournines.layers.compute import restore
 
@@ -101,7 +108,7 @@ def _lifecycle() -> Lifecycle:
         depart=Skip("the layer api checks for instances, and deletes the records"),
         stop=Stop(),
         restore=Restore(before={Reset.AGENTS: restore.before_restore}),
-        upgrade=Upgrade(uses_schemas=True),
+        upgrade=Upgrade(uses_schemas=True, daemons=_daemons),
         availability=_availability)
 
 

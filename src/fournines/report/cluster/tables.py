@@ -62,6 +62,7 @@ def show_status(console: Console, status: Status) -> None:
         console.print(line((f"{len(rest)} more unreachable: ", BAD), name_list(node for node, _ in rest)))
     for node, state in status.drained.items():
         console.print(line((f"{node} is {state}", DOUBTFUL), f"; to end that: fournines node resume {node}"))
+    _show_releases(console, status)
     _show_unmet(console, status)
     console.print()
     if status.services:
@@ -89,6 +90,16 @@ def show_status(console: Console, status: Status) -> None:
         console.print(table)
         console.print()
     _show_losses(console, status.losses)
+
+
+def _show_releases(console: Console, status: Status) -> None:
+    by_release: dict[tuple[str, ...], list[str]] = {}
+    for node, names in status.releases.items():
+        by_release.setdefault(names, []).append(node)
+    if status.upgrade:
+        console.print(line((status.upgrade, DOUBTFUL), "; see fournines upgrade --dry-run"))
+    for names, nodes in sorted(by_release.items()):
+        console.print(line((f"OpenStack {' and '.join(names)} on {name_list(nodes)}", QUIET)))
 
 
 def _show_unmet(console: Console, status: Status) -> None:

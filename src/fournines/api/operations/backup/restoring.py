@@ -16,6 +16,7 @@ from fournines.api.operations.backup.instances import Instances
 from fournines.api.operations.backup.progress import Phase, Progress
 from fournines.api.operations.backup.streams import ready_node, size_text, streams
 from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage, Steps
+from fournines.api.operations.release_upgrade import data_migrations
 from fournines.blueprint.datasets import ONE_LOAD, Dataset
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
@@ -109,6 +110,7 @@ class _Restore:
                 Apply(f"{upgrade}start the services", adapt=partial(_repeating, context.site)),
                 *([Steps("load what needs the running services", last)] if last.steps else []),
                 *(self.instances.after_nova() if has_instances else ()),
+                *(data_migrations(context) if upgrade else ()),
                 Local("record the restore as finished", partial(self._enter, Phase.FINISHED))]
 
     def _late_computes(self, context: Context) -> list[Stage]:

@@ -15,6 +15,7 @@ from fournines.api.operations.backup.archive import Archive, new_archive
 from fournines.api.operations.backup.progress import refuse_half_loaded
 from fournines.api.operations.backup.streams import ready_node, size_text, streams
 from fournines.api.operations.operation import Context, Local, Operation, Stage
+from fournines.api.record import releases
 from fournines.blueprint.requests import FileFacts
 from fournines.engine import os_release
 from fournines.errors import Refused
@@ -59,6 +60,12 @@ async def _refuse_others(context: Context, nodes: Sequence[str]) -> None:
     snapshot = await context.observe([os_release.probe(tuple(nodes))])
     for finding in os_release.mismatches(context.site.distro, tuple(nodes), snapshot):
         raise Refused(finding.summary, hint="back up with the cluster file that was applied")
+    running = releases.known(await releases.of_controllers(context.opened.cluster, context.nodes))
+    progress, release = releases.progress_of(running), context.site.release.name
+    other = progress.in_effect if progress else releases.other_release(running, release) or release
+    if other != release:
+        raise Refused(f"the databases are those of release {other}, not {release}",
+                      hint=f"back up with release: {other} in the cluster file")
     for node in nodes:
         for item in (each for each in blueprint.files[node] if each.claims):
             [reply] = await context.nodes[node].ask([FileFacts((item.path,))])

@@ -23,6 +23,7 @@ LIFECYCLE = Lifecycle(
     stop=Stop(),
     # Keystone's bootstrap sets Fournines's current password, and adds a newer release's roles.
     restore=Restore(held_back=procedures.before_start, repeated=(procedures.BOOTSTRAP,)),
-    upgrade=Upgrade(stop_first=True, uses_schemas=True, migrations=Migrations(
-        rolling_upgrade.expanding, rolling_upgrade.holds_meanwhile, rolling_upgrade.online_migrations)),
+    upgrade=Upgrade(stop_first=True, uses_schemas=True, daemons=rolling_upgrade.daemons,
+                    migrations=Migrations(rolling_upgrade.expanding, rolling_upgrade.holds_meanwhile,
+                                          rolling_upgrade.online_migrations, rolling_upgrade.checks)),
     availability=availability.services)

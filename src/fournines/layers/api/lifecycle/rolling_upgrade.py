@@ -11,11 +11,28 @@ from dataclasses import replace
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Fact
-from fournines.blueprint.requests import RunInUnit
+from fournines.blueprint.requests import Run, RunInUnit
 from fournines.blueprint.steps import On, Step
+from fournines.cluster.topology import Cluster
 from fournines.layers.api import procedures, records
 from fournines.layers.api.services import chosen
 from fournines.layers.layer import Site
+from fournines.layers.lifecycle import Daemon
+
+
+def daemons(cluster: Cluster) -> list[Daemon]:
+    """In start order, which is upstream's. An API that cannot run beside old daemons follows all of them."""
+    nodes = tuple(node.name for node in cluster.controllers)
+    return [Daemon(unit, nodes, service.name if service.can_return or unit != service.unit else unit,
+                   service.can_return, unit in service.pins_rpc)
+            for service in chosen(cluster) for unit in (*service.companions, service.unit)]
+
+
+def checks(site: Site) -> list[Run]:
+    """They read the configuration and the databases."""
+    return [Run(site.release.command(f"{service.user}-status", "upgrade", "check"), user=service.user,
+                timeout_s=600.0, check=False)
+            for service in chosen(site.cluster) if service.has_upgrade_check]
 
 
 def expanding(site: Site, node: str, steps: tuple[Step, ...]) -> tuple[Step, ...]:

@@ -1,0 +1,82 @@
+"""A cloud that a released version built moves to 2026.1 under load. With ``-s``, it prints what failed.
+
+On a kept lab, the test continues with the first part that has not finished.
+"""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from lab.cloud import create_instance, in_guest
+from lab.controlplane import ControlPlane
+from lab.test_takeover import ROOT, released
+
+COMMIT, MARK = "c6e3e032", "written-before-the-upgrade"
+BOOT_ID = "cat /proc/sys/kernel/random/boot_id"
+
+
+@pytest.fixture(scope="module")
+def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
+    kept = os.environ.get("KEEP_LAB")
+    folder = Path(kept or tmp_path_factory.mktemp("cloud")).resolve()
+    made, built = ControlPlane(folder / "cluster.yaml"), folder / "built"
+    try:
+        if not built.exists():
+            archive = subprocess.run(["git", "-C", ROOT, "archive", "--prefix=release/", COMMIT, "src",
+                                      "examples"], capture_output=True, check=False)
+            if archive.returncode:
+                pytest.skip(f"needs a clone with commit {COMMIT}")
+            subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
+            example = (folder / "release" / "examples" / "cloud.yaml").read_text()
+            made.file.write_text(example.replace("cluster: cloud", "cluster: upgraded"))
+            released(folder, "lab", "up", made.file, timeout_s=3600)
+            built.touch()
+        yield made
+    finally:
+        assert kept or not made.file.exists() or made.run("lab", "down", made.file).code == 0
+
+
+def under_load(plane: ControlPlane, *commands: str) -> None:
+    began = time.monotonic()
+    failed = plane.under_load(*commands, timeout_s=3600)
+    print(f"\n{commands[-1]}: {time.monotonic() - began:.0f} s with the drill, failed requests: {failed}")
+
+
+def test_the_instance_and_the_clients_live_through_the_upgrade(plane: ControlPlane) -> None:
+    address = create_instance(plane)
+    boot = in_guest(plane, address, f"rm -f /tmp/end && test -b /dev/vdb && echo {MARK} | "
+                                    f"sudo dd of=/dev/vdb conv=fsync && {BOOT_ID}")
+    session = plane.start("lab", "run", "--cluster", plane.file, "--", "ssh", "-F/dev/null", "-ikey",
+                          "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null", f"guest@{address}",
+                          "until [ -e /tmp/end ]; do echo; sleep 2; done; echo still connected")
+    try:
+        if "release: 2025.1" in plane.file.read_text():
+            applied = plane.run("apply", plane.file, "--yes", timeout_s=3600)
+            assert applied.code == 0, applied.out + applied.err
+            # In two drills, because each allows its command 30 minutes.
+            under_load(plane, "sed -i 's/^release: 2025.1/release: 2026.1/' cluster.yaml",
+                       "fournines upgrade --yes --stop-after-first")
+        elif not plane.run("status", "--json").data["upgrade"]:
+            pytest.skip("the kept lab has been upgraded")
+        under_load(plane, "fournines upgrade --yes")
+
+        after = in_guest(plane, address, f"touch /tmp/end; {BOOT_ID}; sudo head -n1 /dev/vdb")
+        assert after.split() == [boot, MARK]
+        assert session.communicate(timeout=120)[0].strip() == "still connected"
+    finally:
+        session.kill()
+        session.wait()
+    assert set(map(tuple, plane.run("status", "--json").data["releases"].values())) == {("2026.1",)}
+    plane.assert_no_plan()
+
+
+def test_tempest_passes_afterwards(plane: ControlPlane) -> None:
+    assert "release: 2026.1" in plane.file.read_text()
+    said = plane.run("lab", "tempest", plane.file, timeout_s=5400)
+    assert said.code == 0, said.out + said.err
