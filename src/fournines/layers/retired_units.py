@@ -25,8 +25,9 @@ def retire(layer: str, units: Iterable[str], nodes: tuple[str, ...], needs: tupl
     for unit in dict.fromkeys(units):
         probe = Probe(f"{layer}.retired {unit}", dict.fromkeys(nodes, UnitFacts((unit,))), parse_running)
         gone = Fact(probe.name, wanted=())
-        work += Work((Step(f"{layer}: stop and disable {unit}", On.EACH,
-                           dict.fromkeys(nodes, (Unit("disable", unit), Unit("stop", unit))),
+        # systemd reports the unit as enabled until it is reloaded.
+        requests = (Unit("disable", unit), Unit("daemon-reload"), Unit("stop", unit))
+        work += Work((Step(f"{layer}: stop and disable {unit}", On.EACH, dict.fromkeys(nodes, requests),
                            "the cluster file no longer has it", unless=gone, until=Gate(gone, 60.0),
                            needs=needs),), (probe,))
     return work
