@@ -82,8 +82,11 @@ async def test_only_what_is_missing_is_installed_and_written(world: World) -> No
     del world.nodes["ctl1"].packages["front"]
     world.nodes["ctl1"].files["/etc/store/motd"] = FakeFile(b"hello\n")
     await run(world)
-    assert world.changes() == [InstallPackages(("front",)),
-                               WriteFile("/etc/store/motd", b"welcome\n", originals=ORIGINALS)]
+    install, *rest = world.changes()
+    assert isinstance(install, InstallPackages)
+    assert install.names == ("front",)
+    assert "front.service" in install.disabled
+    assert rest == [WriteFile("/etc/store/motd", b"welcome\n", originals=ORIGINALS)]
 
 
 async def test_a_new_configuration_reaches_one_member_after_the_other(world: World) -> None:

@@ -126,7 +126,7 @@ async def test_a_compute_that_fails_gets_no_further_step():
     ended, events = await run(cloud)
     assert (ended.outcome, ended.failed) == ("partial", 1)
     assert skipped(events) == {"cmp1": "failed in packages: install"}
-    assert cloud.nodes["cmp1"].changing()[-1] == InstallPackages(("agent",))
+    assert cloud.nodes["cmp1"].changing()[-1].describe() == "install agent"
     assert cloud.running("size = 1") == ["cmp2", "cmp3"]
 
 

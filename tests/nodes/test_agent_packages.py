@@ -1,9 +1,10 @@
-"""The reason for a failed installation, from the real apt-get and dpkg working in a temporary root."""
+"""Installing packages: the reason for a failure, from the real apt-get and dpkg, and the new units."""
 
 from __future__ import annotations
 
 import os
 import subprocess
+from contextlib import nullcontext
 
 import pytest
 
@@ -61,3 +62,33 @@ def test_a_failing_maintainer_script_is_quoted_with_the_error_of_dpkg(install, s
 
 def test_an_unmet_dependency_is_named(install):
     assert "Depends: missing-library" in install("Depends: missing-library\n")
+
+
+@pytest.mark.parametrize("apt_status", [0, 100])
+def test_only_units_that_the_installation_brings_are_disabled(tmp_path, monkeypatch, apt_status):
+    """The stand-in for systemctl knows old.service from the start, and two more once apt-get has run."""
+    for name, script in {"dpkg": "", "apt-get": f"touch installed; exit {apt_status}", "systemctl": r"""
+        [ "$1" = disable ] && echo "${SYSTEMCTL_SKIP_SYSV:-0} $*" >>calls
+        [ "$1" = show ] || exit 0
+        shift 3
+        for unit; do case $unit$(ls installed 2>/dev/null) in
+            old.service* | new.serviceinstalled) printf 'LoadState=loaded\nUnitFileState=enabled\n\n' ;;
+            sysv.serviceinstalled) printf 'LoadState=loaded\nUnitFileState=generated\n\n' ;;
+            *) printf 'LoadState=not-found\nUnitFileState=\n\n' ;;
+        esac; done"""}.items():
+        (tmp_path / name).write_text(f"#!/bin/sh\ncd {tmp_path}\n{script}\n")
+        (tmp_path / name).chmod(0o755)
+    real = commands.execute
+
+    def stand_in(batch, argv, *more, **options):
+        return real(batch, [str(tmp_path / argv[0]), *argv[1:]], *more, **options)
+
+    for module in (commands, packages):
+        monkeypatch.setattr(module, "execute", stand_in)
+    monkeypatch.setattr(packages, "POLICY", str(tmp_path / "policy-rc.d"))
+
+    with pytest.raises(Refusal) if apt_status else nullcontext():
+        packages.install_packages(commands.Batch(), ["sample"], 120.0,
+                                  [f"{name}.service" for name in ("old", "new", "sysv", "ours")])
+
+    assert (tmp_path / "calls").read_text() == "1 disable -- new.service\n0 disable -- sysv.service\n"

@@ -284,6 +284,8 @@ class InstallPackages(Request):
     verb: ClassVar[str] = "install_packages"
     names: tuple[str, ...]
     timeout_s: float = 1800.0
+    disabled: tuple[str, ...] = ()
+    """Units that are left disabled if this installation brings them. Existing ones are not touched."""
 
     def describe(self) -> str:
         return f"install {' '.join(self.names)}"

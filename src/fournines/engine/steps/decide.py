@@ -6,7 +6,7 @@ The planner decides all steps at once, and apply decides each again when it reac
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from fournines.blueprint.predicate import Judgement, Predicate
@@ -106,9 +106,9 @@ def still_needed(requests: Sequence[Request], snapshot: Snapshot, node: str) -> 
     kept: list[Request] = []
     for request in requests:
         match request:
-            case InstallPackages(names, timeout_s):
+            case InstallPackages(names):
                 if missing := missing_packages(snapshot, node, names):
-                    kept.append(InstallPackages(missing, timeout_s))
+                    kept.append(replace(request, names=missing))
             case WriteFile() | MakeDirectory():
                 if drift(request, snapshot, node):
                     kept.append(request)

@@ -15,6 +15,11 @@ from fournines.engine.steps.service_steps import ServiceSteps, writes
 from fournines.layers.layer import Layer
 
 INSTALL = "packages: install"
+_INSTALL_S = 3600.0   # a cloud's controller has over 700 packages
+# Packaged units that are no service of a layer, or not on every node that has them. The first three would
+# start services before they are configured, and nothing uses the last two.
+_ALSO_DISABLED = ("epmd.service", "ovn-central.service", "ovn-host.service", "haproxy.service",
+                  "rtslib-fb-targetctl.service")
 
 
 def ordered_steps(layers: Sequence[Layer], parts: Mapping[str, Contribution],
@@ -64,8 +69,15 @@ def _install_step(parts: Mapping[str, Contribution]) -> Step | None:
             names[node] = tuple(dict.fromkeys((*names.get(node, ()), *packages)))
     if not any(names.values()):
         return None
-    return Step(INSTALL, On.EACH, {node: (InstallPackages(packages),) for node, packages in names.items()},
-                why="all packages are installed before anything is configured or started",
+    units = {node: list(_ALSO_DISABLED) for node in names}
+    for service in (service for part in parts.values() for service in part.services):
+        for node in units.keys() & service.nodes:
+            units[node].append(service.unit)
+    # A node that booted before it is configured would otherwise start a standalone broker and OVN databases.
+    return Step(INSTALL, On.EACH,
+                {node: (InstallPackages(packages, _INSTALL_S, tuple(dict.fromkeys(units[node]))),)
+                 for node, packages in names.items()},
+                why="all packages are installed before anything is configured, enabled or started",
                 unless=PackagesInstalled(names))
 
 

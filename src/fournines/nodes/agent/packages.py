@@ -8,7 +8,8 @@ import re
 import time
 
 from fournines.nodes.agent import Refusal
-from fournines.nodes.agent.commands import REASON_LIMIT, Batch, ended, execute, words
+from fournines.nodes.agent.commands import REASON_LIMIT, Batch, ended, execute, must, words
+from fournines.nodes.agent.units import unit_facts
 
 TYPE_CHECKING = False   # importing typing would take longer than most requests
 if TYPE_CHECKING:
@@ -21,6 +22,7 @@ _UNMET = "The following packages have unmet dependencies"
 _PROGRESS = ("Setting up ", "Unpacking ", "Preparing to unpack ", "Selecting previously ",
              "Processing triggers ", "(Reading database ")
 _SCRIPT_LINES = 12
+_DISABLE_S = 300.0
 
 
 class Policy:
@@ -69,8 +71,10 @@ def package_facts(batch: Batch, names: list[str]) -> dict[str, str | None]:
     return found
 
 
-def install_packages(batch: Batch, names: list[str], timeout_s: float) -> Facts:
+def install_packages(batch: Batch, names: list[str], timeout_s: float,
+                     disabled: list[str] | None = None) -> Facts:
     deadline = time.monotonic() + timeout_s
+    new = [unit for unit, facts in unit_facts(batch, disabled or []).items() if facts["load"] == "not-found"]
     env = {"DEBIAN_FRONTEND": "noninteractive", "NEEDRESTART_SUSPEND": "1"}
     install = ["apt-get", "install", "--yes", "--quiet", "--no-install-recommends",
                "-oDPkg::Lock::Timeout=120", "-oDpkg::Options::=--force-confdef",
@@ -91,9 +95,22 @@ def install_packages(batch: Batch, names: list[str], timeout_s: float) -> Facts:
             code, out, err = step(install)
     finally:
         HOLDING_BACK.remove()
+        if new and not batch.cancelled:   # also after a failure, because the next attempt finds them there
+            _disable(batch, new)
     if code != 0:
         raise Refusal(f"apt-get install {ended(code)}{words(install_failure(out, err))}")
     return {}
+
+
+def _disable(batch: Batch, units: list[str]) -> None:
+    """Maintainer scripts enable their units. Some call systemctl or have only an init script, so a preset
+    would not do. An init script beside a unit has no effect, and disabling it would only cost time."""
+    must(batch, ["systemctl", "daemon-reload"], _DISABLE_S)
+    found = unit_facts(batch, units)
+    for state, env in (("enabled", {"SYSTEMCTL_SKIP_SYSV": "1"}), ("generated", {})):
+        names = [unit for unit, facts in found.items() if facts["enabled"] == state]
+        if names:
+            must(batch, ["systemctl", "disable", "--", *names], _DISABLE_S, env)
 
 
 def install_failure(out: str, err: str) -> str:
