@@ -65,7 +65,9 @@ def _nova(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
                "ExecStart": systemd.command(command)}
     return (NodeFile(config, ini.emit(_nova_config(site, spec, node)).encode(), 0o640, "root", "nova",
                      secret=True),
-            unit_file(site, unit, "OpenStack Compute hypervisor agent", LIBVIRT_UNIT, service),
+            # libvirt-guests shuts the guests down with the host. If Nova saw that, it would not resume them.
+            unit_file(site, unit, "OpenStack Compute hypervisor agent", LIBVIRT_UNIT, service,
+                      stops_before=("libvirt-guests.service",)),
             script("compute", secret_script))
 
 
@@ -166,11 +168,12 @@ def _metadata(site: Site, node: Node) -> tuple[NodeFile, ...]:
 
 
 def unit_file(site: Site, path: str, description: str, after: str,
-              service: Mapping[str, systemd.Value]) -> NodeFile:
+              service: Mapping[str, systemd.Value], stops_before: tuple[str, ...] = ()) -> NodeFile:
     """Replaces Debian's unit, which starts after a local database and broker, and gives up on failure."""
     document = systemd.document({
         "Unit": {"Description": f"{description} (written by Fournines)",
-                 "After": f"network-online.target fournines-ovn-chassis.service {after}",
+                 "After": " ".join(("network-online.target fournines-ovn-chassis.service", after,
+                                    *stops_before)),
                  "Wants": f"network-online.target {after}", "StartLimitIntervalSec": 0},
         "Service": {**service, "Restart": "always", "RestartSec": 5, "LimitNOFILE": 65535},
         "Install": {"WantedBy": "multi-user.target"},
