@@ -28,19 +28,20 @@ def cluster_file(folder: Path, tls: str | None, example: str = "cloud") -> Path:
     return file
 
 
-def issue(name: str, issuer: Issued | None = None, days: int = 365) -> Issued:
+def issue(name: str, issuer: Issued | None = None, days: int = 365, *, key_usage: bool = True) -> Issued:
     """A CA if ``name`` has no dot, else a server's certificate for that name."""
     key, now = ec.generate_private_key(ec.SECP256R1()), datetime.now(UTC)
     subject = x509.Name.from_rfc4514_string(f"CN={name}")
     signer, signed_by = (issuer[0], issuer[1].subject) if issuer else (key, subject)
-    purpose = (x509.SubjectAlternativeName([x509.DNSName(name)]) if "." in name
-               else x509.BasicConstraints(ca=True, path_length=None))
-    issuer_key = x509.AuthorityKeyIdentifier.from_issuer_public_key(signer.public_key())
-    return key, (x509.CertificateBuilder(signed_by, subject, key.public_key(), x509.random_serial_number(),
-                                         now - timedelta(days=30), now + timedelta(days=days))
-                 .add_extension(purpose, False)
-                 .add_extension(issuer_key, False)
-                 .sign(signer, hashes.SHA256()))
+    signs_certificates = x509.KeyUsage(*[False] * 5, True, *[False] * 3)
+    purpose = ([x509.SubjectAlternativeName([x509.DNSName(name)])] if "." in name
+               else [x509.BasicConstraints(ca=True, path_length=None), *[signs_certificates] * key_usage])
+    builder = x509.CertificateBuilder(signed_by, subject, key.public_key(), x509.random_serial_number(),
+                                      now - timedelta(days=30), now + timedelta(days=days))
+    for each in (*purpose, x509.AuthorityKeyIdentifier.from_issuer_public_key(signer.public_key()),
+                 x509.SubjectKeyIdentifier.from_public_key(key.public_key())):
+        builder = builder.add_extension(each, isinstance(each, x509.BasicConstraints))
+    return key, builder.sign(signer, hashes.SHA256())
 
 
 def certificates_pem(*chain: Issued) -> str:
@@ -54,10 +55,12 @@ def key_pem(issued: Issued, passphrase: bytes = b"") -> str:
                                    encryption).decode()
 
 
-def write_own(folder: Path, name: str = "cloud.example.org", days: int = 365) -> tuple[Issued, ...]:
+def write_own(folder: Path, name: str = "cloud.example.org", days: int = 365,
+              organization: str = "") -> tuple[Issued, ...]:
     """The files that ``OWN`` names. Returns the server's certificate, the intermediate and the root."""
-    root = issue("Root")
-    middle = issue("Intermediate", root)
+    suffix = f",O={organization}" if organization else ""
+    root = issue(f"Root{suffix}")
+    middle = issue(f"Intermediate{suffix}", root)
     leaf = issue(name, middle, days)
     (folder / "cloud.pem").write_text(certificates_pem(leaf, middle))
     (folder / "cloud.key").write_text(key_pem(leaf))

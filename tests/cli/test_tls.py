@@ -136,6 +136,18 @@ def test_a_private_root_must_be_named(tmp_path: Path, check) -> None:
     assert "name the root with ca:" in check(cluster_file(tmp_path, OWN.replace(", ca: root.pem", "")))[1]
 
 
+def test_a_root_that_strict_clients_refuse_gets_a_warning(tmp_path: Path, check) -> None:
+    root = issue("Root", key_usage=False)
+    leaf = issue("cloud.example.org", root)
+    for name, text in (("cloud.pem", certificates_pem(leaf)), ("cloud.key", key_pem(leaf)),
+                       ("root.pem", certificates_pem(issue("Unrelated", key_usage=False), root))):
+        (tmp_path / name).write_text(text)
+    code, said = check(cluster_file(tmp_path, OWN))
+    assert code == 0
+    assert "the CA CN=Root has no keyUsage" in said
+    assert "Unrelated" not in said
+
+
 def test_certificates_stay_until_their_names_change(tmp_path: Path) -> None:
     file = cluster_file(tmp_path, "{}")
     first = secrets_of(file)

@@ -59,6 +59,7 @@ def advice(cluster: Cluster, directory: Path) -> Iterator[Finding]:
         where, path = f"tls.{name}.certificate", files.certificate
         try:
             chain = _certificates(directory, "certificate", path)
+            roots = _certificates(directory, "ca", files.ca) if files.ca else []
         except _Unusable as problem:   # it has changed since the cluster file was loaded
             yield Finding(Severity.ERROR, problem.what, problem.instead, where=where)
             continue
@@ -77,6 +78,20 @@ def advice(cluster: Cluster, directory: Path) -> Iterator[Finding]:
         if not any(each.oid == ExtensionOID.AUTHORITY_KEY_IDENTIFIER for each in chain[0].extensions):
             yield Finding(Severity.WARNING, f"{path} has no authority key identifier, which Python 3.13 "
                           "requires", "issue it again with authorityKeyIdentifier=keyid", where=where)
+        for issuer in dict.fromkeys((*chain[1:], *(root for root in roots if _ends_in(chain, [root])))):
+            if lacking := _lacking_in_ca(issuer):
+                yield Finding(Severity.WARNING, f"the CA {issuer.subject.rfc4514_string()} has no "
+                              f"{' and no '.join(lacking)}, which Python 3.13 requires",
+                              "issue its certificate again with that; it can keep its key", where=where)
+
+
+def _lacking_in_ca(issuer: x509.Certificate) -> list[str]:
+    """What OpenSSL's strict verification misses. ``openssl req -x509`` adds no keyUsage by default."""
+    critical = {each.oid: each.critical for each in issuer.extensions}
+    return [name for name, has in (
+        ("critical basicConstraints", critical.get(ExtensionOID.BASIC_CONSTRAINTS)),
+        ("keyUsage", ExtensionOID.KEY_USAGE in critical),
+        ("subjectKeyIdentifier", ExtensionOID.SUBJECT_KEY_IDENTIFIER in critical)) if not has]
 
 
 def _read(directory: Path, setting: str, path: str) -> str:
