@@ -12,10 +12,11 @@ from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
 
 THIRD_COMPUTE = ("\nlayers:", "\n  - {name: cmp3, roles: [compute], rack: r3, management: 192.168.52.23, "
                               "tunnel: 10.0.53.23}\nlayers:")
+RENAMED = {"cluster: cloud": "cluster: cloudtest"}
 
 
 def cloud_up(folder: Path) -> AbstractContextManager[ControlPlane]:
-    return up_and_applied(folder, EXAMPLE.with_name("cloud.yaml"), {"cluster: cloud": "cluster: cloudtest"})
+    return up_and_applied(folder, EXAMPLE.with_name("cloud.yaml"), RENAMED)
 
 
 def openstack(plane: ControlPlane, *words: str) -> str:

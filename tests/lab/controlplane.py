@@ -25,6 +25,7 @@ from lab.conftest import on
 
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "three-controllers.yaml"
 HEALTHY_TIMEOUT_S = 600.0
+BARE_TIMEOUT_S = 7200.0
 Event = dict[str, object]
 
 
@@ -58,6 +59,11 @@ class ControlPlane:
     @property
     def lab(self) -> Lab:
         return Lab(open_cluster(self.file).cluster)
+
+    @property
+    def over_ssh(self) -> tuple[str | Path, ...]:
+        """The arguments with which a command reaches the nodes as it does real hosts."""
+        return (self.file, "--via", "ssh", "--ssh-config", self.lab.ssh_config)
 
     def secrets(self) -> Mapping[str, str]:
         """The cluster's secrets, by name."""
@@ -111,7 +117,7 @@ class ControlPlane:
         assert old in text
         self.file.write_text(text.replace(old, new))
 
-    def lose_all_power(self) -> None:
+    def lose_all_power(self, timeout_s: float = HEALTHY_TIMEOUT_S) -> None:
         """Power-cycle all nodes at once, and wait until the cluster has recovered by itself."""
         for machine in self.lab.machines:
             machine.power_off()
@@ -119,7 +125,7 @@ class ControlPlane:
             machine.power_on()
         for machine in self.lab.machines:
             machine.wait_up()
-        self.wait_healthy()
+        self.wait_healthy(timeout_s)
 
     def reinstall_but_keep_osds(self, *nodes: str) -> None:
         """A lab's OSD is a file on the system disk. It is put aside, as a server's data disk would stay."""
@@ -135,10 +141,10 @@ class ControlPlane:
             file.parent.mkdir(parents=True)
             aside.rename(file)
 
-    def wait_healthy(self) -> Done:
+    def wait_healthy(self, timeout_s: float = HEALTHY_TIMEOUT_S) -> Done:
         """Wait until every invariant holds; fails with those that do not."""
-        said = self.run("verify", "--wait", f"{HEALTHY_TIMEOUT_S:g}s")
-        assert said.code == 0, f"not within {HEALTHY_TIMEOUT_S:g} s:\n{said.out}{said.err}"
+        said = self.run("verify", "--wait", f"{timeout_s:g}s", timeout_s=timeout_s + 600)
+        assert said.code == 0, f"not within {timeout_s:g} s:\n{said.out}{said.err}"
         return said
 
     def assert_no_plan(self) -> None:
@@ -149,9 +155,11 @@ class ControlPlane:
 
 @contextmanager
 def up_and_applied(folder: Path, example: Path, changes: Mapping[str, str],
-                   before: Callable[[Lab], None] | None = None) -> Iterator[ControlPlane]:
+                   before: Callable[[Lab], None] | None = None, *, bare: bool = False,
+                   write_files: Callable[[Path], None] | None = None) -> Iterator[ControlPlane]:
     """Boot and apply the example with ``changes``, which must include its name, and remove it afterwards.
-    ``before`` runs on the booted nodes before the first apply.
+    ``before`` runs on the booted nodes before the first apply. With ``bare`` the nodes have only a base
+    system, and are reached over SSH. ``write_files`` puts what the file names into its folder.
 
     With $KEEP_LAB, that folder is used instead, and the lab stays up for the next run.
     """
@@ -162,14 +170,19 @@ def up_and_applied(folder: Path, example: Path, changes: Mapping[str, str],
         text = text.replace(old, new)
     file = Path(kept or folder).resolve() / "cluster.yaml"
     if not (kept and file.exists()):
+        if write_files is not None:
+            write_files(file.parent)
         file.write_text(text)
     made = ControlPlane(file)
     try:
+        if bare or before is not None:
+            booted = made.run("lab", "up", "--machines-only", *["--bare"] * bare, file,
+                              timeout_s=BARE_TIMEOUT_S)
+            assert booted.code == 0, booted.out + booted.err
         if before is not None:
-            bare = made.run("lab", "up", "--machines-only", file)
-            assert bare.code == 0, bare.out + bare.err
             before(made.lab)
-        up = made.run("lab", "up", file)
+        up = (made.run("apply", *made.over_ssh, timeout_s=BARE_TIMEOUT_S) if bare
+              else made.run("lab", "up", file))
         assert up.code == 0, up.out + up.err
         yield made
     finally:

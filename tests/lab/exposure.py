@@ -1,11 +1,13 @@
-"""Which of a lab's listening ports answer a host that is not a node."""
+"""A lab's listening ports: which are documented, and which answer a host that is not a node."""
 
 from __future__ import annotations
 
 import errno
+import re
 import time
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager
+from pathlib import Path
 
 from fournines.cluster.topology import Cluster
 from fournines.lab.lab import Lab
@@ -15,6 +17,9 @@ from lab.conftest import on
 
 SSH = 22
 _SILENCE_S = 5.0
+_PORTS_PAGE = Path(__file__).resolve().parents[2] / "docs" / "reference" / "ports.md"
+_ROW = re.compile(r"^\| (\d+)(?: to (\d+))?( \(UDP\))? \|[^|]*\| ([^|]*) \| ([^|]*) \|", re.MULTILINE)
+_SOCKETS = ("ss", "--no-header", "--listening", "--numeric", "--tcp", "--udp", "--processes")
 
 
 def listening(lab: Lab, cluster: Cluster) -> set[tuple[str, int]]:
@@ -27,6 +32,36 @@ def listening(lab: Lab, cluster: Cluster) -> set[tuple[str, int]]:
             is_wildcard = address in ("0.0.0.0", "*", "[::]")  # noqa: S104
             found |= {(each, int(port)) for each in own if is_wildcard or each == address}
     return found
+
+
+def not_in_reference(sockets: str, roles: Iterable[str]) -> set[str]:
+    """The sockets in the output of ``_SOCKETS`` for which the reference page of ports has no row with one of
+    the node's roles. A row with the address loopback covers no other address."""
+    rows = [("udp" if udp else "tcp", range(int(first), int(last or first) + 1), address == "loopback")
+            for first, last, udp, nodes, address in _ROW.findall(_PORTS_PAGE.read_text())
+            if {*roles} & {*nodes.split(", ")}]
+    rows.append(("tcp", range(SSH, SSH + 1), False))
+    found = set()
+    for protocol, _, _, _, local, _, *process in map(str.split, sockets.splitlines()):
+        port, is_loopback = int(local.rpartition(":")[2]), local.startswith(("127.", "[::1]"))
+        if not any(protocol == kind and port in ports and (is_loopback or not only_loopback)
+                   for kind, ports, only_loopback in rows):
+            found.add(" ".join((protocol, local, *process)))
+    return found
+
+
+def undocumented(lab: Lab, cluster: Cluster) -> dict[str, set[str]]:
+    """By node, the listening TCP and UDP sockets that the reference lacks. For machines of any driver.
+
+    One must be there twice, because a command such as rabbitmqctl listens while it runs."""
+    def sample() -> dict[str, set[str]]:
+        return {node.name: not_in_reference(on(lab, node.name, *_SOCKETS), node.roles)
+                for node in cluster.nodes}
+
+    first = sample()
+    if any(first.values()):
+        time.sleep(6 * _SILENCE_S)
+    return {node: both for node, sockets in sample().items() if (both := sockets & first[node])}
 
 
 @contextmanager

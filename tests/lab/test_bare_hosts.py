@@ -38,13 +38,12 @@ def test_apply_installs_the_packages_and_the_cluster_is_healthy(can_host, tmp_pa
         up = plane.run("lab", "up", "--bare", "--machines-only", plane.file)
         assert up.code == 0, up.out + up.err
         assert installed(plane, "ctl1") == set()
-        over_ssh = (plane.file, "--via", "ssh", "--ssh-config", plane.lab.ssh_config)
 
-        applied = plane.run("apply", *over_ssh)
+        applied = plane.run("apply", *plane.over_ssh)
 
         assert applied.code == 0, applied.out + applied.err
         assert [installed(plane, node) for node in ("ctl1", "ctl2", "ctl3")] == [PACKAGES] * 3
-        plan = plane.run("plan", *over_ssh)
+        plan = plane.run("plan", *plane.over_ssh)
         assert plan.code == 0, plan.out + plan.err
     finally:
         assert plane.run("lab", "down", plane.file).code == 0
