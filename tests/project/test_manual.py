@@ -47,9 +47,10 @@ def test_the_tutorial_creates_the_instance_as_the_lab_does(tmp_path):
 
 def test_the_tutorial_deploys_as_the_test_of_bare_hosts_does():
     source = (ROOT / "tests" / "lab" / "test_bare_hosts.py").read_text(encoding="utf-8")
-    options = re.search(r'over_ssh = \(plane\.file, (.*), "--ssh-config"', source)
+    shared = (ROOT / "tests" / "lab" / "controlplane.py").read_text(encoding="utf-8")
+    options = re.search(r'return \(self\.file, (.*), "--ssh-config"', shared)
     tested = [[verb, "cluster.yaml", *ast.literal_eval(options[1])]
-              for verb in re.findall(r'plane\.run\("(\w+)", \*over_ssh\)', source)]
+              for verb in re.findall(r'plane\.run\("(\w+)", \*plane\.over_ssh\)', source)]
     on_no_node = ("init", "check", "credentials", "lab")
     deploying = [words for words in tutorial_commands("fournines") if words[0] not in on_no_node]
     assert sorted(deploying) == sorted(tested)
