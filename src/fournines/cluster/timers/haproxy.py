@@ -2,11 +2,22 @@
 
 from __future__ import annotations
 
-from fournines.cluster.timers.definition import Definition, Fixed, Share, Steps
+from dataclasses import replace
+
+from fournines.cluster.timers.definition import Definition, Fixed, Given, Share, Steps
 from fournines.cluster.timers.timer import Unit
 
 _CHECKS = "HAProxy 2.6 configuration manual, 5.2 inter, fastinter, downinter, fall, rise"
 _GUIDE = "HA Guide lines 1918-1930"
+_RELAXED_FROM_S, _RELAXED_S = 30.0, 4.0
+
+
+class _ApiInterval(Share):
+    """Every HAProxy checks every API on every controller, which is most of an idle cloud's requests."""
+
+    def value(self, given: Given) -> tuple[float, str]:
+        ceiling = _RELAXED_S if given.target_s >= _RELAXED_FROM_S else self.at_most
+        return Share.value(replace(self, at_most=ceiling), given)
 
 
 def _checked(kind: str, inter: tuple[float, float], check: tuple[float, float],
@@ -15,8 +26,9 @@ def _checked(kind: str, inter: tuple[float, float], check: tuple[float, float],
     target and a floor in seconds."""
     name = f"haproxy.{kind}."
     return (
-        Share(f"{name}inter", inter[0], at_least=inter[1], at_most=2.0,
-              source=f"{_CHECKS}; {_GUIDE}", because=because_inter),
+        (_ApiInterval if kind == "api" else Share)(
+            f"{name}inter", inter[0], at_least=inter[1], at_most=2.0, source=f"{_CHECKS}; {_GUIDE}",
+            because=because_inter),
         Share(f"{name}fastinter", 1 / 2, of=f"{name}inter", at_least=0.2, at_most=1.0, source=_CHECKS,
               because="After a failed check the next one comes sooner, but not within the same brief stall."),
         Share(f"{name}downinter", 2, of=f"{name}inter", at_least=0.2, at_most=4.0, source=_CHECKS,
@@ -33,7 +45,8 @@ def _checked(kind: str, inter: tuple[float, float], check: tuple[float, float],
 
 DEFINITIONS: tuple[Definition, ...] = (
     *_checked("api", (1 / 5, 0.6), (1 / 5, 0.6),
-              "Checks occupy the API's own workers. More frequent ones pile up while it starts.",
+              "Checks occupy the API's own workers. More frequent ones pile up while it starts. The "
+              "ceiling is 2 s, or 4 s from a target of 30 s on, which halves their load.",
               "A hung API accepts connections and never responds. Detecting that takes fall x check, which "
               "is also how long a busy API may take."),
     *_checked("database", (3 / 50, 0.3), (1 / 10, 0.3),
