@@ -1,4 +1,4 @@
-"""Warnings about a cloud that would run out of Ceph's space or of database connections too early."""
+"""Warnings about a cloud that would run out of Ceph's space or of connections too early."""
 
 from __future__ import annotations
 
@@ -6,14 +6,12 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Any
 
+from fournines.cluster import connections
 from fournines.cluster.document import Problem
 from fournines.cluster.topology import STORAGE, Cluster
 
 _REPLICAS = 3
 _USABLE_SHARE = 0.75
-# Estimates of what one of ``workers`` keeps open. oslo.db keeps up to five for each process and database, and
-# Nova has four programs and three databases.
-_CONNECTIONS, _NOVA_CONNECTIONS = 10, 40
 
 
 def capacity_risks(cluster: Cluster) -> Iterator[Problem]:
@@ -44,14 +42,10 @@ def _unequal_racks(cluster: Cluster) -> Iterator[Problem]:
 
 
 def _few_connections(cluster: Cluster) -> Iterator[Problem]:
-    """All controllers connect to one writer, through one HAProxy."""
-    api: Any = cluster.layers.get("api")
-    if not hasattr(api, "workers") or "active-passive" in map(cluster.pattern, ("api", "database")):
-        return
-    needed = len(cluster.controllers) * api.workers * sum(
-        _NOVA_CONNECTIONS if name == "nova" else _CONNECTIONS for name in api.services)
-    for layer, key in (("database", "max_connections"), ("loadbalancer", "connections")):
-        if (limit := getattr(cluster.layers.get(layer), key, needed)) < needed:
-            yield Problem(("layers", "api", "workers"), f"with workers {api.workers}, the services keep "
-                          f"about {needed} database connections open, but layer {layer} allows {limit}",
-                          f"write {key}: {2 * needed} in layer {layer}, or use fewer workers")
+    """Only a limit that the file sets can be too low."""
+    for layer, key in connections.KEYS.items():
+        needed, limit = connections.expected(cluster, layer), connections.limit(cluster, layer)
+        if limit < needed:
+            yield Problem(("layers", layer, key), f"the services keep about {needed} connections open, but "
+                          f"layer {layer} allows {limit}",
+                          f"remove {key} to get {connections.derived(cluster, layer)}, or use fewer workers")

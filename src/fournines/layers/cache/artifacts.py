@@ -7,6 +7,7 @@ from fournines.artifacts.document import Scalar
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
 from fournines.blueprint.steps import restart_of
+from fournines.cluster import connections
 from fournines.cluster.topology import Cluster, Node
 from fournines.layers import backends, tls
 from fournines.layers.cache.spec import CacheSpec
@@ -64,7 +65,7 @@ def _drop_in(site: Site, node: Node) -> systemd.Document:
     spec = site.cluster.spec(CacheSpec) or CacheSpec()
     command: tuple[Scalar, ...] = (
         "/usr/bin/memcached", "-u", site.distribution.layout.memcached_user, *_listening(site, node),
-        "-p", PORT, "-U", 0, "-m", spec.memory_mb, "-c", spec.connections)
+        "-p", PORT, "-U", 0, "-m", spec.memory_mb, "-c", connections.limit(site.cluster, "cache"))
     return systemd.document({
         "Unit": {"After": "network-online.target", "Wants": "network-online.target",
                  "StartLimitIntervalSec": 0},

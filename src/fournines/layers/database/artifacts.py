@@ -6,6 +6,7 @@ import json
 
 from fournines.artifacts import ini, systemd
 from fournines.blueprint.files import NodeFile
+from fournines.cluster import connections
 from fournines.cluster.timers.waits import health_poll_s
 from fournines.cluster.topology import Node
 from fournines.distros import Layout
@@ -66,7 +67,7 @@ def server(site: Site, spec: DatabaseSpec, node: Node) -> ini.Document:
     return ini.my_cnf({"mysqld": {
         "bind_address": node.management,
         "skip_name_resolve": True,
-        "max_connections": spec.max_connections,
+        "max_connections": connections.limit(site.cluster, "database"),
         "default_storage_engine": "InnoDB",
         "innodb_buffer_pool_size": f"{spec.buffer_pool_mib}M",
         # Galera replicates rows, and its appliers insert in another order than the writer.

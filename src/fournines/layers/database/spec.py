@@ -25,7 +25,8 @@ class DatabaseSpec:
     rejoin without a full state transfer. ``applier_threads`` apply replicated writes. With
     ``serve_as_donor``, a member keeps serving clients while it sends a state transfer.
 
-    ``buffer_pool_mib`` is InnoDB's cache. Give it what the data need and the node can spare."""
+    ``buffer_pool_mib`` is InnoDB's cache. Give it what the data need and the node can spare. By default,
+    ``max_connections`` follows the controllers, services and workers, and is at least 2000."""
 
     CHANGES = NEEDED
 
@@ -35,7 +36,7 @@ class DatabaseSpec:
     existing_data: Harmless[str] = ""
     buffer_pool_mib: Harmless[int] = 512
     gcache_mib: Harmless[int] = 256
-    max_connections: Harmless[int] = 2000
+    max_connections: Harmless[int] = 0
     applier_threads: Harmless[int] = 4
     serve_as_donor: Harmless[bool] = True
 
@@ -44,6 +45,8 @@ class DatabaseSpec:
         if self.existing_data and self.pattern != "active-passive":
             raise ValueError("existing_data is for the pattern active-passive; Galera bootstraps from the "
                              "first controller's databases by itself")
-        for name in ("buffer_pool_mib", "gcache_mib", "max_connections", "applier_threads"):
+        for name in ("buffer_pool_mib", "gcache_mib", "applier_threads"):
             if getattr(self, name) < 1:
                 raise ValueError(f"{name} must be at least 1")
+        if self.max_connections < 0:
+            raise ValueError("max_connections must be at least 1, or 0 to derive it")

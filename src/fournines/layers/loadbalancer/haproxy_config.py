@@ -13,6 +13,7 @@ from functools import lru_cache
 from fournines.artifacts import haproxy
 from fournines.artifacts.document import Scalar
 from fournines.blueprint.contribution import Listener, Spread
+from fournines.cluster import connections
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Node
 from fournines.layers.layer import Site
@@ -69,7 +70,6 @@ def _document(site: Site, node: Node, description: Iterable[Line]) -> haproxy.Do
 
 
 def _global(site: Site, node: Node) -> Iterator[Line]:
-    spec = site.cluster.spec(LoadbalancerSpec) or LoadbalancerSpec()
     yield ("log", "/dev/log", "local0")
     yield ("log", "/dev/log", "local1", "notice")
     yield ("chroot", "/var/lib/haproxy")
@@ -85,19 +85,22 @@ def _global(site: Site, node: Node) -> Iterator[Line]:
     # HAProxy from starting where the host's limit is lower.
     frontends = sum(1 + bool(each.tunnel) for each in site.exchange.listeners)
     frontends += alive.FRONTENDS + tls_config.extra_frontends(site)
-    yield ("fd-hard-limit", 2 * spec.connections * frontends)
+    yield ("fd-hard-limit", 2 * _connections(site) * frontends)
     # An old worker runs no health checks after a reload, so its connections must not last for days.
     yield ("hard-stop-after", f"{_OLD_WORKERS_END_S}s")
     # Keep the checks of HAProxies that started together from arriving together.
     yield ("spread-checks", 5)
 
 
+def _connections(site: Site) -> int:
+    return connections.limit(site.cluster, "loadbalancer")
+
+
 def _defaults(site: Site) -> Iterator[Line]:
-    spec = site.cluster.spec(LoadbalancerSpec) or LoadbalancerSpec()
     timers = site.timers
     yield ("log", "global")
     yield ("mode", "http")
-    yield ("maxconn", spec.connections)
+    yield ("maxconn", _connections(site))
     yield ("option", "dontlognull")
     yield ("option", "redispatch", 1)
     yield ("retries", timers.count("haproxy.retries"))
@@ -139,7 +142,7 @@ def _listener(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
         # connecting. Its client would wait for the database's greeting until its own timeout.
         yield ("filter", "trace", "quiet")
     yield from tls_config.http_lines(site, listener)
-    yield from _spread(listener, site.cluster.spec(LoadbalancerSpec) or LoadbalancerSpec())
+    yield from _spread(site, listener)
     if listener.agent_port:
         # If no server passes its synthetic check, the fault is in something that all depend on, and refusing
         # every request would only prolong it.
@@ -172,7 +175,7 @@ def _members_running(site: Site, listener: Listener, node: Node) -> Iterator[Lin
     """The same servers, which track the listener's health checks but ignore its agent-check weights."""
     yield _RETRY_ON
     yield from _abort_on_close(listener)
-    yield from _spread(listener, site.cluster.spec(LoadbalancerSpec) or LoadbalancerSpec())
+    yield from _spread(site, listener)
     yield ("default-server", *_maxconn(listener), *_on_failure(site.timers))
     for name in listener.members:
         yield (*_server(site, listener, node, name), "track", f"{listener.name}/{name}")
@@ -230,7 +233,8 @@ def _check(timers: Timers, listener: Listener) -> Iterator[Line]:
         yield ("tcp-check", "expect", "rstring", _CACHE_RESPONSE)
 
 
-def _spread(listener: Listener, spec: LoadbalancerSpec) -> Iterator[Line]:
+def _spread(site: Site, listener: Listener) -> Iterator[Line]:
+    spec = site.cluster.spec(LoadbalancerSpec) or LoadbalancerSpec()
     if listener.website:
         # A page names its scripts by their hash, which differs between members while they are upgraded.
         yield from (("balance", "source"), ("hash-type", "consistent"))
@@ -242,7 +246,7 @@ def _spread(listener: Listener, spec: LoadbalancerSpec) -> Iterator[Line]:
     # HAProxies. It stays while that server is up, so nothing moves when another returns or the VIP moves.
     # Each new connection occupies a slot until its server responds, and a full table would not record a new
     # choice.
-    yield ("stick-table", "type", "integer", "size", 2 * spec.connections, "nopurge", "peers", _PEERS)
+    yield ("stick-table", "type", "integer", "size", 2 * _connections(site), "nopurge", "peers", _PEERS)
     yield ("stick", "on", "int(1)")
 
 

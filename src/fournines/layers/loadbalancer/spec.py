@@ -13,17 +13,18 @@ from fournines.cluster.notation import Wrong
 class LoadbalancerSpec:
     """HAProxy on every controller, and Keepalived, which keeps each VIP on exactly one of them.
 
-    connections: the limit of concurrent clients per listener and HAProxy. Further clients wait.
+    connections: the limit of concurrent clients per listener and HAProxy. Further clients wait. By default it
+    follows the nodes, services and workers, and is at least 4000.
     balance: how API requests are distributed. With leastconn a hung server gets only one request. With
     roundrobin it gets its share until its check fails, and with source all requests of its clients.
     metrics: serve Prometheus metrics on port 9101 of each controller's management address."""
 
     CHANGES = NEEDED
 
-    connections: Harmless[int] = 4000
+    connections: Harmless[int] = 0
     balance: Harmless[Literal["leastconn", "roundrobin", "source"]] = "leastconn"
     metrics: Harmless[bool] = False
 
     def __post_init__(self) -> None:
-        if not 100 <= self.connections <= 1_000_000:
+        if self.connections and not 100 <= self.connections <= 1_000_000:
             raise Wrong(f"has connections {self.connections}", "write a number from 100 to 1000000")

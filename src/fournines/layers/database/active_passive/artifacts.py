@@ -7,6 +7,7 @@ import json
 from fournines.artifacts import ini, systemd
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.volumes import Volume, given_to
+from fournines.cluster import connections
 from fournines.cluster.topology import Cluster, Vip
 from fournines.layers.database.artifacts import (
     ACCOUNTS_SCRIPT,
@@ -54,7 +55,7 @@ def server(site: Site, spec: DatabaseSpec) -> ini.Document:
         # The HA Guide's 50.56.179.138 is not in its own cluster. The VIP starts first, see resources.py.
         "bind_address": vip_of(site.cluster, spec).address,
         "skip_name_resolve": True,
-        "max_connections": spec.max_connections,
+        "max_connections": connections.limit(site.cluster, "database"),
         "default_storage_engine": "InnoDB",
         "innodb_buffer_pool_size": pool,
         # The default reserves 8 TiB of address space, which not every machine allows.
