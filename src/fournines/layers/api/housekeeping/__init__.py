@@ -15,5 +15,6 @@ def added(site: Site, part: Contribution) -> Contribution:
         part = replace(
             part, files={node: (*files, *more.files.get(node, ())) for node, files in part.files.items()},
             services=(*part.services, *more.services), steps=(*part.steps, *more.steps),
-            probes=(*part.probes, *more.probes), invariants=(*part.invariants, *more.invariants))
+            probes=(*part.probes, *more.probes), invariants=(*part.invariants, *more.invariants),
+            checks=(*part.checks, *more.checks))
     return part

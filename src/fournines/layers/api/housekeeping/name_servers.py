@@ -1,4 +1,4 @@
-"""The warning that instances would get a loopback address as their name server.
+"""Keep instances from getting a loopback address as their name server.
 
 Without ``[ovn] dns_servers``, Neutron gives a subnet without name servers those of its own resolv.conf.
 """
@@ -8,13 +8,18 @@ from __future__ import annotations
 import re
 
 from fournines.blueprint.contribution import Contribution, Invariant
-from fournines.blueprint.predicate import Fact, OnEvery
-from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.preconditions import precondition
+from fournines.blueprint.predicate import Either, Fact, OnAny, OnEvery
+from fournines.blueprint.requests import JsonValue, ReadFile, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.findings import Severity
+from fournines.layers.api import settings
+from fournines.layers.api.services import neutron
 from fournines.layers.layer import Site
 
-PROBE = "api.loopback_name_servers"
+PROBE, CONFIGURED = "api.loopback_name_servers", "api.neutron_configured"
+CHECK = "api: check the name servers for instances"
+_REMEDY = "write neutron: {ovn: {dns_servers: [ADDRESS]}} under config, or [0.0.0.0] for no name server"
 
 
 def parse_loopback(reply: JsonValue) -> tuple[str, ...]:
@@ -25,17 +30,22 @@ def parse_loopback(reply: JsonValue) -> tuple[str, ...]:
 
 
 def contribute(site: Site) -> Contribution:
-    """Only for the controllers on which the option is not set."""
+    """Only for the controllers on which the option is not set. A new cloud is refused. One that already has
+    Neutron gets a warning, so that it can still be repaired."""
     cluster = site.cluster
     nodes = tuple(node.name for node in cluster.controllers if not any(
         (each.service, each.section, each.name) == ("neutron", "ovn", "dns_servers")
         for each in (*cluster.config, *node.config)))
-    if "ovn" not in cluster.layers or not nodes:
+    if "ovn" not in cluster.layers or "neutron" not in settings.spec_of(cluster).services or not nodes:
         return Contribution()
     request = Run(("cat", "/etc/resolv.conf"), check=False)
+    routable = Fact(PROBE, wanted=())
     return Contribution(
-        probes=(Probe(PROBE, dict.fromkeys(nodes, request), parse_loopback),),
+        checks=(precondition(CHECK, nodes, Either((routable, OnAny(site.controllers, Fact(CONFIGURED)))),
+                             why="instances would get this node's loopback name server, and resolve nothing",
+                             refusal=_REMEDY),),
+        probes=(Probe(PROBE, dict.fromkeys(nodes, request), parse_loopback),
+                Probe(CONFIGURED, dict.fromkeys(site.controllers, ReadFile(neutron.UWSGI)),
+                      lambda reply: reply is not None)),
         invariants=(Invariant("instances get no loopback address as their name server",
-                              OnEvery(nodes, Fact(PROBE, wanted=())),
-                              "write neutron: {ovn: {dns_servers: [ADDRESS]}} under config",
-                              Severity.WARNING),))
+                              OnEvery(nodes, routable), _REMEDY, Severity.WARNING),))
