@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -115,14 +116,15 @@ def test_a_failed_purge_is_reported(blueprint):
     assert "ctl2" in found.because
 
 
-def run_purge(folder, **env):
+def run_purge(folder, *services, **env):
     """With a runuser that records its arguments, and exits as the variables say."""
     (folder / "runuser").write_text(
         '#!/bin/sh\necho "$*" >> calls\ncase $* in *archive*) exit ${ARCHIVE:-0};; '
         '*nova*) exit ${PURGE:-0};; *glance*) exit ${GLANCE:-0};; esac\n')
     (folder / "runuser").chmod(0o755)
     (folder / "calls").touch()
-    done = subprocess.run(["sh", "-s", "glance", "nova"], input=script("api", purge.SCRIPT).content,
+    done = subprocess.run(["sh", "-s", *(services or ("glance", "nova"))],
+                          input=script("api", purge.SCRIPT).content,
                           cwd=folder, env={"PATH": f"{folder}:{os.defpath}", **env}, check=False)
     return done.returncode, (folder / "calls").read_text().splitlines()
 
@@ -134,6 +136,10 @@ def run_purge(folder, **env):
 def test_the_purge_tells_failures_from_novas_other_exit_codes(tmp_path, env, code, calls):
     status, made = run_purge(tmp_path, **env)
     assert (status, len(made)) == (code, calls)
+
+
+def test_aodh_expires_its_history_with_its_own_command(tmp_path):
+    assert run_purge(tmp_path, "aodh") == (0, ["-u aodh -- aodh-expirer"])
 
 
 def test_recent_rows_are_kept(tmp_path):
@@ -205,8 +211,31 @@ def test_a_small_rack_gets_a_warning(tmp_path):
     assert "43%" in said
 
 
-def test_more_workers_than_connections_get_a_warning_whose_remedy_works(tmp_path):
+def limits(blueprint):
+    """Of MariaDB, HAProxy and memcached."""
+    return [int(re.search(pattern, content(blueprint, "ctl1", path))[1]) for path, pattern in (
+        ("/etc/mysql/mariadb.conf.d/99-fournines.cnf", r"max_connections = (\d+)"),
+        ("/etc/haproxy/haproxy.cfg", r"maxconn (\d+)"),
+        ("/etc/systemd/system/memcached.service.d/fournines.conf", r" -c (\d+)"))]
+
+
+def test_connection_limits_grow_with_the_workers(tmp_path, blueprint):
     more = ("workers: 1 ", "workers: 10 ")
-    (said,) = warnings(tmp_path, more)
-    assert "write max_connections: 5400 in layer database" in said
-    assert not warnings(tmp_path, more, ("database: {}", "database: {max_connections: 5400}"))
+    assert limits(blueprint) == [2000, 4000, 4096]
+    assert limits(compiled(tmp_path, more)) == [6000] * 3
+    assert not warnings(tmp_path, more)
+
+
+def test_a_limit_in_the_file_is_used_and_gets_a_warning_if_too_low(tmp_path):
+    own = ("database: {}", "database: {max_connections: 200}")
+    assert limits(compiled(tmp_path, own))[0] == 200
+    (said,) = warnings(tmp_path, own)
+    assert "about 270 connections open, but layer database allows 200; remove max_connections" in said
+
+
+@pytest.mark.parametrize(("servers", "configured", "passes"), [
+    ((), False, True), (("127.0.0.53",), False, False), (("127.0.0.53",), True, True)])
+def test_only_a_new_cloud_is_refused_for_a_loopback_name_server(blueprint, servers, configured, passes):
+    values = {node: {name_servers.PROBE: servers, name_servers.CONFIGURED: configured and node == "ctl2"}
+              for node in CONTROLLERS}
+    assert blueprint.step(name_servers.CHECK).only_if.judge(Snapshot(values, {}), "ctl1").truth is passes

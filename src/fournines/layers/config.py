@@ -28,7 +28,9 @@ _COMPUTE_FILES = ("/etc/nova/nova-compute.conf", "/etc/neutron/neutron_ovn_metad
                   "/etc/ceilometer/ceilometer-compute.conf")
 _NOT_ON_COMPUTES = ("database", "api_database", "keystone_authtoken")
 # Defaults that nothing else depends on. A site may replace them without a warning.
-_TUNABLE = {("DEFAULT", "allow_resize_to_same_host"), ("DEFAULT", "reserved_host_memory_mb"),
+_TUNABLE = {("DEFAULT", "block_device_allocate_retries"),
+            ("filter_scheduler", "build_failure_weight_multiplier"),
+            ("DEFAULT", "allow_resize_to_same_host"), ("DEFAULT", "reserved_host_memory_mb"),
             ("libvirt", "live_migration_permit_auto_converge"), ("libvirt", "num_pcie_ports"),
             ("scheduler", "max_attempts"), ("workarounds", "ensure_libvirt_rbd_instance_dir_cleanup"),
             ("workarounds", "skip_cpu_compare_on_dest")}

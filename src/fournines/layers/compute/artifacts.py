@@ -84,6 +84,8 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             "compute_driver": "libvirt.LibvirtDriver",
             "resume_guests_state_on_host_boot": True,
             "reserved_host_memory_mb": host_memory.reserved_mb(cluster, spec, node),
+            # 15 minutes instead of 3 for a boot volume, which Cinder must convert unless its image is raw.
+            "block_device_allocate_retries": 300,
             # Neutron's hash ring keeps a dead controller's workers for three minutes, and loses their share
             # of the events that say that a port is up. OVN connects the port all the same.
             "vif_plugging_is_fatal": False,

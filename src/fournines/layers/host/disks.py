@@ -14,7 +14,7 @@ from fournines.layers.host.health import parse_text
 PROBE = "host.nearly_full"
 FULL_PERCENT = 85
 # By type, because df would hang on a network file system whose server is away.
-_TYPES = ("btrfs", "ext2", "ext3", "ext4", "overlay", "xfs", "zfs")
+_TYPES = ("btrfs", "ext2", "ext3", "ext4", "overlay", "tmpfs", "xfs", "zfs")
 _DF = Run(("df", "--output=pcent,ipcent,target", *(f"--type={each}" for each in _TYPES)), check=False,
           timeout_s=10.0)
 _ROW = re.compile(r"^ *(?:(\d+)%|-) +(?:(\d+)%|-) +(/.*)$", re.MULTILINE)
@@ -28,7 +28,7 @@ def parse_full(reply: JsonValue) -> tuple[str, ...]:
 
 
 def probe(nodes: tuple[str, ...]) -> Probe:
-    """It covers whatever is mounted: the system, databases, replicated volumes, bricks and Swift's disks."""
+    """It covers whatever is mounted: the system, /run, /tmp, databases, volumes, bricks, Swift's disks."""
     return Probe(PROBE, dict.fromkeys(nodes, _DF), parse_full)
 
 

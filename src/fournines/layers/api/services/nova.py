@@ -91,6 +91,8 @@ def _config(site: Site, node: Node) -> ini.Document:
         "neutron": {**clients["neutron"], "service_metadata_proxy": True,
                     "metadata_proxy_shared_secret": site.secret(backends.METADATA_SECRET)},
         "oslo_concurrency": {"lock_path": "/var/lib/nova/locks"},
+        # Nova would shun a compute after one failed build, also for a user's bad image, until one succeeds.
+        "filter_scheduler": {"build_failure_weight_multiplier": 0},
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         # The schedulers elect one of themselves to map new computes to the cell.
         "scheduler": {"workers": workers, "discover_hosts_in_cells_interval": _DISCOVER_HOSTS_S,
