@@ -65,7 +65,9 @@ def _nova(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
                "ExecStart": systemd.command(command)}
     return (NodeFile(config, ini.emit(_nova_config(site, spec, node)).encode(), 0o640, "root", "nova",
                      secret=True),
-            unit_file(site, unit, "OpenStack Compute hypervisor agent", LIBVIRT_UNIT, service),
+            # libvirt-guests shuts the guests down with the host. If Nova saw that, it would not resume them.
+            unit_file(site, unit, "OpenStack Compute hypervisor agent", LIBVIRT_UNIT, service,
+                      stops_before=("libvirt-guests.service",)),
             script("compute", secret_script))
 
 
@@ -82,6 +84,8 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             "compute_driver": "libvirt.LibvirtDriver",
             "resume_guests_state_on_host_boot": True,
             "reserved_host_memory_mb": host_memory.reserved_mb(cluster, spec, node),
+            # 15 minutes instead of 3 for a boot volume, which Cinder must convert unless its image is raw.
+            "block_device_allocate_retries": 300,
             # Neutron's hash ring keeps a dead controller's workers for three minutes, and loses their share
             # of the events that say that a port is up. OVN connects the port all the same.
             "vif_plugging_is_fatal": False,
@@ -166,11 +170,12 @@ def _metadata(site: Site, node: Node) -> tuple[NodeFile, ...]:
 
 
 def unit_file(site: Site, path: str, description: str, after: str,
-              service: Mapping[str, systemd.Value]) -> NodeFile:
+              service: Mapping[str, systemd.Value], stops_before: tuple[str, ...] = ()) -> NodeFile:
     """Replaces Debian's unit, which starts after a local database and broker, and gives up on failure."""
     document = systemd.document({
         "Unit": {"Description": f"{description} (written by Fournines)",
-                 "After": f"network-online.target fournines-ovn-chassis.service {after}",
+                 "After": " ".join(("network-online.target fournines-ovn-chassis.service", after,
+                                    *stops_before)),
                  "Wants": f"network-online.target {after}", "StartLimitIntervalSec": 0},
         "Service": {**service, "Restart": "always", "RestartSec": 5, "LimitNOFILE": 65535},
         "Install": {"WantedBy": "multi-user.target"},
