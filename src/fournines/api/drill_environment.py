@@ -29,7 +29,7 @@ def may_here(opened: Opened, via: Via) -> frozenset[Capability]:
     from fournines.lab.layout import Driver
 
     if is_lab(opened, via):
-        own_clocks = set(Lab(opened.cluster).drivers.values()) == {Driver.UML}
+        own_clocks = Driver.NSPAWN not in Lab(opened.cluster).drivers.values()
         return frozenset(Capability) - (set() if own_clocks else {Capability.CLOCK})
     return frozenset(map(Capability, opened.cluster.drills.allow))
 

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from fournines.lab.events import Event
     from fournines.lab.lab import Lab
 
-app = typer.Typer(no_args_is_help=True, help="Run a cluster as containers or UML machines on this host.")
+app = typer.Typer(no_args_is_help=True, help="Run a cluster as containers or virtual machines on this host.")
 
 MachineName = Annotated[str, typer.Argument(metavar="NODE", help="Name of a node in the cluster file.")]
 Command = Annotated[list[str], typer.Argument(metavar="COMMAND...", help="Put -- before it.")]
@@ -90,8 +90,9 @@ def up(file: MaybeFile = None,
        as_json: JsonEvents = False, bare: Bare = False, verbose: Verbose = False) -> int:
     """Boot the cluster file's nodes on this host, and apply the file to them.
 
-    Running machines and a cached image are reused. A failed first boot is rolled back. Nodes are containers,
-    or slower User-Mode Linux machines if a layer needs its own kernel.
+    Running machines and a cached image are reused. A failed first boot is rolled back. Nodes are containers.
+    One that needs DRBD or a watchdog runs under User-Mode Linux. One that needs KVM, Open vSwitch's kernel
+    datapath, disks for Ceph, bonds or VLANs runs under QEMU.
 
     A running lab follows the file: a new node gets a machine, and one with other addresses is rebooted with
     them. The machine of a node that has left the file stays until `fournines node remove`.

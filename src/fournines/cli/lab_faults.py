@@ -18,7 +18,6 @@ if TYPE_CHECKING:
     from fournines.blueprint.volumes import MirroredVolume, SharedVolume
     from fournines.cluster.topology import Cluster
     from fournines.lab.bmc.behaviour import Behaviour
-    from fournines.lab.drivers.driver import Machine
 
 
 class Power(StrEnum):
@@ -56,6 +55,8 @@ class DiskFault(StrEnum):
     STALL = "stall"
     REPLACE = "replace"
     SWAP = "swap"
+    PULL = "pull"
+    INSERT = "insert"
 
 
 def add_to(app: typer.Typer) -> None:
@@ -116,15 +117,17 @@ def throttle(node: MachineName,
     return 0
 
 
-def link(node: MachineName, network: Annotated[str, typer.Argument(metavar="NETWORK", help="A network.")],
+def link(node: MachineName,
+         network: Annotated[str, typer.Argument(metavar="NETWORK", help="A network, or a member of a bond.")],
          what: Annotated[LinkAction, typer.Argument(help="What to do.")],
          cluster: ClusterOption = None) -> int:
     """Cut a node's link to a network, or restore it.
 
-    Examples: `fournines lab link ctl1 replication cut` · `fournines lab link ctl1 replication heal`
+    Examples: `fournines lab link ctl1 replication cut` · `fournines lab link ctl1 replication heal` ·
+    `fournines lab link vm1 bond0p1 cut`
     """
     machine = open_machine(node, cluster)
-    _check_link(machine, network)
+    _check_link(node, machine.links, network)
     if what is LinkAction.CUT:
         machine.cut(network)
     else:
@@ -141,39 +144,46 @@ def delay(node: MachineName, network: Annotated[str, typer.Argument(metavar="NET
     Examples: `fournines lab delay node1 replication 200` · `fournines lab delay node1 replication 0`
     """
     faults = open_lab(open_cluster(cluster)).faults(node)
-    _check_link(faults.machine, network)
+    _check_link(node, faults.machine.networks, network)
     faults.delay(network, milliseconds)
     print(f"{node}: packets on {network} are delayed by {milliseconds} ms")
     return 0
 
 
 def disk(node: MachineName,
-         volume: Annotated[str, typer.Argument(metavar="VOLUME", help="A DRBD resource or SAN volume.")],
+         volume: Annotated[str, typer.Argument(metavar="VOLUME", help=(
+             "A DRBD resource, a SAN volume, or a device of the cluster file."))],
          what: Annotated[DiskFault, typer.Argument(help="What happens to its disk.")],
          time: Annotated[str, typer.Option("--for", metavar="TIME", help="For stall: how long.")] = "",
          other: Annotated[str, typer.Option("--with", metavar="VOLUME", help="For swap: the other.")] = "",
          cluster: ClusterOption = None) -> int:
     """Stall a volume's writes, replace its disk with a blank one, or swap two disks on one node.
 
-    `stall` needs the node that has the volume mounted. `replace` and `swap` need the node to be off.
+    `stall` needs the node that has the volume mounted. `replace` and `swap` need the node to be off. On a
+    virtual machine, `pull` removes a disk at any time, `insert` adds a blank one in its place, and the system
+    disk is /dev/sda.
 
     Examples: `fournines lab disk node1 mysql stall --for 15s` · `fournines lab disk node2 mysql replace` ·
-    `fournines lab disk node2 mysql swap --with rabbitmq`
+    `fournines lab disk node2 mysql swap --with rabbitmq` · `fournines lab disk vm1 /dev/sdb pull`
     """
     if bool(time) != (what is DiskFault.STALL) or bool(other) != (what is DiskFault.SWAP):
         raise FourninesError("stall goes with --for, and swap with --with",
                              hint="see fournines lab disk --help")
     opened = open_cluster(cluster)
-    found, faults = _volume(opened.cluster, volume), open_lab(opened).faults(node)
-    if what is DiskFault.STALL:
-        faults.stall(found.mount, duration("--for", time, "10m"))
-        print(f"{node}: writes to {volume} stalled for {time}, and have resumed")
-    elif what is DiskFault.REPLACE:
-        faults.replace_disk(found.disk)
-        print(f"{node}: {found.disk} is blank")
-    else:
-        faults.swap_disks(found.disk, _volume(opened.cluster, other).disk)
-        print(f"{node}: the disks of {volume} and {other} are swapped")
+    path, faults = _disk(opened.cluster, volume), open_lab(opened).faults(node)
+    match what:
+        case DiskFault.STALL:
+            faults.stall(_volume(opened.cluster, volume).mount, duration("--for", time, "10m"))
+            print(f"{node}: writes to {volume} stalled for {time}, and have resumed")
+        case DiskFault.SWAP:
+            faults.swap_disks(path, _disk(opened.cluster, other))
+            print(f"{node}: the disks of {volume} and {other} are swapped")
+        case DiskFault.PULL:
+            faults.pull_disk(path)
+            print(f"{node}: {path} is removed")
+        case DiskFault.REPLACE | DiskFault.INSERT:
+            (faults.insert_disk if what is DiskFault.INSERT else faults.replace_disk)(path)
+            print(f"{node}: {path} is blank")
     return 0
 
 
@@ -230,10 +240,13 @@ def bmc(what: Annotated[Bmc | None, typer.Argument(help="Start it, stop it, or s
     return 0
 
 
-def _check_link(machine: Machine, network: str) -> None:
-    if network not in machine.networks:
-        raise FourninesError(f"{machine.name} has no link to network {network}",
-                             hint=f"it has: {', '.join(machine.networks)}")
+def _check_link(node: str, links: tuple[str, ...], network: str) -> None:
+    if network not in links:
+        raise FourninesError(f"{node} has no link to network {network}", hint=f"it has: {', '.join(links)}")
+
+
+def _disk(cluster: Cluster, name: str) -> str:
+    return name if name.startswith("/dev/") else _volume(cluster, name).disk
 
 
 def _volume(cluster: Cluster, name: str) -> MirroredVolume | SharedVolume:

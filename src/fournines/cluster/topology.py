@@ -263,7 +263,7 @@ class Cluster:
         ovn: Any = self.layers.get("ovn")   # a layer's spec, which this package cannot import
         if ovn is None or not (node.has(GATEWAY) or node.has(COMPUTE)):
             return {}
-        networks = (name for name in ovn.bridged_networks
+        networks = (name for name in ovn.bridged_on(node.name)
                     if node.has(GATEWAY) or name != ovn.external_network)
         return {**{name: self.interface(node, name) for name in networks},
                 **{name: node.interfaces.get(name, provider.interface)

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from pathlib import Path
 
 from fournines.cluster.topology import Cluster, Node
 from fournines.errors import LabError
 from fournines.lab.drivers.driver import Machine, Power
+from fournines.lab.drivers.qemu_program import program_in
 from fournines.lab.image import rootfs
 from fournines.lab.layout import Driver, Layout, Made
-from fournines.lab.network.bridges import Fabric
+from fournines.lab.network.bridges import Fabric, segments
 
 _REBUILD = "fournines lab down, then up again"
 
@@ -48,7 +50,7 @@ def check_followable(cluster: Cluster, layout: Layout, nodes: Sequence[Node],
                      machine: Callable[[str], Machine]) -> None:
     """Raises ``LabError`` if the networks have changed, or if another running machine has an address that one
     of these nodes is to get."""
-    if layout.networks != tuple(cluster.networks) or Fabric(cluster, layout.cabled).changed_networks():
+    if layout.networks != segments(cluster) or Fabric(cluster, layout.cabled).changed_networks():
         raise LabError(f"lab {cluster.name} was created for other networks than the file has now",
                        hint=_REBUILD)
     wanted = {address: node.name for node in nodes for address in _addresses(node).values()}
@@ -66,11 +68,22 @@ def check_sufficient(cluster: Cluster, layout: Layout, wanted: Mapping[str, Made
                        hint=_REBUILD)
     there = layout.machines
     lacking = [name for name, made in wanted.items()
-               if name in there and ((made.driver is Driver.UML and there[name].driver is not Driver.UML)
+               if name in there and ((made.driver is not Driver.NSPAWN and there[name].driver is Driver.NSPAWN)
                                      or set(made.disks) - set(there[name].disks))]
     if lacking:
         raise LabError(f"lab {cluster.name} lacks the kernels or disks that are now needed on "
                        f"{', '.join(lacking)}", hint=_REBUILD)
+    if rewired := [name for name, made in wanted.items() if name in there
+                   and there[name].driver is Driver.QEMU and there[name].interfaces != made.interfaces]:
+        raise LabError(f"the virtual machine of {', '.join(rewired)} has other interfaces than the file",
+                       hint=_REBUILD)
+
+
+def check_bootable(cluster: Cluster, wanted: Mapping[str, Made], image: Path) -> None:
+    """Only a lab that began with a virtual machine has an image with a kernel."""
+    if any(made.driver is Driver.QEMU for made in wanted.values()) and not program_in(image).root.exists():
+        raise LabError(f"lab {cluster.name} was created without virtual machines, and now needs one",
+                       hint=_REBUILD)
 
 
 def _addresses(node: Node) -> dict[str, str]:

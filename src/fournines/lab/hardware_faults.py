@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from fournines.errors import LabError
 from fournines.lab.drivers.driver import Machine, Power
+from fournines.lab.drivers.qemu import QemuMachine
 from fournines.lab.layout import Driver, Made
 from fournines.lab.paths import NodePlaces
 from fournines.lab.process import run
@@ -29,8 +30,20 @@ class HardwareFaults:
         self._run("setsid", "--fork", "--wait", "sh", "-c", _STALL, "sh", mount, f"{seconds:g}",
                   timeout_s=seconds + _COMMAND_S)
 
+    def pull_disk(self, path: str) -> None:
+        """Remove a disk of a virtual machine, which may be running."""
+        self._virtual().pull_disk(path)
+
+    def insert_disk(self, path: str) -> None:
+        """Put a blank disk in the place of one that was pulled."""
+        self._virtual().insert_disk(path)
+
     def replace_disk(self, path: str) -> None:
         """Put a blank disk in the place of one of its own."""
+        if self.made.driver is Driver.QEMU:
+            self.pull_disk(path)
+            self.insert_disk(path)
+            return
         number = self._unplugged(path)
         disk = self.made.disks[number]
         if disk.shared:
@@ -41,9 +54,13 @@ class HardwareFaults:
 
     def swap_disks(self, path: str, other: str) -> None:
         """Exchange two disks on this machine only, like wrong cabling or zoning."""
-        one, two = (self.places.data(self._unplugged(each)) for each in (path, other))
-        if one == two:
+        if path == other:
             raise LabError(f"{path} cannot be swapped with itself", hint="name another volume")
+        if self.made.driver is Driver.QEMU:
+            self._demand_off()
+            self._virtual().swap_disks(path, other)
+            return
+        one, two = (self.places.data(self._unplugged(each)) for each in (path, other))
         aside = one.rename(one.with_suffix(".swapped"))
         two.rename(one)
         aside.rename(two)
@@ -64,13 +81,23 @@ class HardwareFaults:
         name, paths = self.machine.name, [disk.path for disk in self.made.disks]
         if path not in paths:
             raise LabError(f"{name} has no disk {path}", hint=f"it has: {', '.join(paths) or 'none'}")
-        if self.machine.power is not Power.OFF:
-            raise LabError(f"{name} is {self.machine.power}, and its disks are not hot-pluggable",
-                           hint=f"fournines lab power {name} off")
+        self._demand_off()
         return paths.index(path)
 
+    def _demand_off(self) -> None:
+        name, power = self.machine.name, self.machine.power
+        if power is not Power.OFF:
+            raise LabError(f"{name} is {power}, and its disks are not hot-pluggable",
+                           hint=f"fournines lab power {name} off")
+
+    def _virtual(self) -> QemuMachine:
+        if not isinstance(self.machine, QemuMachine):
+            raise LabError(f"{self.machine.name} is no virtual machine, so its disks are not hot-pluggable",
+                           hint="power it off, and use replace")
+        return self.machine
+
     def _demand_own_kernel(self, what: str) -> None:
-        if self.made.driver is not Driver.UML:
+        if self.made.driver is Driver.NSPAWN:
             raise LabError(f"{self.machine.name} is a container, and {what} needs its own kernel",
                            hint="fournines lab down, then up with --own-kernel")
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from fournines.cluster.topology import Cluster, Node
 from fournines.lab import keys
-from fournines.lab.drivers import shared_disk, uml_disk
+from fournines.lab.drivers import qemu, qemu_disks, shared_disk, uml_disk
 from fournines.lab.image import builder, rootfs
 from fournines.lab.layout import Driver, Layout
 from fournines.lab.paths import LabPlaces, NodePlaces
@@ -19,11 +19,15 @@ def install(cluster: Cluster, node: Node, layout: Layout, images: Path, lab: Lab
     places.directory.mkdir(parents=True, exist_ok=True)
     _wipe(places, [places.data(number) for number, disk in enumerate(made.disks) if disk.shared])
     private, public = keys.make_pair(f"root@{node.name}")
-    files = (*rootfs.trust(builder.root_of(images / layout.image), lab.bmc.authority.read_bytes()),
+    image = builder.root_of(images / layout.image)
+    files = (*rootfs.trust(image, lab.bmc.authority.read_bytes()),
              *rootfs.own_files(cluster, node, login_key=lab.public_key.read_bytes(), host_private=private,
                                host_public=public))
     if made.driver is Driver.UML:
         uml_disk.prepare(places, files, made.disks)
+    elif made.driver is Driver.QEMU:
+        qemu_disks.prepare(places, image, (*files, *qemu.own_files(layout.lab, node.name, made.interfaces)),
+                           made.disks)
     else:
         rootfs.write(places, files)
     installed = {name: lab.node(name) for name in layout.machines if lab.node(name).directory.exists()}

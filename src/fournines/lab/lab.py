@@ -20,7 +20,7 @@ from fournines.durable import write_durably
 from fournines.errors import LabError
 from fournines.lab import changes, keys, teardown
 from fournines.lab.bmc.control import Bmc, BmcStatus
-from fournines.lab.drivers import uml_disk
+from fournines.lab.drivers import qemu_program, uml_disk
 from fournines.lab.drivers.driver import Machine, Power
 from fournines.lab.events import Event, Progress, silently
 from fournines.lab.hardware_faults import HardwareFaults
@@ -28,9 +28,10 @@ from fournines.lab.image import builder, rootfs
 from fournines.lab.image.apt_sources import archives
 from fournines.lab.image.bare import bare_recipe
 from fournines.lab.image.recipe import on_demand_packages, recipe_for
+from fournines.lab.image.virtual import virtual_recipe
 from fournines.lab.install import install
 from fournines.lab.layout import Driver, Layout, Made, machines_of, read_layout, write_layout
-from fournines.lab.network.bridges import Fabric, client_address
+from fournines.lab.network.bridges import Fabric, client_address, segments
 from fournines.lab.paths import Places
 from fournines.lab.process import run
 from fournines.lab.requirements import demand, refuse_site_networks
@@ -51,7 +52,7 @@ class MachineStatus:
     addresses: Mapping[str, str]
     """Its address on each network."""
     links: Mapping[str, bool]
-    """For each network, whether the link is up and the machine is on."""
+    """For each network and member of a bond, whether the link is up and the machine is on."""
     in_file: bool = True
     """False for the machine of a node that has left the cluster file, but not yet the cluster."""
 
@@ -257,18 +258,18 @@ class Lab:
     def _status_of(self, machine: Machine) -> MachineStatus:
         made = self._layout().machines[machine.name]
         return MachineStatus(machine.name, made.driver, machine.power, made.addresses,
-                             {name: machine.has_link(name) for name in machine.networks},
+                             {name: machine.has_link(name) for name in machine.links},
                              any(node.name == machine.name for node in self._cluster.nodes))
 
     def _needed_machines(self, hardware: Mapping[str, Hardware], *,
                          own_kernel: bool = False) -> Mapping[str, Made]:
         """The machines that the cluster needs. Raises ``LabUnavailable`` if this host cannot run them."""
         wanted = machines_of(self._cluster, hardware, own_kernel=own_kernel)
-        uml = any(made.driver is Driver.UML for made in wanted.values())
-        if uml and "firewall" in self._cluster.layers:
+        drivers = {made.driver for made in wanted.values()}
+        if Driver.UML in drivers and "firewall" in self._cluster.layers:
             raise LabError("the kernel of the lab's User-Mode Linux machines cannot run the layer firewall",
                            hint="use a copy of the cluster file without that layer")
-        demand(own_kernel=uml,
+        demand(own_kernel=bool(drivers - {Driver.NSPAWN}),
                shared_disks=any(disk.shared for made in wanted.values() for disk in made.disks))
         return wanted
 
@@ -279,11 +280,15 @@ class Lab:
                             on_demand_packages(self._cluster))
         if bare:
             recipe = bare_recipe(recipe, distro)
-        made = builder.ensure(self._roots.images, recipe, self._progress, self._images_in_use())
+        virtual = any(made.driver is Driver.QEMU for made in wanted.values())
+        made = builder.ensure(self._roots.images, virtual_recipe(recipe) if virtual else recipe,
+                              self._progress, self._images_in_use())
+        if virtual:
+            qemu_program.ensure(made, self._progress)
         return made, self._system(made, wanted.values())
 
     def _system(self, image: Path, machines: Collection[Made]) -> str:
-        """The name of the image's UML system. Empty if no machine has its own kernel."""
+        """The name of the image's UML system. Empty if no machine needs it."""
         if not any(machine.driver is Driver.UML for machine in machines):
             return ""
         codename = self._cluster.platform.distribution.codename
@@ -297,8 +302,10 @@ class Lab:
         self._places.known_hosts.unlink(missing_ok=True)
         self.bmc.prepare()
         keys.write_login_key(self._places.key, f"fournines lab {self.name}")
-        layout = Layout(self.name, made.name, system, tuple(self._cluster.networks), wanted, bare)
+        layout = Layout(self.name, made.name, system, segments(self._cluster), wanted, bare)
         for node in self._cluster.nodes:
+            if wanted[node.name].driver is Driver.QEMU:
+                self._progress(Event(node.name, "writing its system disk"))
             install(self._cluster, node, layout, self._roots.images, self._places)
         self._record(layout)
 
@@ -307,6 +314,7 @@ class Lab:
         layout = self._layout()
         if not (added := changes.added(self._cluster, layout)):
             return
+        changes.check_bootable(self._cluster, wanted, self._roots.images / layout.image)
         layout = layout.with_machines({**wanted, **layout.machines})   # those that left come last
         layout = replace(layout, system=layout.system or self._system(self._roots.images / layout.image,
                                                                       layout.machines.values()))

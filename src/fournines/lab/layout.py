@@ -14,13 +14,17 @@ from fournines.blueprint.hardware import Disk, Hardware
 from fournines.cluster.topology import Cluster
 from fournines.durable import write_durably
 from fournines.errors import LabError
-from fournines.lab.drivers import uml_disk
+from fournines.lab.drivers import qemu_disks, uml_disk
 from fournines.lab.drivers.driver import Machine
 from fournines.lab.drivers.nspawn import NspawnMachine
+from fournines.lab.drivers.qemu import QemuMachine
 from fournines.lab.drivers.uml import UmlMachine
 from fournines.lab.image import builder, rootfs
 from fournines.lab.network.bridges import LabLinks
+from fournines.lab.network.ports import has_bonds_or_vlans
 from fournines.lab.paths import LabPlaces
+
+_NOT_IN_UML = frozenset({"kvm", "openvswitch", "sd_mod"})   # kernel modules
 
 
 class Driver(StrEnum):
@@ -28,6 +32,7 @@ class Driver(StrEnum):
 
     NSPAWN = "nspawn"
     UML = "uml"
+    QEMU = "qemu"
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,9 +56,9 @@ class Layout:
     image: str
     """The key of the node image."""
     system: str
-    """The UML system's directory in that image, or empty if no machine has its own kernel."""
+    """The UML system's directory in that image, or empty if no machine needs it."""
     networks: tuple[str, ...]
-    """All networks, in the order of the cluster file."""
+    """All networks and provider networks, in the order of the cluster file."""
     machines: Mapping[str, Made]
     bare: bool = False
     """Whether the nodes started with only a base system."""
@@ -86,33 +91,41 @@ class Layout:
                          name)
             return NspawnMachine(self.lab, name, made.interfaces, places.node(name), lab_links,
                                  builder.root_of(images / self.image), made.disks, on_reboot)
+        if made.driver is Driver.QEMU:
+            return QemuMachine(self.lab, name, made.interfaces, places, lab_links, images / self.image,
+                               made.disks)
         system = images / self.image / self.system
         return UmlMachine(self.lab, name, made.interfaces, places, lab_links, uml_disk.kernel_of(system),
                           uml_disk.disks_of(places.node(name), system, made.disks))
 
 
-def choose(hardware: Hardware | None, *, own_kernel: bool = False) -> Driver:
-    """A container, unless a layer or the user asks for a kernel or unshared disks. Raises ``LabError`` if
-    such a machine also has a shared disk."""
+def choose(hardware: Hardware | None, *, own_kernel: bool = False, bonds_or_vlans: bool = False) -> Driver:
+    """The fastest driver that has what the layers and the user ask for. Raises ``LabError`` if none has."""
     asked = hardware or Hardware("")
     shares = [disk.path for disk in asked.disks if disk.shared]
-    if own_kernel or asked.kernel_modules or asked.watchdog or len(shares) < len(asked.disks):
-        if shares:
-            raise LabError(f"{asked.node} needs its own kernel and shares {', '.join(shares)}, "
-                           "but only containers can share disks",
-                           hint="try the layers san and storage in separate labs, without --own-kernel")
-        return Driver.UML
-    return Driver.NSPAWN
+    if not (own_kernel or bonds_or_vlans or asked.kernel_modules or asked.watchdog
+            or len(shares) < len(asked.disks)):
+        return Driver.NSPAWN
+    if shares:
+        raise LabError(f"{asked.node} needs its own kernel and shares {', '.join(shares)}, "
+                       "but only containers can share disks",
+                       hint="try the layers san and storage in separate labs, without --own-kernel")
+    if bonds_or_vlans or _NOT_IN_UML & set(asked.kernel_modules):
+        qemu_disks.check_names(asked.node, asked.disks)
+        return Driver.QEMU
+    return Driver.UML
 
 
 def machines_of(cluster: Cluster, hardware: Mapping[str, Hardware], *,
                 own_kernel: bool = False) -> Mapping[str, Made]:
     """The machine for each node. ``own_kernel`` gives each its own kernel."""
-    return {node.name: Made(choose(hardware.get(node.name), own_kernel=own_kernel),
-                            {name: str(address) for name, address in node.addresses.items()},
-                            rootfs.networks_of(cluster, node),
-                            hardware[node.name].disks if node.name in hardware else ())
-            for node in cluster.nodes}
+    made = {}
+    for node in cluster.nodes:
+        asked, interfaces = hardware.get(node.name, Hardware(node.name)), rootfs.networks_of(cluster, node)
+        driver = choose(asked, own_kernel=own_kernel, bonds_or_vlans=has_bonds_or_vlans(interfaces))
+        made[node.name] = Made(driver, {name: str(address) for name, address in node.addresses.items()},
+                               interfaces, asked.disks)
+    return made
 
 
 def write_layout(path: Path, layout: Layout) -> None:

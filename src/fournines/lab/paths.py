@@ -7,7 +7,8 @@
                       behaviour.json  ipmi/
         nodes/NODE/   machine.json  console.log  firmware
                       container:   upper/ work/ root/ (overlay) srv/ (its /srv) data-N.img
-                      own kernel:  own.cow seed.tar data-N.img  start.json  memory/
+                      UML:         own.cow seed.tar data-N.img  start.json  memory/
+                      QEMU:        data-N.img drives.json  start.json  qmp
 """
 
 from __future__ import annotations
@@ -67,6 +68,16 @@ class NodePlaces:
     @property
     def memory(self) -> Path:
         return self.directory / "memory"
+
+    @property
+    def drives(self) -> Path:
+        """Which disk is in which slot."""
+        return self.directory / "drives.json"
+
+    @property
+    def qmp(self) -> Path:
+        """The socket of QEMU's monitor."""
+        return self.directory / "qmp"
 
     def data(self, number: int) -> Path:
         """A data disk. A shared disk is a hard link."""

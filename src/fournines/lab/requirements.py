@@ -31,12 +31,9 @@ DISK_GIB = 5   # an image, and what three nodes write
 
 
 def refuse_site_networks(cluster: Cluster) -> None:
-    """A lab has one bridge for each network, no router, and names the interfaces itself."""
-    named = any(node.interfaces or any(cluster.switch_ports(node).values()) for node in cluster.nodes)
-    if named or any(network.interface or network.routed for network in cluster.networks.values()):
-        raise LabError("a lab has no named interfaces, provider networks or routed subnets",
-                       hint="use a copy of the cluster file without interface, interfaces, provider_networks "
-                            "and routed")
+    """A lab has one bridge for each network, and no router."""
+    if any(network.routed for network in cluster.networks.values()):
+        raise LabError("a lab has no routed subnets", hint="use a copy of the cluster file without routed")
 
 
 def findings(*, own_kernel: bool = False, shared_disks: bool = False) -> tuple[Finding, ...]:

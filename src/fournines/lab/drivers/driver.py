@@ -1,4 +1,4 @@
-"""Machine: the interface of a lab machine, which ``nspawn.py`` and ``uml.py`` implement."""
+"""Machine: the interface of a lab machine, which each driver implements."""
 
 from __future__ import annotations
 
@@ -34,6 +34,11 @@ class Machine(Protocol):
     @property
     def networks(self) -> tuple[str, ...]:
         """The networks that it has a link to."""
+        ...
+
+    @property
+    def links(self) -> tuple[str, ...]:
+        """What ``cut`` accepts: its networks, and the members of its bonds."""
         ...
 
     @property

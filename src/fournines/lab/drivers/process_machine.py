@@ -1,4 +1,4 @@
-"""ProcessMachine: the code common to ``nspawn.py`` and ``uml.py``.
+"""ProcessMachine: the code common to all drivers.
 
 Such a machine is a process tree on the lab host, with one init, a control group around it, and links into the
 fabric that end with it.
@@ -65,6 +65,10 @@ class ProcessMachine(ABC):
     @property
     def networks(self) -> tuple[str, ...]:
         return tuple(self._interfaces)
+
+    @property
+    def links(self) -> tuple[str, ...]:
+        return self.networks
 
     @property
     def power(self) -> Power:
@@ -219,14 +223,14 @@ class ProcessMachine(ABC):
         return ControlGroup(self._lab, self._name)
 
     def _set_link(self, network: str, *, up: bool) -> None:
-        if network not in self._interfaces:
+        if network not in self.links:
             raise LabError(f"{self._name} has no link to {network}",
-                           hint=f"it has: {', '.join(self.networks)}")
+                           hint=f"it has: {', '.join(self.links)}")
         with self._locked():
             state = self._state()
             cut = set(state.cut) - {network} if up else {*state.cut, network}
             write_machine(self._places.state, replace(state, cut=tuple(sorted(cut))))
-            if self.power.runs:
+            if self.power.runs and network in self.networks:
                 self._links.set_link(self._name, network, up=up)
             if self.power is Power.FROZEN:   # setting the link up re-enabled the bridge port
                 self._set_silent(True)

@@ -8,9 +8,12 @@ from __future__ import annotations
 import uuid
 from collections.abc import Mapping
 from dataclasses import dataclass
+from itertools import count
 from pathlib import Path
 
 from fournines.cluster.topology import Cluster, Node
+from fournines.lab.network.bridges import segments
+from fournines.lab.network.ports import ports_of
 from fournines.lab.paths import NodePlaces
 from fournines.lab.process import run
 
@@ -51,9 +54,12 @@ def trust(image: Path, authority: bytes) -> tuple[OwnFile, ...]:
 
 
 def networks_of(cluster: Cluster, node: Node) -> Mapping[str, str]:
-    """Interface name in the node for each network it is on, in the order of the cluster file."""
-    names = [name for name in cluster.networks if name in node.addresses]
-    return {name: f"eth{number}" for number, name in enumerate(names)}
+    """Interface name in the node for each network and provider network that it is on, in the order of the
+    cluster file. Those that the file does not name are ``eth0`` and so on."""
+    named = {**{name: cluster.interface(node, name) for name in node.addresses}, **cluster.switch_ports(node)}
+    taken = {interface.partition(".")[0] for interface in named.values()}
+    free = (name for number in count() if (name := f"eth{number}") not in taken)
+    return {name: named[name] or next(free) for name in segments(cluster) if name in named}
 
 
 def hosts(cluster: Cluster) -> str:
@@ -65,11 +71,17 @@ def hosts(cluster: Cluster) -> str:
 
 def interfaces(cluster: Cluster, node: Node) -> str:
     """/etc/network/interfaces. Addresses are static, as on a server, so they survive a link cut."""
-    stanzas = ["auto lo\niface lo inet loopback\n"]
-    stanzas += [f"auto {interface}\niface {interface} inet static\n"
-                f"    address {node.addresses[name]}/{cluster.networks[name].cidr.prefixlen}\n"
-                for name, interface in networks_of(cluster, node).items()]
-    return "source /etc/network/interfaces.d/*\n\n" + "\n".join(stanzas)
+    names = networks_of(cluster, node)
+    stanzas = {"lo": "loopback\n"}
+    stanzas |= {port.name: "manual\n" for port in ports_of(names)}
+    stanzas |= dict.fromkeys(names.values(), "manual\n")
+    for name, address in node.addresses.items():
+        stanzas[names[name]] = f"static\n    address {address}/{cluster.networks[name].cidr.prefixlen}\n"
+    for port in (port for port in ports_of(names) if port.bonded):
+        stanzas[port.name] += (f"    bond-slaves {' '.join(port.members)}\n    bond-mode active-backup\n"
+                               "    bond-miimon 100\n")
+    return "source /etc/network/interfaces.d/*\n\n" + "\n".join(
+        f"auto {name}\niface {name} inet {settings}" for name, settings in stanzas.items())
 
 
 def write(places: NodePlaces, files: tuple[OwnFile, ...]) -> None:

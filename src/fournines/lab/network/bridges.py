@@ -35,6 +35,11 @@ def client_address(cluster: Cluster, network: Network) -> IPv4Address:
                    hint=f"give {network.name} a larger cidr")
 
 
+def segments(cluster: Cluster) -> tuple[str, ...]:
+    """The networks and provider networks. Each is one bridge, which passes VLAN tags through."""
+    return (*cluster.networks, *getattr(cluster.layers.get("ovn"), "provider_networks", ()))
+
+
 class LabLinks:
     """The links of one lab, which is all that a machine needs of the fabric.
 
@@ -121,7 +126,7 @@ class Fabric(LabLinks):
 
     def __init__(self, cluster: Cluster, nodes: Sequence[str] = ()) -> None:
         """``nodes`` replaces the order of the cluster file, for a lab whose nodes have changed."""
-        super().__init__(cluster.name, nodes or [node.name for node in cluster.nodes], list(cluster.networks))
+        super().__init__(cluster.name, nodes or [node.name for node in cluster.nodes], segments(cluster))
         self._cluster = cluster
 
     def changed_networks(self) -> list[str]:
@@ -137,17 +142,18 @@ class Fabric(LabLinks):
         if not self.exists:
             run(["ip", "netns", "add", self.namespace])
         self._ip("link", "set", "lo", "up")
-        for number, network in enumerate(self._cluster.networks.values()):
+        for number, name in enumerate(self._networks):
             bridge = f"net{number}"
             if self._has(bridge):
                 continue
             # Without a fixed MAC, the bridge takes its lowest port's, and ARP caches go stale.
             self._ip("link", "add", "name", bridge, "address", f"02:f9:00:00:{number:02x}:fe",
                      "type", "bridge", "forward_delay", "0", "mcast_snooping", "0")
-            gateway = (network.gateway,) if network.gateway is not None else ()
-            for address in (client_address(self._cluster, network), *gateway):
-                self._ip("address", "add", f"{address}/{network.cidr.prefixlen}", "dev", bridge)
-            self._ip("link", "set", bridge, "alias", network.name, "up")
+            if network := self._cluster.networks.get(name):
+                gateway = (network.gateway,) if network.gateway is not None else ()
+                for address in (client_address(self._cluster, network), *gateway):
+                    self._ip("address", "add", f"{address}/{network.cidr.prefixlen}", "dev", bridge)
+            self._ip("link", "set", bridge, "alias", name, "up")
 
     def part(self, sides: Sequence[Iterable[str]]) -> None:
         """Partition the network: drop packets between nodes of different ``sides``.

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from fournines.blueprint.contribution import Contribution, Exchange, RbdClient, SecretKind, SecretNeed
+from fournines.blueprint.hardware import Hardware
 from fournines.blueprint.preconditions import precondition
 from fournines.blueprint.predicate import All, Fact
 from fournines.blueprint.steps import Gate, Service, Step, start_of
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import COMPUTE, CONTROLLER, Cluster
+from fournines.cluster.wording import proposal
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 from fournines.layers import backends, remote_nodes
@@ -25,6 +27,14 @@ def _nodes(cluster: Cluster) -> tuple[str, ...]:
     return tuple(node.name for node in cluster.with_role(COMPUTE))
 
 
+def _spec(cluster: Cluster) -> ComputeSpec:
+    return cluster.spec(ComputeSpec) or ComputeSpec()
+
+
+def _with_kvm(cluster: Cluster) -> tuple[str, ...]:
+    return tuple(name for name in _nodes(cluster) if _spec(cluster).hypervisor_of(name) == "kvm")
+
+
 def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
     backends.require_layers(cluster, "the layer compute", "layers.compute", ("ceph", "ovn"))
     backends.require_nodes(cluster, "compute", COMPUTE, 1)
@@ -33,11 +43,16 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
         raise ClusterFileError([Finding(Severity.ERROR, "the layer compute needs the service nova",
                                         "add nova to services of the layer api", where="layers.compute")])
     nodes = _nodes(cluster)
+    if unknown := [name for name in _spec(cluster).node_hypervisors if name not in nodes]:
+        raise ClusterFileError([Finding(Severity.ERROR, f"node_hypervisors names {name}, which is no compute",
+                                        proposal(name, nodes), where="layers.compute.node_hypervisors")
+                                for name in unknown])
     # A compute that also runs Cinder has its key already. libvirt_secret reads it as root.
     others = tuple(node.name for node in cluster.with_role(COMPUTE)
                    if not (node.has(CONTROLLER) and "cinder" in services))
     return Exchange(
         secrets=(SecretNeed(migration.SECRET, SecretKind.PASSWORD),),
+        hardware=tuple(Hardware(name, ("kvm",)) for name in _with_kvm(cluster)),
         # Nova writes snapshots of instances straight into the pool of images.
         rbd_clients=(RbdClient("nova", (backends.DISKS_POOL, backends.IMAGES_POOL), nodes, "nova"),
                      RbdClient("cinder", (backends.VOLUMES_POOL,), others, "root", (backends.IMAGES_POOL,))))
@@ -62,11 +77,11 @@ def _services(site: Site, steps: tuple[Step, ...]) -> tuple[Service, ...]:
 
 
 def _contribute(site: Site) -> Contribution:
-    spec, nodes = site.cluster.spec(ComputeSpec) or ComputeSpec(), _nodes(site.cluster)
-    checks = (precondition(_CHECK_KVM, nodes, Fact(health.KVM),
+    spec, nodes, with_kvm = _spec(site.cluster), _nodes(site.cluster), _with_kvm(site.cluster)
+    checks = (precondition(_CHECK_KVM, with_kvm, Fact(health.KVM),
                            why="Nova would schedule instances to a host that cannot start them",
                            refusal="enable virtualization in the node's firmware, or write hypervisor: qemu"),
-              ) if spec.hypervisor == "kvm" else ()
+              ) if with_kvm else ()
     joining = tuple(name for name in nodes if name in site.joining)
     steps = (*checks, *encryption.steps(site, nodes, artifacts.LIBVIRT_UNIT), *identity.steps(joining),
              *remote_nodes.before_nova(site.cluster))

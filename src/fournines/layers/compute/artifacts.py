@@ -72,7 +72,8 @@ def _nova(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
 def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
     cluster = site.cluster
     messaging = oslo.messaging(site, BrokerAccount("nova", "api.nova.broker"))
-    emulated: oslo.Section = {"cpu_mode": "none", "tb_cache_size": 64} if spec.hypervisor == "qemu" else {}
+    hypervisor = spec.hypervisor_of(node.name)
+    emulated: oslo.Section = {"cpu_mode": "none", "tb_cache_size": 64} if hypervisor == "qemu" else {}
     return ini.oslo({
         "DEFAULT": {
             "use_stderr": True,
@@ -89,7 +90,7 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             **messaging["DEFAULT"],
         },
         "libvirt": {
-            "virt_type": spec.hypervisor,
+            "virt_type": hypervisor,
             **emulated,
             "images_type": "rbd",
             "images_rbd_pool": backends.DISKS_POOL,
@@ -116,7 +117,7 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             # The directory that an evacuation leaves behind would keep the instance from migrating back.
             "ensure_libvirt_rbd_instance_dir_cleanup": True,
             # Nova's comparison refuses hosts that can run the guest. libvirt compares the CPUs itself.
-            **({"skip_cpu_compare_on_dest": True} if spec.hypervisor == "kvm" else {}),
+            **({"skip_cpu_compare_on_dest": True} if hypervisor == "kvm" else {}),
         },
         **dict(_consoles(site, spec, node)),
         **oslo.nova_clients(site),

@@ -19,7 +19,8 @@ _WORKER_MB = 512   # the processes that one of ``workers`` adds to one service
 
 def reserved_mb(cluster: Cluster, spec: ComputeSpec, node: Node) -> int:
     """``reserved_host_memory_mb``. Nova's default of 512 lets instances push OSDs and Galera out."""
-    return (_BASE_MB[spec.hypervisor] + (_storage_mb(cluster, node) if node.has(STORAGE) else 0)
+    return (_BASE_MB[spec.hypervisor_of(node.name)]
+            + (_storage_mb(cluster, node) if node.has(STORAGE) else 0)
             + (_controller_mb(cluster) if node.has(CONTROLLER) else 0))
 
 

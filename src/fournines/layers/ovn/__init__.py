@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from fournines.blueprint.contribution import Contribution, Exchange
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.hardware import Hardware
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import GATEWAY, Cluster
 from fournines.distros import PLATFORMS
@@ -26,7 +27,8 @@ def _spec(cluster: Cluster) -> OvnSpec:
 
 def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
     rules.check(cluster, _spec(cluster))
-    return Exchange()
+    return Exchange(hardware=tuple(Hardware(node.name, ("openvswitch",)) for node in chassis.nodes(cluster)
+                                   if _spec(cluster).datapath_of(node.name) == "kernel"))
 
 
 def _contribute(site: Site) -> Contribution:

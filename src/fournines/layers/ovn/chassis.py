@@ -53,7 +53,7 @@ def _without_old_tunnels() -> NodeFile:
 
 
 def _settings(cluster: Cluster, spec: OvnSpec, node: Node) -> dict[str, object]:
-    userspace, gateway = spec.datapath == "userspace", node.has(GATEWAY)
+    userspace, gateway = spec.datapath_of(node.name) == "userspace", node.has(GATEWAY)
     datapath = "netdev" if userspace else "system"
     # The userspace datapath can only terminate a tunnel at an address that is on one of its bridges.
     bridges = {**({_EXTERNAL_BRIDGE: spec.external_network} if gateway else {}),

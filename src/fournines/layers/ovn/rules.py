@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from fournines.cluster.topology import CONTROLLER, GATEWAY, Cluster
+from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, Cluster
+from fournines.cluster.wording import proposal
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 from fournines.layers import backends
@@ -18,6 +19,9 @@ def check(cluster: Cluster, spec: OvnSpec) -> None:
     problems = [*_shared_networks(cluster, spec), *_floating_range(cluster, spec)]
     problems += [(f"{name} is both a network and a provider network", "rename one of them")
                  for name in spec.provider_networks if name in cluster.networks]
+    chassis = [node.name for node in cluster.with_role(COMPUTE, GATEWAY)]
+    problems += [(f"node_datapaths names {name}, which is neither a compute nor a gateway",
+                  proposal(name, chassis)) for name in spec.node_datapaths if name not in chassis]
     if "neutron" not in getattr(cluster.layers.get("api"), "services", ()):
         problems.append(("the layer ovn needs the service neutron",
                          "add neutron to services of the layer api"))

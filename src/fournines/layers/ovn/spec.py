@@ -11,6 +11,7 @@ from typing import Annotated, Literal
 from fournines.cluster.changes.impact import NEEDED, Case, disruptive, impossible
 from fournines.cluster.notation import INTERFACE_PATTERN, Wrong
 
+Datapath = Literal["kernel", "userspace"]
 _PROVIDER_NAME = r"[a-z][a-z0-9-]{0,11}"   # its bridge, br-NAME, is an interface
 _TAKEN_NAMES = ("external", "ex", "int", "geneve")
 _RANGE = disruptive("addresses outside the new range stay in use until they are released", case=Case(
@@ -60,8 +61,8 @@ class OvnSpec:
     network. external_network: the network that the gateways connect routers to. Open vSwitch takes over its
     interface on those nodes. tunnel_network: the network for Geneve tunnels between computes and gateways.
     datapath: kernel, or userspace for nodes without the openvswitch module, such as a lab's containers.
-    mtu: the MTU of the tunnel and external networks. provider_networks: further physical networks, by their
-    names in Neutron.
+    node_datapaths: the datapath of nodes that differ, by node name. mtu: the MTU of the tunnel and external
+    networks. provider_networks: further physical networks, by their names in Neutron.
     """
 
     CHANGES = NEEDED
@@ -69,9 +70,10 @@ class OvnSpec:
     floating_range: Annotated[str, _RANGE]
     external_network: Annotated[str, _EXTERNAL] = "external"
     tunnel_network: Annotated[str, _TRAFFIC] = "management"
-    datapath: Annotated[Literal["kernel", "userspace"], _TRAFFIC] = "kernel"
+    datapath: Annotated[Datapath, _TRAFFIC] = "kernel"
     mtu: Annotated[int, _MTU] = 1500
     provider_networks: Annotated[Mapping[str, ProviderNetwork], _PROVIDERS] = field(default_factory=dict)
+    node_datapaths: Annotated[Mapping[str, Datapath], _TRAFFIC] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         try:
@@ -94,7 +96,16 @@ class OvnSpec:
         first, last = (IPv4Address(part.strip()) for part in self.floating_range.split("-"))
         return first, last
 
+    def datapath_of(self, node: str) -> Datapath:
+        """The datapath of a compute or gateway."""
+        return self.node_datapaths.get(node, self.datapath)
+
+    def bridged_on(self, node: str) -> tuple[str, ...]:
+        """The networks whose interfaces become ports of Open vSwitch on a gateway."""
+        return self.bridged_networks if self.datapath_of(node) == "userspace" else (self.external_network,)
+
     @property
     def bridged_networks(self) -> tuple[str, ...]:
-        """The networks whose interfaces become ports of Open vSwitch."""
-        return (self.external_network, *((self.tunnel_network,) if self.datapath == "userspace" else ()))
+        """The networks whose interfaces become ports of Open vSwitch on any node."""
+        userspace = "userspace" in (self.datapath, *self.node_datapaths.values())
+        return (self.external_network, *((self.tunnel_network,) if userspace else ()))
