@@ -46,6 +46,7 @@ def changes(example: str, old: str, new: str) -> dict[str, Kind]:
     ("  database: {}\n", "", {"layers.database": Kind.IMPOSSIBLE}),
     ("database: {}", "database: {pattern: active-passive}", {"layers.database.pattern": Kind.IMPOSSIBLE}),
     ("file_size: 10GiB", "devices: [/dev/sdb]", {"layers.ceph.file_size": Kind.IMPOSSIBLE}),
+    ("10GiB", "10GiB\n    node_devices: {ctl1: [/dev/sdb]}", {"layers.ceph.node_devices": Kind.IMPOSSIBLE}),
     ("4.200", "4.220", {}),
     ("4.200", "4.150", {"layers.ovn.floating_range": Kind.DISRUPTIVE}),
     ("172.24.4.0/24", "172.24.4.0/23", {"networks.external.cidr": Kind.IMPOSSIBLE}),

@@ -78,6 +78,8 @@ def seen(gone=(), **by_node):
     ({"devices: [/dev/sdb]": "devices: []"}, "nowhere to store data"),
     ({"devices: [/dev/sdb]": "devices: [/dev/sdb]\n    file_size: 9GiB"}, "both devices and file_size"),
     ({"devices: [/dev/sdb]": "file_size: 10MB"}, 'has file_size "10MB"'),
+    ({"[/dev/sdb]": "[/dev/sdb]\n    node_file_size: {ctl1: 1GiB}"}, 'has file_size "1GiB"'),
+    ({"[/dev/sdb]": "[/dev/sdb]\n    node_file_size: {ctl3: 4GiB}"}, "ctl3, which is not a storage node"),
     ({"/dev/sdb": "sdb"}, 'has device "sdb"'),
     ({"/dev/sdb": "/dev/sdb, /dev/sdb"}, "/dev/sdb twice"),
     ({"devices: [/dev/sdb]": "node_devices: {ctl1: [/dev/sdb]}"}, "ctl2 has no device"),
@@ -101,6 +103,15 @@ def test_osds_replicate_on_the_cluster_network_and_across_racks(build):
                  "crush_location = root=default rack=rack_row_2_3 host=osd1"):
         assert f"{line}\n" in text
     assert "osd_memory_target" not in text
+
+
+def test_files_and_devices_mix_and_only_nodes_with_devices_get_production_settings(build):
+    blueprint = build({"[/dev/sdb]": "[/dev/sdb]\n    node_file_size: {ctl1: 4GiB}"})
+    create = blueprint.step(procedures.CREATE_OSDS).do
+    assert create["ctl1"][0].argv[-3:-1] == ("--file-size", str(4 << 30))
+    assert create["osd1"][0].argv[-1] == "/dev/sdb"
+    small = [node for node in (*MONITORS, "osd1") if "osd_memory_target" in config(blueprint, node)]
+    assert small == ["ctl1", "ctl3"]
 
 
 def test_with_two_racks_replicas_are_spread_over_hosts(build):

@@ -63,9 +63,10 @@ def config(cluster: Cluster, ceph: Topology, node: Node) -> str:
     sections: dict[str, Options] = {"global": shared}
     public = {"public_addr": str(node.management)}
     if node.name in ceph.servers:
+        is_small = ceph.spec.file_bytes_of(node.name) if node.name in ceph.osds else ceph.has_files
         shared |= {"public_network": _subnets(cluster, "management"), **timers,
                    "osd_pool_default_size": REPLICAS, "osd_pool_default_min_size": MIN_SIZE,
-                   **(_LAB if ceph.spec.file_size else {"osd_pool_default_flag_bulk": True})}
+                   **(_LAB if is_small else {"osd_pool_default_flag_bulk": True})}
     if node.name in ceph.monitors:
         sections["mon"] = {
             **public, "auth_allow_insecure_global_id_reclaim": False,

@@ -56,7 +56,7 @@ def built_in(site: Site) -> Topology | None:
 
 
 def _paths(ceph: Topology, node: str) -> tuple[str, ...]:
-    return (artifacts.OSD_FILE,) if ceph.spec.file_size else tuple(ceph.spec.devices_of(node))
+    return (artifacts.OSD_FILE,) if ceph.spec.file_bytes_of(node) else ceph.spec.devices_of(node)
 
 
 def osd_probe(ceph: Topology) -> Probe:

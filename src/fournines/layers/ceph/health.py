@@ -146,8 +146,8 @@ def query(*words: str) -> Run:
 
 def osd_arguments(ceph: Topology, node: str) -> tuple[str, ...]:
     """The arguments of ceph_setup.py that describe a node's OSDs."""
-    if ceph.spec.file_size:
-        return (ceph.fsid, "--file-size", str(ceph.spec.file_bytes), OSD_FILE)
+    if size := ceph.spec.file_bytes_of(node):
+        return (ceph.fsid, "--file-size", str(size), OSD_FILE)
     return (ceph.fsid, *ceph.spec.devices_of(node))
 
 

@@ -23,6 +23,11 @@ _DEVICES = disruptive("an OSD on that device runs on", "retire it with ceph osd 
         for node in edit.new.with_role(STORAGE) if node in edit.old.nodes)))
 _FORM = impossible("images and volumes would stay on the former OSDs",
                    case=Case("adding or removing it", lambda edit: bool(edit.before) != bool(edit.after)))
+_MEDIUM = impossible("its data would stay on the former OSD", "remove the node, and add it again", Case(
+    "changing a node between a file and devices", lambda edit: any(
+        bool(edit.former.file_bytes_of(node.name)) != bool(edit.section.file_bytes_of(node.name))
+        for node in edit.new.with_role(STORAGE) for old in edit.old.with_role(STORAGE)
+        if old.name == node.name)))
 _CLIENTS = disruptive("a removed user keeps its access", "run ceph auth rm", SHRINKS)
 _LATE = disruptive("Glance and Cinder change to RBD, and cannot read what they have stored so far",
                    "save the images first, and upload them again", ADDED)
@@ -51,40 +56,54 @@ class CephSpec:
     file_size: for labs. One OSD on each storage node, on a sparse file of this size, such as 10GiB.
     external: use an existing cluster, and install only the client files.
     clients: RBD users besides those of the OpenStack services, such as one for backups.
+    node_file_size: for labs. The storage nodes that have a file instead of the devices, with its size.
     """
 
     CHANGES = (NEEDED, _LATE)
 
     devices: Annotated[tuple[str, ...], _DEVICES] = ()
-    node_devices: Annotated[Mapping[str, tuple[str, ...]], _DEVICES] = field(default_factory=dict)
-    file_size: Annotated[str, _FORM] = ""
+    node_devices: Annotated[Mapping[str, tuple[str, ...]], _MEDIUM, _DEVICES] = field(default_factory=dict)
+    file_size: Annotated[str, _MEDIUM] = ""
     external: Annotated[ExternalCeph | None, _FORM] = None
     clients: Annotated[tuple[RbdClient, ...], _CLIENTS] = ()
+    node_file_size: Annotated[Mapping[str, str], _MEDIUM] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
-        stores = {"devices": self.devices or self.node_devices, "file_size": self.file_size,
-                  "external": self.external}
-        given = [name for name, value in stores.items() if value]
-        if len(given) != 1:
-            raise Wrong(f"has both {given[0]} and {given[1]}" if given else "has nowhere to store data",
+        given = [name for name in ("devices", "file_size", "node_devices", "node_file_size", "external")
+                 if getattr(self, name)]
+        if not given or (self.devices and self.file_size) or (self.external and given[1:]):
+            raise Wrong(f"has both {given[0]} and {given[-1 if self.external else 1]}" if given
+                        else "has nowhere to store data",
                         "write one of devices: [/dev/sdb], file_size: 10GiB (for labs), or "
                         "external: {config: PATH, keyrings: DIRECTORY}")
         for devices in (self.devices, *self.node_devices.values()):
             _check_devices(devices)
-        if self.file_size and self.file_bytes < _SMALLEST_FILE:
-            raise Wrong(f"has file_size {shown(self.file_size)}", "write 2GiB or more, in GiB or TiB")
+        for size in (*filter(None, [self.file_size]), *self.node_file_size.values()):
+            if _bytes(size) < _SMALLEST_FILE:
+                raise Wrong(f"has file_size {shown(size)}", "write 2GiB or more, in GiB or TiB")
+        for node in self.node_file_size:
+            if node in self.node_devices:
+                raise Wrong(f"has {node} in both node_devices and node_file_size", "remove one of them")
         for client in self.clients:
             _check_client(client)
 
     @property
     def file_bytes(self) -> int:
         """``file_size`` in bytes, or 0."""
-        size = _SIZE.fullmatch(self.file_size)
-        return int(size[1]) << (30 if size[2] == "G" else 40) if size else 0
+        return _bytes(self.file_size)
+
+    def file_bytes_of(self, node: str) -> int:
+        """The size of a storage node's file, or 0 if it has devices."""
+        return 0 if node in self.node_devices else _bytes(self.node_file_size.get(node, self.file_size))
 
     def devices_of(self, node: str) -> tuple[str, ...]:
-        """The devices of a storage node."""
-        return self.node_devices.get(node, self.devices)
+        """The devices of a storage node. None if it has a file."""
+        return () if node in self.node_file_size else self.node_devices.get(node, self.devices)
+
+
+def _bytes(text: str) -> int:
+    size = _SIZE.fullmatch(text)
+    return int(size[1]) << (30 if size[2] == "G" else 40) if size else 0
 
 
 def _check_devices(devices: tuple[str, ...]) -> None:

@@ -42,6 +42,11 @@ class Topology:
         return tuple(dict.fromkeys((*self.monitors, *self.osds)))
 
     @property
+    def has_files(self) -> bool:
+        """Whether any OSD is on a file, which means that this is a lab."""
+        return any(map(self.spec.file_bytes_of, self.osds))
+
+    @property
     def failure_domain(self) -> str:
         """The CRUSH bucket type of which no two replicas share one."""
         return "rack" if self.racks else "host"
@@ -59,7 +64,7 @@ class Topology:
     def placement_groups(self, pools: int) -> int:
         """``pg_num`` of a new pool: a power of two that gives each OSD up to 100 groups in all. It is not
         left to the autoscaler, because Debian 13's manager cannot load its Python modules."""
-        if self.spec.file_size:
+        if self.has_files:
             return 8
         share = 100 * sum(self.osds.values()) // (REPLICAS * max(pools, 3))
         return 1 << (max(share, 8).bit_length() - 1)
@@ -108,12 +113,12 @@ def problems(cluster: Cluster, spec: CephSpec) -> Iterator[Finding]:
     if len(cluster.controllers) < REPLICAS:
         yield error(f"a monitor quorum that survives a failure needs 3 controllers, and the file has "
                     f"{len(cluster.controllers)}", "write three controllers, or use an external cluster")
-    for name in spec.node_devices:
-        if name not in storage:
-            yield error(f"node_devices names {name}, which is not a storage node", proposal(name, storage),
-                        "node_devices")
+    for key in ("node_devices", "node_file_size"):
+        for name in getattr(spec, key):
+            if name not in storage:
+                yield error(f"{key} names {name}, which is not a storage node", proposal(name, storage), key)
     for name in storage:
-        if not spec.file_size and not spec.devices_of(name):
+        if not spec.file_bytes_of(name) and not spec.devices_of(name):
             yield error(f"storage node {name} has no device",
                         f"write {name}: [/dev/DEVICE] under node_devices")
     if (replicating := [name for name in storage if "replication" in cluster.node(name).addresses]) and (

@@ -6,6 +6,7 @@ import hashlib
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass
+from typing import Any
 
 from fournines.cluster.topology import STORAGE, Cluster, Node
 from fournines.cluster.wording import proposal
@@ -119,12 +120,12 @@ def problems(cluster: Cluster) -> Iterator[Finding]:
     if (count := sum(swift.weight(node) > 0 for node in swift.storage)) < REPLICAS:
         yield error(f"{REPLICAS} replicas need {REPLICAS} storage nodes with a device and a weight above 0, "
                     f"and the file has {count}", "add storage to the roles of more nodes, with devices")
-    ceph = cluster.layers.get("ceph")
+    ceph: Any = cluster.layers.get("ceph")
     for name in with_role:
         if name not in names(swift.storage) and getattr(ceph, "external", True):
             yield error(f"storage node {name} has no device",
                         f"write {name}: [/dev/DEVICE] under node_devices, or remove its role storage")
-        osds = getattr(ceph, "node_devices", {}).get(name, getattr(ceph, "devices", ()))
+        osds = ceph.devices_of(name) if ceph else ()
         for path in swift.spec.devices_of(name):
             if path in osds:
                 yield error(f"{path} of {name} is a device of both ceph and swift", "give it to one of them")
