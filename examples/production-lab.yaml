@@ -29,6 +29,7 @@ layers:
   etcd: {}
   ceph:
     devices: [/dev/sdb]
+    node_file_size: {ctl1: 10GiB}   # lab: the third replica
   ovn:
     floating_range: 172.24.6.100-172.24.6.200
     tunnel_network: tunnel

@@ -24,10 +24,14 @@ def openstack(plane: ControlPlane, *words: str) -> str:
     return said.out
 
 
+def ssh_words(plane: ControlPlane, address: str, command: str) -> tuple[str, ...]:
+    return ("ssh", "-F/dev/null", f"-i{plane.file.parent}/key", "-oBatchMode=yes", "-oConnectTimeout=30",
+            "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null", f"guest@{address}", command)
+
+
 def in_guest(plane: ControlPlane, address: str, command: str) -> str:
     """Run a command over SSH, waiting for the guest to boot."""
-    ssh = ("ssh", "-F/dev/null", f"-i{plane.file.parent}/key", "-oBatchMode=yes", "-oConnectTimeout=30",
-           "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null", f"guest@{address}", command)
+    ssh = ssh_words(plane, address, command)
     deadline = time.monotonic() + 600
     while (said := plane.run("lab", "run", "--cluster", plane.file, "--", *ssh)).code:
         assert time.monotonic() < deadline, said.err

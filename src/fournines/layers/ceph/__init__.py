@@ -7,11 +7,12 @@ from dataclasses import replace
 
 from fournines.blueprint.contribution import Contribution, Exchange, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.hardware import Disk, Hardware
 from fournines.blueprint.operation import Work
 from fournines.blueprint.preconditions import precondition
 from fournines.cluster.changes.keys import racks_of
 from fournines.cluster.timers import Timers
-from fournines.cluster.topology import Cluster
+from fournines.cluster.topology import STORAGE, Cluster
 from fournines.errors import ClusterFileError
 from fournines.layers.availability import ModelService, Way, replication
 from fournines.layers.ceph import (
@@ -40,6 +41,8 @@ from fournines.layers.lifecycle import (
     Upgrade,
 )
 
+_LAB_DISK_MIB = 10 << 10
+
 
 def _spec(cluster: Cluster) -> CephSpec:
     return cluster.spec(CephSpec) or CephSpec()
@@ -50,7 +53,10 @@ def exchange(cluster: Cluster, timers: Timers) -> Exchange:
     spec = _spec(cluster)
     if problems := list(topology.problems(cluster, spec)):
         raise ClusterFileError(problems)
-    return Exchange(rbd_clients=spec.clients)
+    disks = {node.name: tuple(Disk(path, _LAB_DISK_MIB) for path in spec.devices_of(node.name))
+             for node in cluster.with_role(STORAGE)}
+    return Exchange(rbd_clients=spec.clients,
+                    hardware=tuple(Hardware(node, ("sd_mod",), own) for node, own in disks.items() if own))
 
 
 def secrets(cluster: Cluster, requests: Exchange) -> tuple[SecretNeed, ...]:

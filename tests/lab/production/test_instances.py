@@ -1,0 +1,137 @@
+"""An instance on KVM, the kernel datapath and OSDs on disks, and the faults of the machines below it."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from fournines.lab.drivers.driver import Power
+from fournines.lab.process import run
+from lab.cloud import create_instance, host_of, in_guest, openstack, ssh_words
+from lab.conftest import TIMEOUT_S, eventually, on
+from lab.controlplane import ControlPlane
+
+MACHINES = ("vm1", "vm2")
+ON_VLAN = "10.100.0.10"
+BOOT_ID = "cat /proc/sys/kernel/random/boot_id"
+# A host on VLAN 100. Its packets leave the machine with that tag, through eno3.
+FROM_VLAN = f"""set -e
+trap 'ovs-vsctl del-port neighbour; ip netns delete neighbour' EXIT
+ip netns add neighbour
+ovs-vsctl add-port br-physnet2 neighbour tag=100 -- set Interface neighbour type=internal
+ip link set neighbour netns neighbour up
+ip -n neighbour address add 10.100.0.2/24 dev neighbour
+ip netns exec neighbour socat -u -T60 TCP:{ON_VLAN}:22,retry=10,readbytes=8 -
+"""
+
+
+@pytest.fixture(scope="module")
+def address(plane: ControlPlane) -> str:
+    return create_instance(plane)
+
+
+def other_than(node: str) -> str:
+    return next(name for name in MACHINES if name != node)
+
+
+def ceph(plane: ControlPlane, *words: str):
+    return json.loads(on(plane.lab, "ctl1", "ceph", "--format=json", *words))
+
+
+def osd_starts(plane: ControlPlane) -> dict[int, int]:
+    return {osd["osd"]: osd["up_from"] for osd in ceph(plane, "osd", "dump")["osds"] if osd["up"]}
+
+
+def assert_reached_on_the_vlan(plane: ControlPlane, address: str) -> None:
+    in_guest(plane, address, f"sudo ip link set eth1 up && sudo ip address replace {ON_VLAN}/24 dev eth1")
+    assert on(plane.lab, other_than(host_of(plane)), "sh", "-c", FROM_VLAN) == "SSH-2.0-"
+
+
+def reset(plane: ControlPlane, node: str, kind: str) -> None:
+    """A Redfish request from a controller."""
+    access = plane.lab.bmc.access((node,))
+    url = f"https://{access.address}:{access.port}{access.systems[node]}/Actions/ComputerSystem.Reset"
+    run(plane.lab.machine("ctl1").enter_argv(["curl", "-fsS", "--config", "-", url, "--json",
+                                              json.dumps({"ResetType": kind})]),
+        stdin=f'user = "{access.user}:{plane.lab.bmc.password}"', timeout_s=TIMEOUT_S)
+
+
+def test_it_runs_under_kvm_with_its_disk_on_osds_of_ceph_volume(plane: ControlPlane, address: str) -> None:
+    assert "Hypervisor detected: KVM" in in_guest(plane, address, "sudo dmesg")
+    assert "system@ovs-system" in on(plane.lab, host_of(plane), "ovs-appctl", "dpctl/show")
+    server = openstack(plane, "server", "show", "test", "-fvalue", "-cid").strip()
+    holders = ceph(plane, "osd", "map", "vms", f"rbd_id.{server}_disk")["acting"]
+    assert f"{server}_disk" in on(plane.lab, "ctl1", "rbd", "list", "vms").split()
+    for node in MACHINES:
+        (osd,) = json.loads(on(plane.lab, node, "ceph-volume", "lvm", "list", "--format=json"))
+        assert int(osd) in holders
+
+
+def test_it_is_on_a_vlan_and_migrates_live(plane: ControlPlane, address: str) -> None:
+    for command in () if "vlan100" in openstack(plane, "network", "list", "-fvalue", "-cName") else (
+        "network create --provider-physical-network physnet2 --provider-network-type vlan "
+        "--provider-segment 100 vlan100",
+        "subnet create --network vlan100 --subnet-range 10.100.0.0/24 --gateway none --no-dhcp vlan100",
+        f"port create --network vlan100 --security-group test --fixed-ip ip-address={ON_VLAN} vlan100",
+        "server add port test vlan100",
+    ):
+        openstack(plane, *command.split())
+    assert_reached_on_the_vlan(plane, address)
+    source, boot = host_of(plane), in_guest(plane, address, BOOT_ID)
+
+    openstack(plane, "server", "migrate", "--live-migration", "--wait", "test")
+
+    assert (host_of(plane), in_guest(plane, address, BOOT_ID)) == (other_than(source), boot)
+    assert_reached_on_the_vlan(plane, address)
+
+
+def test_nothing_is_lost_when_a_link_of_the_bond_is_cut(plane: ControlPlane, address: str) -> None:
+    node, before = host_of(plane), osd_starts(plane)
+    active = on(plane.lab, node, "cat", "/sys/class/net/bond0/bonding/active_slave")
+    writer = plane.start("lab", "run", "--", *ssh_words(plane, address, (
+        "rm -f lines stop; n=0; until [ -e stop ]; do n=$((n+1)); echo $n >>lines; sync; echo $n; sleep 1; "
+        "done")))
+    try:
+        assert writer.stdout.readline() == "1\n"
+        assert plane.run("lab", "link", node, active, "cut").code == 0
+        eventually(lambda: on(plane.lab, node, "cat", "/sys/class/net/bond0/bonding/active_slave") != active,
+                   "the bond fails over")
+        assert [writer.stdout.readline() for _ in range(30)] == [f"{n}\n" for n in range(2, 32)]
+        plane.wait_healthy()
+        in_guest(plane, address, "touch stop")
+        last = 31 + len(writer.stdout.readlines())
+        assert writer.wait(TIMEOUT_S) == 0
+    finally:
+        writer.kill()
+        writer.communicate()
+        plane.lab.machine(node).heal(active)
+    assert in_guest(plane, address, "cat lines").split() == [str(n) for n in range(1, last + 1)]
+    assert osd_starts(plane) == before
+
+
+def test_a_machine_returns_from_a_power_loss_with_its_disks_swapped(plane: ControlPlane, address: str) -> None:
+    node = host_of(plane)
+    machine, system = plane.lab.machine(node), on(plane.lab, node, "findmnt", "-no", "SOURCE", "/")
+    boot = in_guest(plane, address, f"{BOOT_ID} | tee boot && sync")
+
+    reset(plane, node, "ForceOff")
+    assert machine.power is Power.OFF
+    assert plane.run("lab", "disk", node, "/dev/sdb", "swap", "--with", "/dev/sda").code == 0
+    reset(plane, node, "On")
+    machine.wait_up(600.0)
+    plane.wait_healthy()
+
+    assert on(plane.lab, node, "findmnt", "-no", "SOURCE", "/") != system
+    assert in_guest(plane, address, "cat boot") == boot != in_guest(plane, address, BOOT_ID)
+    assert_reached_on_the_vlan(plane, address)
+    plane.assert_no_plan()
+
+
+def test_apparmor_has_confined_the_instance_and_denied_nothing(plane: ControlPlane, address: str) -> None:
+    profiles = on(plane.lab, host_of(plane), "cat", "/sys/kernel/security/apparmor/profiles").splitlines()
+    assert [line for line in profiles if line.startswith("libvirt-") and line.endswith("(enforce)")]
+    for node in MACHINES:
+        log = on(plane.lab, node, "journalctl", "-o", "cat", "_TRANSPORT=kernel", "_TRANSPORT=audit")
+        assert 'apparmor="STATUS"' in log
+        assert [line for line in log.splitlines() if 'apparmor="DENIED"' in line] == []
