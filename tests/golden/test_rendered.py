@@ -11,8 +11,9 @@ import pytest
 from .rendering import ROOT, rendered
 
 GOLDEN = Path(__file__).parent / "rendered"
-# everything.yaml would mostly repeat cloud.yaml. The tests of its further services check their files.
-EXAMPLES = sorted(path for path in (ROOT / "examples").glob("*.yaml") if path.stem != "everything")
+# These would mostly repeat cloud.yaml. The tests of their further services and settings check their files.
+EXAMPLES = sorted(path for path in (ROOT / "examples").glob("*.yaml")
+                  if path.stem not in ("everything", "production-lab"))
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda path: path.stem)

@@ -109,3 +109,21 @@ def test_the_check_reads_real_interfaces_and_routes(site, change, said):
     judgement = interfaces.Connected(wanted).judge(snapshot, "ctl1")
     assert said in judgement.because
     assert judgement.truth is (change == "true")
+
+
+def test_nodes_may_differ_in_datapath_and_hypervisor(site):
+    changes = (("tunnel_network: tunnel", "tunnel_network: tunnel, node_datapaths: {cmp1: userspace}"),
+               ("compute: {}", "compute: {node_hypervisors: {cmp1: qemu}}"))
+    files = site.files("", *changes)
+    assert [(json.loads(files[node, CHASSIS])["datapath"], list(json.loads(files[node, CHASSIS])["bridges"]))
+            for node in ("cmp1", "cmp2")] == [("netdev", ["br-geneve"]), ("system", [])]
+    assert "virt_type = qemu" in files["cmp1", "/etc/nova/nova-compute.conf"]
+    assert "virt_type = kvm" in files["cmp2", "/etc/nova/nova-compute.conf"]
+    assert {"cmp1", "cmp2"} & set(site.open("", *changes).hardware()) == {"cmp2"}
+
+
+@pytest.mark.parametrize("change", [
+    ("tunnel_network: tunnel", "tunnel_network: tunnel, node_datapaths: {cmp7: userspace}"),
+    ("compute: {}", "compute: {node_hypervisors: {cmp7: qemu}}")])
+def test_a_setting_for_an_unknown_node_is_refused(site, change):
+    assert "names cmp7" in site.refusal("", change).summary

@@ -67,9 +67,9 @@ def check_sufficient(cluster: Cluster, layout: Layout, wanted: Mapping[str, Made
         raise LabError(f"lab {cluster.name} was created without --bare, so its packages are installed",
                        hint=_REBUILD)
     there = layout.machines
-    lacking = [name for name, made in wanted.items()
-               if name in there and ((made.driver is not Driver.NSPAWN and there[name].driver is Driver.NSPAWN)
-                                     or set(made.disks) - set(there[name].disks))]
+    lacking = [name for name, made in wanted.items() if name in there
+               and ((made.driver is not Driver.NSPAWN and there[name].driver is Driver.NSPAWN)
+                    or set(made.disks) - set(there[name].disks))]
     if lacking:
         raise LabError(f"lab {cluster.name} lacks the kernels or disks that are now needed on "
                        f"{', '.join(lacking)}", hint=_REBUILD)

@@ -110,7 +110,7 @@ def test_nothing_is_lost_when_a_link_of_the_bond_is_cut(plane: ControlPlane, add
     assert osd_starts(plane) == before
 
 
-def test_a_machine_returns_from_a_power_loss_with_its_disks_swapped(plane: ControlPlane, address: str) -> None:
+def test_a_machine_returns_from_a_power_loss_with_swapped_disks(plane: ControlPlane, address: str) -> None:
     node = host_of(plane)
     machine, system = plane.lab.machine(node), on(plane.lab, node, "findmnt", "-no", "SOURCE", "/")
     boot = in_guest(plane, address, f"{BOOT_ID} | tee boot && sync")

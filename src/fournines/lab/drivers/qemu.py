@@ -190,8 +190,8 @@ class QemuMachine(OwnKernelMachine):
             with socket.socket(socket.AF_UNIX) as link:
                 link.settimeout(QMP_TIMEOUT_S)
                 link.connect(str(self._places.qmp))
-                for request in ({"execute": "qmp_capabilities"}, {"execute": command, "arguments": arguments}):
-                    link.sendall(json.dumps(request).encode())
+                for name, given in (("qmp_capabilities", {}), (command, arguments)):
+                    link.sendall(json.dumps({"execute": name, "arguments": given}).encode())
                 with link.makefile() as lines:
                     replies = (each for each in map(json.loads, lines) if each.keys() & {"return", "error"})
                     reply = (next(replies), next(replies))[-1]

@@ -45,7 +45,7 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
     nodes = _nodes(cluster)
     if unknown := [name for name in _spec(cluster).node_hypervisors if name not in nodes]:
         raise ClusterFileError([Finding(Severity.ERROR, f"node_hypervisors names {name}, which is no compute",
-                                        proposal(name, nodes), where="layers.compute.node_hypervisors")
+                                        proposal(name, list(nodes)), where="layers.compute")
                                 for name in unknown])
     # A compute that also runs Cinder has its key already. libvirt_secret reads it as root.
     others = tuple(node.name for node in cluster.with_role(COMPUTE)
