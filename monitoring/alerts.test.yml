@@ -23,6 +23,42 @@ tests:
               summary: "demo: clients cannot use keystone"
               description: Run fournines status for the failing request or condition.
 
+  - name: Ceph is nearly full from minute 0, and has slow requests for ten minutes
+    interval: 1m
+    input_series:
+      - series: 'fournines_storage_health_check{cluster="demo",storage="ceph",check="OSD_NEARFULL",severity="error"}'
+        values: 1x40
+      - series: 'fournines_storage_health_check{cluster="demo",storage="ceph",check="SLOW_OPS",severity="warning"}'
+        values: 1x10 stale
+      - series: 'fournines_storage_health_check{cluster="demo",storage="ceph",check="OSD_DOWN",severity="warning"}'
+        values: 1x40
+      - series: 'fournines_storage_absorbs_node_loss{cluster="demo",storage="ceph"}'
+        values: 0x40
+    alert_rule_test:
+      - {alertname: FourninesStorageNearlyFull, eval_time: 1m, exp_alerts: []}
+      - alertname: FourninesStorageNearlyFull
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {cluster: demo, storage: ceph, check: OSD_NEARFULL, severity: critical}
+            exp_annotations:
+              summary: "demo: ceph is running out of space: OSD_NEARFULL"
+              description: All writes stop when one disk is full. Delete data or add disks.
+      - {alertname: FourninesStorageHealthCheck, eval_time: 10m, exp_alerts: []}
+      - alertname: FourninesStorageHealthCheck
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {cluster: demo, storage: ceph, check: OSD_DOWN, severity: warning}
+            exp_annotations:
+              summary: "demo: ceph reports OSD_DOWN"
+              description: Run fournines status, and ceph health detail on a controller.
+      - alertname: FourninesStorageCannotAbsorbLoss
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {cluster: demo, storage: ceph, severity: warning}
+            exp_annotations:
+              summary: "demo: ceph has no room for the replicas of a lost node"
+              description: Delete data or add disks. Run fournines verify for the amounts.
+
   - name: a controller is off from minute 1 to minute 10
     interval: 1m
     input_series:

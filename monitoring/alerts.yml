@@ -79,6 +79,31 @@ groups:
           summary: "{{ $labels.cluster }}: does not hold: {{ $labels.invariant }}"
           description: Run fournines verify for the reason and the remedy.
 
+      - alert: FourninesStorageNearlyFull
+        expr: fournines_storage_health_check{check=~".*FULL"}
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.cluster }}: {{ $labels.storage }} is running out of space: {{ $labels.check }}"
+          description: All writes stop when one disk is full. Delete data or add disks.
+
+      - alert: FourninesStorageCannotAbsorbLoss
+        expr: fournines_storage_absorbs_node_loss == 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.cluster }}: {{ $labels.storage }} has no room for the replicas of a lost node"
+          description: Delete data or add disks. Run fournines verify for the amounts.
+
+      # Clock skew, slow requests and a reboot's noout pass by themselves.
+      - alert: FourninesStorageHealthCheck
+        expr: fournines_storage_health_check{check!~".*FULL"}
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.cluster }}: {{ $labels.storage }} reports {{ $labels.check }}"
+          description: Run fournines status, and ceph health detail on a controller.
+
   # While one of these fires, the alerts above cannot be trusted.
   - name: fournines-exporter
     rules:

@@ -63,6 +63,16 @@ def test_an_edit_of_the_cloud_is_classified(old, new, expected) -> None:
     assert changes("cloud", old, new) == expected
 
 
+@pytest.mark.parametrize(("names", "kinds"), [
+    ("users: {nova: cinder}", [Kind.IMPOSSIBLE]), ("pools: {vms: disks}", [Kind.IMPOSSIBLE]),
+    ("users: {nova: nova}", []), ("pools: {metrics: m}", [])])
+def test_the_names_in_an_external_ceph_cannot_change_once_used(names, kinds) -> None:
+    text = (EXAMPLES / "cloud.yaml").read_text().replace("storage, ", "")
+    old, new = (version_of(text.replace("file_size: 10GiB", f"external: {{config: a, keyrings: b, {each}}}")
+                           .encode(), SPECS) for each in ("", names))
+    assert [change.impact.kind for change in compare(old, new)] == kinds
+
+
 def test_pacemaker_s_services_cannot_change_their_address() -> None:
     text = (EXAMPLES / "guide-two-node.yaml").read_text()
     vip = version_of(text.encode(), SPECS).cluster.service_vip

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 
@@ -12,7 +12,7 @@ from fournines.blueprint.hardware import Hardware
 from fournines.blueprint.ports import Port
 from fournines.blueprint.predicate import Fact, Predicate
 from fournines.blueprint.resources import Resources
-from fournines.blueprint.snapshot import Probe
+from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.blueprint.steps import Meter, Service, Step
 from fournines.cluster.needs import SecretKind as SecretKind  # re-exported for the layers
 from fournines.cluster.needs import SecretNeed as SecretNeed
@@ -187,6 +187,34 @@ class SelfTest:
 
 
 @dataclass(frozen=True, slots=True)
+class HealthCheck:
+    """A problem that a storage system reports of itself."""
+
+    code: str
+    """Upstream's name for it, such as ``OSD_NEARFULL``."""
+    severity: Severity
+    message: str
+
+    def __str__(self) -> str:
+        return f"{self.code}: {self.message}"
+
+
+@dataclass(frozen=True, slots=True)
+class StorageReport:
+    """The health and capacity of a storage system, shown by ``status``. None means unknown."""
+
+    name: str
+    checks: tuple[HealthCheck, ...]
+    used_bytes: int | None = None
+    """With all replicas."""
+    size_bytes: int | None = None
+    fullest_ratio: float | None = None
+    """How full its fullest disk is, from 0 to 1. That one stops the writes."""
+    absorbs_node_loss: bool | None = None
+    """Whether the other nodes have room for the replicas of any one. Also None if there are no others."""
+
+
+@dataclass(frozen=True, slots=True)
 class Contribution:
     """Phase two: a layer's desired state, steps and checks. Packages and paths are keyed by node name."""
 
@@ -209,3 +237,5 @@ class Contribution:
     """Further files, which are written before any package is installed, such as apt's sources."""
     handovers: Mapping[str, Mapping[str, Step]] = field(default_factory=dict)
     """For other layers' units, by unit: the ``Step.handover`` of its restart."""
+    storage: tuple[Callable[[Snapshot], StorageReport | None], ...] = ()
+    """Each reads one storage system's report from the probes."""

@@ -30,7 +30,7 @@ from fournines.cli import (
     secret_import,
     status,
 )
-from fournines.cli.operations import backup, maintenance, members, node, upgrade
+from fournines.cli.operations import backup, ceph, maintenance, members, node, upgrade
 from fournines.errors import ClusterFileError, FourninesError, Interrupted
 
 app = typer.Typer(
@@ -43,6 +43,7 @@ for part in (init, check, audit, apply, pull, credentials, secret_import, status
 maintenance.add_to(app)
 app.add_typer(node.app, name="node")
 members.register()
+app.add_typer(ceph.app, name="ceph")
 app.add_typer(lab.app, name="lab")
 lab_faults.add_to(lab.app)
 app.add_typer(drill.app, name="drill")

@@ -6,15 +6,23 @@ not in the cluster file. They raise ValueError.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TypeVar
 
-from fournines.blueprint.contribution import Contribution, Exchange, Invariant, Members, SelfTest, Singleton
+from fournines.blueprint.contribution import (
+    Contribution,
+    Exchange,
+    Invariant,
+    Members,
+    SelfTest,
+    Singleton,
+    StorageReport,
+)
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.predicate import Predicate
 from fournines.blueprint.resources import Resources
-from fournines.blueprint.snapshot import Probe
+from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.blueprint.steps import Service, Step
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import COMPUTE, Cluster
@@ -53,6 +61,7 @@ class Blueprint:
     distro: Distro | None = None
     computes: frozenset[str] = frozenset()
     """The compute-only nodes. They are changed in batches, and skipped if they are down or fail."""
+    storage: tuple[Callable[[Snapshot], StorageReport | None], ...] = ()
 
     def step(self, name: str) -> Step:
         """The step with that name. Raises KeyError."""
@@ -131,6 +140,7 @@ def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
         invariants=tuple(item for part in parts.values() for item in part.invariants),
         singletons=tuple(item for part in parts.values() for item in part.singletons),
         members=tuple(item for part in parts.values() for item in part.members),
+        storage=tuple(item for part in parts.values() for item in part.storage),
         self_tests=tuple(item for part in parts.values() for item in part.self_tests))
     probes = (*_own_probes(blueprint, parts), *(probe for part in parts.values() for probe in part.probes))
     refuse_twice("probe", (probe.name for probe in probes))

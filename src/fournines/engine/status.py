@@ -7,7 +7,7 @@ from dataclasses import asdict, dataclass, field
 from datetime import UTC, datetime
 from enum import StrEnum
 
-from fournines.blueprint.contribution import Members, SelfTest, Singleton
+from fournines.blueprint.contribution import Members, SelfTest, Singleton, StorageReport
 from fournines.blueprint.drained import drained_nodes
 from fournines.blueprint.predicate import holders
 from fournines.blueprint.snapshot import Snapshot
@@ -112,6 +112,8 @@ class Status:
     """The required invariants that fail, then those that are unknown."""
     warnings: tuple[Condition, ...] = ()
     """The same for the other invariants."""
+    storage: tuple[StorageReport, ...] = ()
+    """The storage systems that answered."""
 
     @property
     def state(self) -> State:
@@ -150,7 +152,8 @@ def status(cluster: Cluster, blueprint: Blueprint, snapshot: Snapshot) -> Status
     return Status(blueprint.cluster, blueprint.nodes, gone, singletons, members,
                   tuple(_losses(cluster, members)),
                   tuple(_self_test(item, snapshot) for item in blueprint.self_tests), drained_nodes(snapshot),
-                  _services(checked), _unmet(checked, required=True), _unmet(checked, required=False))
+                  _services(checked), _unmet(checked, required=True), _unmet(checked, required=False),
+                  tuple(filter(None, (read(snapshot) for read in blueprint.storage))))
 
 
 def _worst_first(checked: Iterable[Checked]) -> list[Checked]:

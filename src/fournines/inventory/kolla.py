@@ -41,7 +41,7 @@ _ALWAYS_ON = ("haproxy", "keepalived", "loadbalancer", "mariadb", "memcached", "
               "openvswitch", "ovn")
 _CEPH_NAMES = {"ceph_glance_user": "glance", "ceph_cinder_user": "cinder", "ceph_nova_user": "nova",
                "ceph_glance_pool_name": "images", "ceph_cinder_pool_name": "volumes",
-               "ceph_nova_pool_name": "vms"}   # Fournines has only these
+               "ceph_nova_pool_name": "vms"}   # the defaults; other names are reported
 
 
 def find_globals(inventory: Path) -> Path:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import uuid
 from collections.abc import Iterable
+from typing import Any
 
 from fournines.cluster.topology import Cluster, Node, Stage
 from fournines.errors import ClusterFileError
@@ -84,6 +85,18 @@ def ovn_probe_ms(cluster: Cluster) -> int:
     The lower bound is OVSDB's default. Shorter intervals disconnect clients from a database that is busy.
     """
     return round(1000 * min(max(cluster.recovery.recover_within_s / 4, 5), 60))
+
+
+def ceph_user(cluster: Cluster, usual: str) -> str:
+    """The name of a service's Ceph user. An external cluster may have another."""
+    ceph: Any = cluster.layers["ceph"]
+    return str(ceph.user(usual))
+
+
+def ceph_pool(cluster: Cluster, usual: str) -> str:
+    """The name of a service's pool. An external cluster may have another."""
+    ceph: Any = cluster.layers["ceph"]
+    return str(ceph.pool(usual))
 
 
 def libvirt_secret(cluster: Cluster, ceph_user: str) -> str:

@@ -42,12 +42,13 @@ def test_a_formatted_file_is_kept_even_after_an_interruption(block, tmp_path):
     assert "cannot be changed" in ceph_setup.file_state(block, 2 * SIZE)
 
 
-def test_a_missing_device_and_two_names_of_one_device_are_refused(tmp_path):
+def test_a_missing_device_and_two_names_of_one_device_are_refused(tmp_path, monkeypatch):
+    monkeypatch.setattr(ceph_setup, "volumes", list)
+    monkeypatch.setattr(ceph_setup, "enabled", list)
     (tmp_path / "alias").symlink_to(tmp_path / "sdb")
     paths = [str(tmp_path / name) for name in ("sdb", "alias", "sdc")]
-    problem = ceph_setup.summary(ceph_setup.states("fsid", paths, 0))["problem"]
-    assert "alias is named twice" in problem
-    assert "sdc does not exist" in problem
+    for named, problem in ((paths, "alias is named twice"), (paths[2:], "sdc does not exist")):
+        assert problem in ceph_setup.summary(ceph_setup.states("fsid", named, 0))["problem"]
 
 
 def test_a_monitor_store_is_not_replaced(block, tmp_path):
@@ -60,6 +61,7 @@ def test_a_monitor_store_is_not_replaced(block, tmp_path):
     ("active+clean", True), ("active+clean+scrubbing+deep", True), ("active+remapped+backfilling", True),
     ("stale+active+clean", False), ("active+undersized+degraded", False), ("unknown", False),
     ("active+clean+inconsistent", False), ("remapped+peering", False),
+    ("active+remapped+backfill_toofull", False),
 ])
 def test_only_placement_groups_with_all_replicas_count_as_clean(state, clean):
     assert ceph_query._is_clean(set(state.split("+"))) is clean

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 
 from fournines.blueprint.contribution import Contribution, Exchange, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
@@ -17,6 +18,7 @@ from fournines.layers.availability import ModelService, Way, replication
 from fournines.layers.ceph import (
     artifacts,
     backup,
+    checks,
     existing_data,
     external,
     health,
@@ -57,6 +59,8 @@ def secrets(cluster: Cluster, requests: Exchange) -> tuple[SecretNeed, ...]:
     """A key for every daemon and for every user that a layer requested."""
     clients = requests.rbd_clients
     if given := _spec(cluster).external:
+        clients = external.named(_spec(cluster), clients)
+        external.readers(clients)
         return (users.external_config(given), *(users.external_keyring(given, each) for each in clients))
     every = (users.MONITOR, users.ADMIN, *users.imported(topology.monitors(cluster), clients))
     return (SecretNeed(topology.FSID_SECRET, SecretKind.PASSWORD), *(user.secret for user in every))
@@ -90,9 +94,10 @@ def contribute(site: Site) -> Contribution:
         steps=(*procedures.monitor_steps(site.cluster, ceph),
                *procedures.daemon_steps(ceph, keyring, has_users), *procedures.pool_steps(ceph, pools),
                *lost_osds.steps(ceph, joining)),
-        probes=(existing_data.probe(names), *health.probes(ceph), *lost_osds.probes(ceph, joining)),
-        invariants=health.invariants(ceph, pools, usable),
-        members=health.members(ceph))
+        probes=(existing_data.probe(names), *health.probes(ceph), *checks.probes(ceph),
+                *lost_osds.probes(ceph, joining)),
+        invariants=(*health.invariants(ceph, pools, usable), *checks.invariants(ceph)),
+        members=health.members(ceph), storage=(partial(checks.report, ceph),))
 
 
 def _after_change(site: Site, former: Sequence[Cluster]) -> Work:

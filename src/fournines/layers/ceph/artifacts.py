@@ -20,10 +20,17 @@ CONFIG = "/etc/ceph/ceph.conf"
 SETUP, QUERY = "/usr/lib/fournines/ceph_setup.py", "/usr/lib/fournines/ceph_query.py"
 BOOTSTRAP_KEYRING = "/etc/fournines/ceph.mon.keyring"
 OSD_FILE = "/srv/fournines/ceph/block"
+MANAGER_PATH = "/usr/lib/fournines/ceph-mgr"
+BCRYPT = f"{MANAGER_PATH}/bcrypt.py"
 RESTART_DELAY_S = 3
+_EMPTY_BCRYPT = (b"# Hides bcrypt from ceph-mgr. Every module imports it, and PyO3 refuses to load it in a\n"
+                 b"# subinterpreter. Only the dashboard would use it.\n")
 
 Options = Mapping[str, Scalar]
 
+# For every server of a lab. Its disk is that of a workstation, and one stall would be a warning for a day.
+_SHARED_DISK: Options = {"mon_data_avail_warn": 10, "bluestore_slow_ops_warn_lifetime": 60,
+                         "bdev_stalled_read_warn_lifetime": 60}
 # For file-backed OSDs, where several nodes share one small host.
 _LAB: Options = {
     "osd_memory_target": 896 << 20,   # the smallest that Ceph accepts
@@ -66,7 +73,7 @@ def config(cluster: Cluster, ceph: Topology, node: Node) -> str:
         is_small = ceph.spec.file_bytes_of(node.name) if node.name in ceph.osds else ceph.has_files
         shared |= {"public_network": _subnets(cluster, "management"), **timers,
                    "osd_pool_default_size": REPLICAS, "osd_pool_default_min_size": MIN_SIZE,
-                   **(_LAB if is_small else {"osd_pool_default_flag_bulk": True})}
+                   **(_SHARED_DISK if ceph.has_files else {}), **(_LAB if is_small else {})}
     if node.name in ceph.monitors:
         sections["mon"] = {
             **public, "auth_allow_insecure_global_id_reclaim": False,
@@ -104,7 +111,8 @@ def _drop_in(daemon: str, config_text: str) -> NodeFile:
     which clients and all daemons share, a change of this daemon's files."""
     unit = systemd.emit(systemd.document({
         "Unit": {"StartLimitIntervalSec": 0},
-        "Service": {"Restart": "always", "RestartSec": RESTART_DELAY_S}}))
+        "Service": {"Restart": "always", "RestartSec": RESTART_DELAY_S,
+                    **({"Environment": f"PYTHONPATH={MANAGER_PATH}"} if daemon == "mgr" else {})}}))
     digest = hashlib.sha256(config_text.encode()).hexdigest()[:16]
     return NodeFile(drop_in_path(daemon), f"{unit}\n# Digest of {CONFIG}: {digest}\n".encode())
 
@@ -125,9 +133,9 @@ def files(site: Site, ceph: Topology, node: Node) -> tuple[NodeFile, ...]:
     text = config(site.cluster, ceph, node)
     made = [NodeFile(CONFIG, text.encode())]
     if node.name in ceph.servers:
-        made += [script("ceph", SETUP), script("ceph", QUERY), *library("disk_content")]
+        made += [script("ceph", SETUP), script("ceph", QUERY), *library("disk_content", "osd_volumes")]
     if node.name in ceph.monitors:
-        made += [_drop_in("mon", text), _drop_in("mgr", text),
+        made += [_drop_in("mon", text), _drop_in("mgr", text), NodeFile(BCRYPT, _EMPTY_BCRYPT),
                  keyring(BOOTSTRAP_KEYRING, users.MONITOR, users.ADMIN, with_caps=True),
                  keyring("/etc/ceph/ceph.client.admin.keyring", users.ADMIN),
                  keyring(f"/var/lib/ceph/mgr/ceph-{node.name}/keyring", users.manager(node.name),

@@ -24,6 +24,9 @@ REBUILD = "/usr/lib/fournines/ceph_rebuild.py"
 RESTORED_USERS = "/var/lib/fournines/ceph-restored.keyring"
 # Ceph may not be installed yet. Which cluster the OSDs belong to is checked once it is.
 _FIND_OSDS = 'for path; do blkid --probe --match-tag TYPE --output value "$path"; done; true'
+# Any disk may be one, because names change at boot. LVM keeps its tags as text.
+_FIND_VOLUMES = ('for path in $(blkid --cache-file /dev/null --match-token TYPE=LVM2_member --output device)'
+                 '; do head -c 1M "$path" | grep -qaF ceph.type=block && echo LVM2_member; done; true')
 
 
 def datasets(cluster: Cluster, requests: Exchange) -> tuple[Dataset, ...]:
@@ -60,12 +63,13 @@ def _paths(ceph: Topology, node: str) -> tuple[str, ...]:
 
 
 def osd_probe(ceph: Topology) -> Probe:
-    """Whether any of a storage node's devices looks like an OSD."""
+    """Whether a storage node's file, or any of its disks, looks like an OSD."""
     def parse(reply: JsonValue) -> bool:
         kinds = str(reply.get("stdout")).split() if isinstance(reply, dict) else []
         return "LVM2_member" in kinds or "ceph_bluestore" in kinds
 
-    return Probe(HAS_OSDS, {node: Run(("sh", "-c", _FIND_OSDS, "sh", *_paths(ceph, node)))
+    return Probe(HAS_OSDS, {node: Run(("sh", "-c", _FIND_VOLUMES) if ceph.spec.devices_of(node)
+                                      else ("sh", "-c", _FIND_OSDS, "sh", artifacts.OSD_FILE))
                             for node in ceph.storage}, parse)
 
 

@@ -2,40 +2,99 @@
 
 from __future__ import annotations
 
-from fournines.blueprint.contribution import Contribution, Invariant
+import shlex
+from collections.abc import Iterable
+from dataclasses import replace
+from pathlib import PurePosixPath
+
+from fournines.blueprint.contribution import Contribution, Invariant, RbdClient
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.preconditions import precondition
 from fournines.blueprint.predicate import Fact, OnEvery
 from fournines.blueprint.snapshot import Probe
+from fournines.errors import ClusterFileError
+from fournines.findings import Finding, Severity
+from fournines.layers.backends import IMAGES_POOL
 from fournines.layers.ceph import existing_data, health, users
 from fournines.layers.ceph.artifacts import CONFIG, QUERY
-from fournines.layers.ceph.spec import ExternalCeph
+from fournines.layers.ceph.spec import CephSpec, ExternalCeph
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
 
-ACCESS = "ceph.access"
+ACCESS, FULL_ACCESS = "ceph.access", "ceph.full access"
+
+
+def named(spec: CephSpec, clients: Iterable[RbdClient]) -> tuple[RbdClient, ...]:
+    """The services' requests, with the names that the external cluster has. ``clients`` of the file keep
+    theirs."""
+    return tuple(client if client in spec.clients else
+                 replace(client, user=spec.user(client.user), pools=tuple(map(spec.pool, client.pools)),
+                         read_only_pools=tuple(map(spec.pool, client.read_only_pools))) for client in clients)
+
+
+def _essential(client: RbdClient) -> RbdClient:
+    """Only the rights that Ceph's guide for OpenStack gives."""
+    if client.user == "glance":
+        return replace(client, read_only_pools=())
+    if client.user == "nova" and IMAGES_POOL in client.pools:
+        return replace(client, pools=tuple(pool for pool in client.pools if pool != IMAGES_POOL),
+                       read_only_pools=(IMAGES_POOL,))
+    return client
+
+
+def readers(clients: Iterable[RbdClient]) -> dict[tuple[str, str], tuple[str, str]]:
+    """The owner and group of each keyring, by node and user. Raises ClusterFileError if two are too few."""
+    groups: dict[tuple[str, str], dict[str, None]] = {}
+    for client in clients:
+        for node in client.nodes:
+            groups.setdefault((node, client.user), {})[client.group] = None
+    found = {}
+    for (node, user), wanted in groups.items():
+        names = [name for name in wanted if name != "root"]
+        if names[2:]:
+            raise ClusterFileError([Finding(
+                Severity.ERROR, f"{', '.join(names)} share the Ceph user {user} on {node}, but only two can "
+                "read one keyring", "give one of them another user", where="layers.ceph.external.users")])
+        group, owner, *_ = (*names, "root", "root")
+        found[node, user] = (owner, group)
+    return found
+
+
+def _grants(clients: Iterable[RbdClient], node: str) -> dict[str, None]:
+    return dict.fromkeys(f"{client.user}:{pool}:{mode}" for client in clients if node in client.nodes
+                         for mode, pools in (("write", client.pools), ("read", client.read_only_pools))
+                         for pool in pools)
 
 
 def contribute(site: Site, external: ExternalCeph) -> Contribution:
     """Changes nothing in the external cluster."""
+    spec = site.cluster.spec(CephSpec) or CephSpec(external=external)
+    clients = named(spec, site.exchange.rbd_clients)
+    least = named(spec, (each if each in spec.clients else _essential(each)
+                         for each in site.exchange.rbd_clients))
     shared = (NodeFile(CONFIG, site.secret(users.external_config(external).name).encode(), secret=True),
               script("ceph", QUERY))
     files: dict[str, tuple[NodeFile, ...]] = {}
-    grants: dict[str, list[str]] = {}
-    for client in site.exchange.rbd_clients:
+    owners = readers(clients)
+    for client in clients:
         keyring = site.secret(users.external_keyring(external, client).name).encode()
         for node in client.nodes:
             files[node] = (*files.get(node, shared),
-                           NodeFile(client.keyring, keyring, 0o640, group=client.group, secret=True))
-            grants.setdefault(node, []).extend((
-                *(f"{client.user}:{pool}:write" for pool in client.pools),
-                *(f"{client.user}:{pool}:read" for pool in client.read_only_pools)))
+                           NodeFile(client.keyring, keyring, 0o640, *owners[node, client.user], secret=True))
     nodes = tuple(files)
     if not nodes:
         return Contribution()
+    needed = {node: _grants(least, node) for node in nodes}
+    further = {node: more for node in nodes
+               if (more := [grant for grant in _grants(clients, node) if grant not in needed[node]])}
     has_access = Fact(ACCESS, "ok", reason="reason")
-    remedy = (f"check that the monitors in {external.config} are reachable, that the pools exist, and that "
-              f"the keyrings in {external.keyrings} match `ceph auth get client.USER`")
+    remedy = (f"check that the monitors in {external.config} are reachable, and that the keyrings in "
+              f"{external.keyrings} match `ceph auth get client.USER`. fournines ceph external-setup prints "
+              "the pools and capabilities")
+    optional = Invariant("Glance sees the clones of its images, and Nova can snapshot inside Ceph",
+                         OnEvery(tuple(further), Fact(FULL_ACCESS, "ok", reason="reason")),
+                         "give the users the capabilities that fournines ceph external-setup prints, with "
+                         "`ceph auth caps`", Severity.WARNING)
     return Contribution(
         packages=dict.fromkeys(nodes, site.distribution.packages.ceph_client),
         files={node: tuple(dict.fromkeys(items)) for node, items in files.items()},
@@ -45,6 +104,20 @@ def contribute(site: Site, external: ExternalCeph) -> Contribution:
         steps=(precondition("ceph: check the users' access", nodes, has_access,
                             why="the services need their pools", refusal=remedy),),
         probes=(existing_data.probe(nodes),
-                Probe(ACCESS, {node: health.query("access", *dict.fromkeys(grants[node])) for node in nodes},
-                      health.parse_permission, costly=True)),
-        invariants=(Invariant("every Ceph user reaches its pools", OnEvery(nodes, has_access), remedy),))
+                *(Probe(name, {node: health.query("access", *grants) for node, grants in by_node.items()},
+                        health.parse_permission, costly=True)
+                  for name, by_node in ((ACCESS, needed), (FULL_ACCESS, further)) if by_node)),
+        invariants=(Invariant("every Ceph user reaches its pools", OnEvery(nodes, has_access), remedy),
+                    *([optional] if further else [])))
+
+
+def setup_commands(spec: CephSpec, requests: Iterable[RbdClient]) -> tuple[str, ...]:
+    """A shell script that is safe to repeat. ``get-or-create`` fails for a user with other capabilities."""
+    clients = named(spec, requests)
+    config = PurePosixPath(spec.external.config if spec.external else CONFIG).name
+    return ("set -e", "umask 077", *map(shlex.join, (
+        *(command for pool in users.pools(clients)
+          for command in (("ceph", "osd", "pool", "create", pool), ("rbd", "pool", "init", pool))),
+        *(("ceph", "auth", "get-or-create", user.entity, *(word for cap in user.caps.items() for word in cap),
+           "-o", f"ceph.{user.entity}.keyring") for user in users.rbd_users(clients).values()),
+        ("ceph", "config", "generate-minimal-conf", "-o", f"./{config}"))))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
 from fournines.blueprint.contribution import Invariant, Members
@@ -32,6 +32,8 @@ CLUSTER, STOP = "ceph.cluster", "ceph.ok-to-stop"
 BLOCKED = "ceph.blocked"
 _BLOCKING = ("OSD_FULL", "POOL_FULL", "PG_AVAILABILITY")   # health checks under which clients' I/O hangs
 QUERY_TIMEOUT_S = 20.0   # ceph_query.py gives up sooner if there is no quorum
+LOCAL_TIMEOUT_S = 120.0   # for nodes other than monitors, which may be slow or have a disk that is failing
+HEALTH = Run(("ceph", "--connect-timeout=5", "--format=json", "health"), timeout_s=QUERY_TIMEOUT_S)
 Value = TypeVar("Value")
 
 
@@ -53,6 +55,10 @@ class LocalOsds:
     """The number of OSDs in state active."""
     all_active: bool
     """Whether that is at least as many as the cluster file gives the node."""
+    rest_active: bool = False
+    """Whether only OSDs with a failed disk are missing."""
+    failed: tuple[str, ...] = ()
+    """Their numbers."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,13 +66,25 @@ class Disks:
     """The devices, or the file, that are to hold a node's OSDs."""
 
     prepared: bool
-    """Each holds an OSD of this cluster that is set up on this node."""
+    """No OSD is left to create or activate."""
     blank: bool
     """None holds anything."""
     usable: bool
-    """Each is blank or holds an OSD of this cluster."""
+    """Each that is to become an OSD is blank."""
     problem: str
     """Why they are not usable."""
+    warning: str = ""
+    """What needs the operator, but does not stop an apply."""
+    osds: tuple[str, ...] = ()
+    """The number and UUID of each OSD that is set up on a disk of this node."""
+    failed: tuple[str, ...] = ()
+    """Those of them whose disk has failed."""
+    contents: Mapping[str, str] = field(default_factory=dict)
+    """``blank``, or what each device holds."""
+
+    @property
+    def complete(self) -> bool:
+        return not self.warning
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,12 +100,16 @@ class ClusterState:
     placement_groups: str
     """Their states, in words."""
     pools: Mapping[str, str]
-    """The replication of each initialised RBD pool, as ``replication`` words it."""
+    """The replication of each initialised RBD pool and of the manager's, as ``replication`` words it."""
     rules: tuple[str, ...]
     parents: Mapping[str, str]
     """The CRUSH bucket above each host."""
     users: tuple[str, ...]
     """``User.digest`` of each user."""
+    not_serving: tuple[str, ...] = ()
+    """The numbers of the OSDs that are down or out."""
+    modules_may_start: bool = False
+    """False if the manager's modules have never run, and would start to move existing data."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,9 +161,9 @@ def parse_manager(reply: JsonValue) -> str:
         raise Unreadable("not a manager's version") from None
 
 
-def query(*words: str) -> Run:
+def query(*words: str, timeout_s: float = LOCAL_TIMEOUT_S) -> Run:
     """Run ceph_query.py, which needs python3-rados from the system's packages."""
-    return Run(("python3", "-I", QUERY, *words), timeout_s=QUERY_TIMEOUT_S)
+    return Run(("python3", "-I", QUERY, *words), timeout_s=timeout_s)
 
 
 def osd_arguments(ceph: Topology, node: str) -> tuple[str, ...]:
@@ -198,25 +220,32 @@ def recovery(monitors: Iterable[str]) -> Meter:
                           "degraded or misplaced objects")
 
 
+def disks_probe(ceph: Topology) -> Probe:
+    """Its value is a ``Disks``."""
+    return Probe(DISKS, {name: Run((*NODE_PYTHON, SETUP, "disks", *osd_arguments(ceph, name)),
+                                   timeout_s=LOCAL_TIMEOUT_S) for name in ceph.storage},
+                 parse_disks, costly=True)
+
+
 def probes(ceph: Topology) -> tuple[Probe, ...]:
     """The first three read admin sockets, so they are cheap and answer without a quorum."""
-    health = Run(("ceph", "--connect-timeout=5", "--format=json", "health"), timeout_s=QUERY_TIMEOUT_S)
     return (
         Probe(MONITOR, {name: monitor_status(name) for name in ceph.monitors}, parse_monitor),
         Probe(MANAGER, {name: _admin_socket(f"mgr.{name}", "version") for name in ceph.monitors},
               parse_manager),
         Probe(OSDS, {name: Run((*NODE_PYTHON, SETUP, "osds", str(count)))
                      for name, count in ceph.osds.items()}, parse_osds),
-        Probe(DISKS, {name: Run((*NODE_PYTHON, SETUP, "disks", *osd_arguments(ceph, name)), timeout_s=120.0)
-                      for name in ceph.storage}, parse_disks, costly=True),
-        Probe(CLUSTER, dict.fromkeys(ceph.monitors, query("cluster")), parse_cluster, costly=True),
-        Probe(BLOCKED, dict.fromkeys(ceph.monitors, health), parse_blocked, costly=True),
+        disks_probe(ceph),
+        Probe(CLUSTER, dict.fromkeys(ceph.monitors, query("cluster", timeout_s=QUERY_TIMEOUT_S)),
+              parse_cluster, costly=True),
+        Probe(BLOCKED, dict.fromkeys(ceph.monitors, HEALTH), parse_blocked, costly=True),
         Probe(STOP, dict.fromkeys(ceph.storage, query("ok-to-stop")), parse_permission, costly=True),
     )
 
 
 IN_QUORUM = Fact(MONITOR, "state", Test.IN, ("leader", "peon"))
 OSDS_ACTIVE = Fact(OSDS, "all_active")
+OSDS_READY = Either((OSDS_ACTIVE, Fact(OSDS, "rest_active")))
 MANAGER_ACTIVE = Fact(CLUSTER, "manager_active")
 MAY_STOP_OSDS = Either((Fact(OSDS, "active", Test.EQ, 0), Fact(STOP, "ok", reason="reason")))
 
@@ -273,6 +302,24 @@ class HasUsers:
         return "every Ceph user has its key and capabilities"
 
 
+@dataclass(frozen=True, slots=True)
+class UpAndIn:
+    """Every OSD is up and in, apart from those whose nodes report a failed disk."""
+
+    storage: tuple[str, ...]
+
+    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+        found = Fact(CLUSTER, "osds_up_and_in", reason="osds").judge(snapshot, node)
+        state, local = snapshot.value(node, CLUSTER), [snapshot.value(name, OSDS) for name in self.storage]
+        failed = {number for each in local if isinstance(each, LocalOsds) for number in each.failed}
+        if isinstance(state, ClusterState) and state.not_serving and failed.issuperset(state.not_serving):
+            return Judgement(True, f"{node}: only OSDs with a failed disk are down", found.consulted)
+        return found
+
+    def __str__(self) -> str:
+        return "every OSD with a working disk is up and in"
+
+
 def invariants(ceph: Topology, pools: Iterable[str], has_users: HasUsers) -> tuple[Invariant, ...]:
     """What ``verify`` checks."""
     def reported(*parts: Predicate) -> FirstKnown:
@@ -280,7 +327,7 @@ def invariants(ceph: Topology, pools: Iterable[str], has_users: HasUsers) -> tup
 
     logs = "see `ceph health detail` on a controller, and /var/log/ceph on the node"
     members = ", ".join(sorted(ceph.monitors))
-    pools = tuple(pools)
+    pools, with_disks = tuple(pools), tuple(filter(ceph.spec.devices_of, ceph.storage))
     built = [*map(pool_exists, pools), *(placed(ceph, node) for node in ceph.racks)]
     return (
         Invariant("every Ceph monitor is in the quorum", OnEvery(ceph.monitors, IN_QUORUM), logs),
@@ -290,9 +337,12 @@ def invariants(ceph: Topology, pools: Iterable[str], has_users: HasUsers) -> tup
         Invariant("every Ceph manager runs, and one is active",
                   All((OnEvery(ceph.monitors, Answers(MANAGER)), reported(MANAGER_ACTIVE))), logs),
         Invariant("every Ceph OSD is up and in",
-                  All((OnEvery(ceph.storage, OSDS_ACTIVE),
-                       reported(Fact(CLUSTER, "osds_up_and_in", reason="osds")))),
+                  All((OnEvery(ceph.storage, OSDS_READY), reported(UpAndIn(ceph.storage)))),
                   "see `ceph osd tree`; remove an OSD that is gone for good with `ceph osd purge ID`"),
+        *([Invariant("every Ceph disk works and has an OSD",
+                     OnEvery(with_disks, Fact(DISKS, "complete", reason="warning")),
+                     "for a failed disk, insert a blank one and run fournines ceph replace-disk NODE",
+                     Severity.WARNING)] if with_disks else []),
         Invariant("Ceph accepts reads and writes", reported(Fact(BLOCKED, wanted=())), logs, service="ceph"),
         Invariant("every Ceph placement group is active and clean",
                   reported(Fact(CLUSTER, "clean", reason="placement_groups")),
@@ -311,6 +361,7 @@ def invariants(ceph: Topology, pools: Iterable[str], has_users: HasUsers) -> tup
 
 def members(ceph: Topology) -> tuple[Members, ...]:
     """The rows of ``status``. Any two storage nodes may share placement groups, so only one may fail."""
+    serves = All((OSDS_READY, Fact(OSDS, "active", Test.GE, 1)))
     return (Members("ceph monitors", IN_QUORUM, ceph.monitors, len(ceph.monitors) // 2 + 1),
             Members("ceph managers", Answers(MANAGER), ceph.monitors, 1),
-            Members("ceph OSDs", OSDS_ACTIVE, ceph.storage, len(ceph.storage) - (REPLICAS - MIN_SIZE)))
+            Members("ceph OSDs", serves, ceph.storage, len(ceph.storage) - (REPLICAS - MIN_SIZE)))

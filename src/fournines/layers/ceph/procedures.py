@@ -30,7 +30,10 @@ BOOTSTRAP, RESUME, JOIN = ("ceph: create the first monitor", "ceph: start the ex
                            "ceph: add monitors to the quorum")
 USERS, ENABLE_MANAGERS = "ceph: create the users", "ceph: enable the managers"
 CREATE_OSDS, RULE = "ceph: create OSDs", "ceph: create the CRUSH rule"
-START_S, COMMAND_S = 300.0, 120.0
+HOLD = "ceph: turn off the balancer and the autoscaler"
+CREATE_UNIT = "fournines-ceph-osds.service"
+MANAGER_POOL, DEFAULT_RULE = ".mgr", "replicated_rule"
+START_S, COMMAND_S, FORMAT_S = 300.0, 120.0, 900.0
 RECOVERY_S = 900.0   # also the time that restarted OSDs get to catch up before the next node's turn
 
 HAS_STORE = Fact(DATA, "has_monitor_store")
@@ -53,11 +56,11 @@ def services(ceph: Topology, before_osds: tuple[str, ...] = ()) -> tuple[Service
                 others_ok=Either((Not(Surely(health.IN_QUORUM)), OnOthers(ceph.monitors, health.IN_QUORUM))),
                 needs=(JOIN,)),
         Service(OSDS, ceph.storage, (artifacts.drop_in_path("osd"),),
-                Gate(health.OSDS_ACTIVE, RECOVERY_S, health.recovery(ceph.monitors)),
+                Gate(health.OSDS_READY, RECOVERY_S, health.recovery(ceph.monitors)),
                 others_ok=health.MAY_STOP_OSDS, refusal="`ceph status` shows the recovery",
                 needs=(CREATE_OSDS,),
                 before_change=(restart_of("ceph", MONITORS), start_of("ceph", MANAGERS), *before_osds)),
-        Service(MANAGERS, ceph.monitors, (artifacts.drop_in_path("mgr"),),
+        Service(MANAGERS, ceph.monitors, (artifacts.drop_in_path("mgr"), artifacts.BCRYPT),
                 Gate(All((Answers(health.MANAGER), health.MANAGER_ACTIVE)), START_S),
                 needs=(ENABLE_MANAGERS,), before_change=(restart_of("ceph", OSDS),)),
     )
@@ -78,8 +81,8 @@ def monitor_steps(cluster: Cluster, ceph: Topology) -> tuple[Step, ...]:
              "no node has a monitor store or an OSD, so this is a new cluster",
              unless=OnAny(ceph.monitors, HAS_STORE),
              only_if=All((OnEvery(ceph.servers, Not(HAS_STORE)), OnEvery(ceph.storage, disks_blank))),
-             refusal="a new cluster needs blank devices: name others, or wipe these yourself. If they hold "
-                     f"this cluster's OSDs, {recovery}", until=in_quorum),
+             refusal="a new cluster needs blank devices: name others, or run fournines ceph wipe-disk. If "
+                     f"they hold this cluster's OSDs, {recovery}", until=in_quorum),
         Step(RESUME, On.EACH, {node: _start("mon", node) for node in ceph.monitors},
              "a new monitor can only join a running quorum",
              unless=Either((Not(HAS_STORE), Answers(health.MONITOR))), until=in_quorum, needs=(BOOTSTRAP,)),
@@ -97,16 +100,22 @@ def daemon_steps(ceph: Topology, keyring: str, has_users: Predicate) -> tuple[St
     return (
         _on_a_monitor(ceph, USERS, "daemons and clients authenticate with cephx", has_users,
                       (_ceph("auth", "import", "-i", "-", stdin=keyring),), start_of("ceph", MONITORS)),
+        _on_a_monitor(ceph, HOLD, "the manager's modules are about to run for the first time, and would move "
+                      "data. Turn them on with ceph balancer on and ceph osd pool unset noautoscale",
+                      Fact(health.CLUSTER, "modules_may_start"),
+                      # Without --force, the monitors refuse the option of a module that has never loaded.
+                      (_ceph("config", "set", "mgr", "mgr/balancer/active", "false", "--force"),
+                       _ceph("osd", "set", "noautoscale")), USERS),
         Step(ENABLE_MANAGERS, On.EACH, {node: _start("mgr", node) for node in ceph.monitors},
-             "one is active and the others stand by", unless=Answers(health.MANAGER), needs=(USERS,)),
+             "one is active and the others stand by", unless=Answers(health.MANAGER), needs=(HOLD,)),
         Step(CREATE_OSDS, On.EACH,
-             {node: (RunInUnit("fournines-ceph-osds.service",
+             {node: (RunInUnit(CREATE_UNIT,
                                (*NODE_PYTHON, artifacts.SETUP, "create-osds",
                                 *health.osd_arguments(ceph, node)),
-                               timeout_s=START_S * count),) for node, count in ceph.osds.items()},
+                               timeout_s=FORMAT_S * count),) for node, count in ceph.osds.items()},
              "each blank device becomes an OSD", unless=prepared,
              only_if=Fact(health.DISKS, "usable", reason="problem"),
-             refusal="Fournines formats only blank devices: name another one, or wipe it yourself",
+             refusal="Fournines formats only blank devices: name another, or run fournines ceph wipe-disk",
              until=Gate(prepared, START_S), needs=(USERS,)),
     )
 
@@ -127,7 +136,9 @@ def pool_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
     return (*racks, rule, *(
         _on_a_monitor(ceph, _creation(pool), "a client stores its RBD images there",
                       health.pool_exists(pool),
-                      (_ceph("osd", "pool", "create", pool, str(ceph.placement_groups(len(pools)))),
+                      (_ceph("osd", "pool", "create", pool, str(ceph.placement_groups(len(pools))),
+                             # Otherwise the autoscaler shrinks an empty pool, and splits it as it fills.
+                             "--autoscale-mode=off" if ceph.has_files else "--bulk"),
                        *(_ceph("osd", "pool", "set", pool, *setting) for setting in settings.items()),
                        Run(("rbd", "pool", "init", pool), timeout_s=START_S)),
                       RULE, start_of("ceph", MANAGERS)) for pool in pools))
@@ -135,11 +146,15 @@ def pool_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
 
 def rule_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
     """After the failure domain has changed: the pools that have our former rule get the new one."""
-    return tuple(_on_a_monitor(ceph, f"ceph: change the CRUSH rule of pool {pool}",
-                               f"replicas go to different {ceph.failure_domain}s, so most data move",
-                               health.Replicated(pool, ceph.other_rule, sized=False),
-                               (_ceph("osd", "pool", "set", pool, "crush_rule", ceph.rule),), RULE,
-                               _creation(pool)) for pool in pools)
+    def change(pool: str, after: str, *former: str) -> Step:
+        return _on_a_monitor(ceph, f"ceph: change the CRUSH rule of pool {pool}",
+                             f"replicas go to different {ceph.failure_domain}s, so most data move",
+                             All(tuple(health.Replicated(pool, rule, sized=False) for rule in former)),
+                             (_ceph("osd", "pool", "set", pool, "crush_rule", ceph.rule),), RULE, after)
+
+    # The manager creates its pool with the default rule, which has the first failure domain.
+    return (*(change(pool, _creation(pool), ceph.other_rule) for pool in pools),
+            change(MANAGER_POOL, restart_of("ceph", MANAGERS), ceph.other_rule, DEFAULT_RULE))
 
 
 def _creation(pool: str) -> str:

@@ -8,13 +8,19 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from fournines.blueprint.predicate import Judgement
-from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.layers.ceph.topology import REPLICAS
 
 USAGE = "ceph.usage"
 NEARFULL = 0.85   # Ceph's default. It stops backfilling at 0.90
 _KIB_PER_GIB = 1 << 20
+# The whole output for a large cluster is longer than a reply may be.
+_FILTER = ("import json, sys; keys = 'id type name children kb kb_used status reweight'.split(); "
+           "print(json.dumps({'nodes': [{key: item[key] for key in keys if key in item} "
+           "for item in json.load(sys.stdin)['nodes']]}, separators=(',', ':')))")
+_DF = ("sh", "-c", 'tree=$(ceph --connect-timeout=5 --rados-mon-op-timeout=10 osd df tree --format=json) && '
+                   f'printf %s "$tree" | {" ".join(NODE_PYTHON)} -c "$0"', _FILTER)
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,6 +31,8 @@ class Usage:
     """On all OSDs, so with every replica."""
     sizes: Mapping[str, int]
     """Of each host's OSDs that are up and in."""
+    fullest: float = 0.0
+    """The highest utilisation of an OSD, from 0 to 1."""
 
 
 def parse_usage(reply: JsonValue) -> Usage:
@@ -35,15 +43,15 @@ def parse_usage(reply: JsonValue) -> Usage:
         usable = {key: osd["kb"] for key, osd in osds.items() if osd["status"] == "up" and osd["reweight"]}
         return Usage(sum(osd["kb_used"] for osd in osds.values()),
                      {item["name"]: sum(usable.get(child, 0) for child in item["children"])
-                      for item in items if item["type"] == "host"})
+                      for item in items if item["type"] == "host"},
+                     max((osd["kb_used"] / osd["kb"] for osd in osds.values() if osd["kb"]), default=0.0))
     except (ValueError, KeyError, TypeError):
         raise Unreadable("not the output of ceph osd df tree") from None
 
 
 def probe(monitors: tuple[str, ...]) -> Probe:
     """The probe for ``HasRoom``."""
-    return Probe(USAGE, dict.fromkeys(monitors, Run(("ceph", "osd", "df", "tree", "--format=json"))),
-                 parse_usage, costly=True)
+    return Probe(USAGE, dict.fromkeys(monitors, Run(_DF)), parse_usage, costly=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +60,8 @@ class HasRoom:
 
     domains: Mapping[str, str]
     """The failure domain of each host."""
+    lost: str = ""
+    """The host that is left out, if the explanation should name it."""
 
     def judge(self, snapshot: Snapshot, node: str) -> Judgement:
         usage = snapshot.value(node, USAGE)
@@ -64,6 +74,7 @@ class HasRoom:
         fits = sum(min(int(NEARFULL * size), replica) for size in sizes.values())
         because = (f"of {usage.used / _KIB_PER_GIB:.1f} GiB, the other OSDs can take "
                    f"{fits / _KIB_PER_GIB:.1f} GiB before they are {NEARFULL:.0%} full")
+        because = f"without {self.lost}: {because}" if self.lost else because
         return Judgement(fits >= REPLICAS * replica, because, ((node, USAGE, because),))
 
     def __str__(self) -> str:

@@ -8,13 +8,15 @@ from dataclasses import dataclass, field
 from typing import Annotated
 
 from fournines.blueprint.contribution import RbdClient
-from fournines.cluster.changes.impact import ADDED, NEEDED, SHRINKS, Case, disruptive, impossible
+from fournines.cluster.changes.impact import ADDED, NEEDED, SHRINKS, Case, Edit, disruptive, impossible
 from fournines.cluster.notation import USER_PATTERN, Wrong, shown
 from fournines.cluster.topology import STORAGE
 
 _SIZE = re.compile(r"([1-9][0-9]{0,5}) ?([GT])(?:iB)?")
 _DEVICE = re.compile(r"/dev/[A-Za-z0-9][A-Za-z0-9_.:+@/-]*")
 _NAME = re.compile(r"[a-z][a-z0-9_-]{0,62}")
+_EXTERNAL_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]{0,62}")
+_NAMED = {"users": ("glance", "cinder", "nova", "gnocchi"), "pools": ("images", "volumes", "vms", "metrics")}
 _SMALLEST_FILE = 2 << 30
 RESERVED_USERS = ("admin", "bootstrap-osd", "fournines")
 _DEVICES = disruptive("an OSD on that device runs on", "retire it with ceph osd out and ceph osd purge", Case(
@@ -28,6 +30,17 @@ _MEDIUM = impossible("its data would stay on the former OSD", "remove the node, 
         bool(edit.former.file_bytes_of(node.name)) != bool(edit.section.file_bytes_of(node.name))
         for node in edit.new.with_role(STORAGE) for old in edit.old.with_role(STORAGE)
         if old.name == node.name)))
+
+
+def _renames(edit: Edit) -> bool:
+    """Gnocchi's names, which are the last, can be chosen when it is added."""
+    used = None if "gnocchi" in getattr(edit.old.layers.get("api"), "services", ()) else -1
+    return (any(edit.former.user(name) != edit.section.user(name) for name in _NAMED["users"][:used])
+            or any(edit.former.pool(name) != edit.section.pool(name) for name in _NAMED["pools"][:used]))
+
+
+_RENAMED = impossible("images, volumes and instances refer to the former ones",
+                      case=Case("other users or pools", _renames))
 _CLIENTS = disruptive("a removed user keeps its access", "run ceph auth rm", SHRINKS)
 _LATE = disruptive("Glance and Cinder change to RBD, and cannot read what they have stored so far",
                    "save the images first, and upload them again", ADDED)
@@ -41,10 +54,23 @@ class ExternalCeph:
     """Its ceph.conf."""
     keyrings: str
     """A directory with one ceph.client.USER.keyring for each user."""
+    users: Mapping[str, str] = field(default_factory=dict)
+    """Other names for the users glance, cinder, nova and gnocchi, without ``client.``."""
+    pools: Mapping[str, str] = field(default_factory=dict)
+    """Other names for the pools images, volumes, vms and metrics."""
 
     def __post_init__(self) -> None:
         if not (self.config.strip() and self.keyrings.strip()):
             raise Wrong("has an empty path", "write external: {config: ceph/ceph.conf, keyrings: ceph}")
+        for key, usual in _NAMED.items():
+            for name, other in getattr(self, key).items():
+                if name not in usual:
+                    raise Wrong(f"has {shown(name)} in {key}", f"write one of {', '.join(usual)}")
+                if not _EXTERNAL_NAME.fullmatch(other) or other.startswith("client.") or other == "admin":
+                    raise Wrong(f"has the name {shown(other)} in {key}",
+                                "write letters, digits, ., - and _, without client. in front, and not admin")
+        if len({self.pools.get(name, name) for name in _NAMED["pools"]}) < len(_NAMED["pools"]):
+            raise Wrong("has one pool for two purposes", "give each its own pool")
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +80,7 @@ class CephSpec:
     devices: blank block devices that become OSDs, the same on every storage node.
     node_devices: the devices of storage nodes that differ, by node name.
     file_size: for labs. One OSD on each storage node, on a sparse file of this size, such as 10GiB.
-    external: use an existing cluster, and install only the client files.
+    external: use an existing cluster, and install only the client files. Its users and pools rename ours.
     clients: RBD users besides those of the OpenStack services, such as one for backups.
     node_file_size: for labs. The storage nodes that have a file instead of the devices, with its size.
     """
@@ -64,7 +90,7 @@ class CephSpec:
     devices: Annotated[tuple[str, ...], _DEVICES] = ()
     node_devices: Annotated[Mapping[str, tuple[str, ...]], _MEDIUM, _DEVICES] = field(default_factory=dict)
     file_size: Annotated[str, _MEDIUM] = ""
-    external: Annotated[ExternalCeph | None, _FORM] = None
+    external: Annotated[ExternalCeph | None, _FORM, _RENAMED] = None
     clients: Annotated[tuple[RbdClient, ...], _CLIENTS] = ()
     node_file_size: Annotated[Mapping[str, str], _MEDIUM] = field(default_factory=dict)
 
@@ -77,7 +103,7 @@ class CephSpec:
                         "write one of devices: [/dev/sdb], file_size: 10GiB (for labs), or "
                         "external: {config: PATH, keyrings: DIRECTORY}")
         for devices in (self.devices, *self.node_devices.values()):
-            _check_devices(devices)
+            check_devices(devices)
         for size in (*filter(None, [self.file_size]), *self.node_file_size.values()):
             if _bytes(size) < _SMALLEST_FILE:
                 raise Wrong(f"has file_size {shown(size)}", "write 2GiB or more, in GiB or TiB")
@@ -100,13 +126,22 @@ class CephSpec:
         """The devices of a storage node. None if it has a file."""
         return () if node in self.node_file_size else self.node_devices.get(node, self.devices)
 
+    def user(self, usual: str) -> str:
+        """The name of a service's user."""
+        return self.external.users.get(usual, usual) if self.external else usual
+
+    def pool(self, usual: str) -> str:
+        """The name of a service's pool."""
+        return self.external.pools.get(usual, usual) if self.external else usual
+
 
 def _bytes(text: str) -> int:
     size = _SIZE.fullmatch(text)
     return int(size[1]) << (30 if size[2] == "G" else 40) if size else 0
 
 
-def _check_devices(devices: tuple[str, ...]) -> None:
+def check_devices(devices: tuple[str, ...]) -> None:
+    """Raises ``Wrong`` unless each is a path below /dev, and is named once."""
     for device in devices:
         if not _DEVICE.fullmatch(device) or ".." in device:
             raise Wrong(f"has device {shown(device)}",

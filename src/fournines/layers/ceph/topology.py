@@ -62,8 +62,8 @@ class Topology:
         return f"replicated_{'host' if self.racks else 'rack'}"
 
     def placement_groups(self, pools: int) -> int:
-        """``pg_num`` of a new pool: a power of two that gives each OSD up to 100 groups in all. It is not
-        left to the autoscaler, because Debian 13's manager cannot load its Python modules."""
+        """``pg_num`` of a new pool: a power of two that gives each OSD up to 100 groups in all. That is the
+        autoscaler's target too, so it has nothing to move until OSDs are added."""
         if self.has_files:
             return 8
         share = 100 * sum(self.osds.values()) // (REPLICAS * max(pools, 3))

@@ -57,7 +57,7 @@ def _nova(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
     """It reads this one file. A compute must not have the database credentials of nova.conf."""
     config, unit, secret_script = NOVA_FILES
     secrets = ["+" + systemd.command((secret_script, backends.libvirt_secret(site.cluster, user), user))
-               for user in CEPH_USERS]
+               for user in dict.fromkeys(backends.ceph_user(site.cluster, each) for each in CEPH_USERS)]
     permitted = ["+" + systemd.command(remote_nodes.MAY_START_NOVA)] if site.cluster.remote_nodes else []
     command = (site.release.program("nova-compute"), f"--config-file={config}")
     service = {"User": "nova", "Group": "nova", "WorkingDirectory": "~",
@@ -92,10 +92,10 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             "virt_type": spec.hypervisor,
             **emulated,
             "images_type": "rbd",
-            "images_rbd_pool": backends.DISKS_POOL,
+            "images_rbd_pool": backends.ceph_pool(cluster, backends.DISKS_POOL),
             "images_rbd_ceph_conf": backends.CEPH_CONFIG,
-            "rbd_user": "nova",
-            "rbd_secret_uuid": backends.libvirt_secret(cluster, "nova"),
+            "rbd_user": backends.ceph_user(cluster, "nova"),
+            "rbd_secret_uuid": backends.libvirt_secret(cluster, backends.ceph_user(cluster, "nova")),
             "hw_disk_discard": "unmap",
             # Otherwise a q35 guest has room for only one or two more volumes or ports.
             "num_pcie_ports": 16,

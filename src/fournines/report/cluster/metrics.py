@@ -62,6 +62,7 @@ class Metrics(Collector):
             yield from self._availability(poll.status)
             yield from self._roles(poll.status)
             yield from self._redundancy(poll.status)
+            yield from self._storage(poll.status)
 
     def _invariants(self, checked: Sequence[Checked]) -> Iterator[Metric]:
         truths = [((item.invariant.name, item.invariant.severity.value), item.judgement.truth)
@@ -107,6 +108,19 @@ class Metrics(Collector):
                           ("mechanism",),
                           (((test.name,), datetime.fromisoformat(test.at).timestamp() if test.at else 0)
                            for test in status.self_tests))
+
+    def _storage(self, status: Status) -> Iterator[Metric]:
+        for name, text in (("used_bytes", "Space in use, with all replicas."),
+                           ("size_bytes", "The size of all working disks."),
+                           ("fullest_ratio", "How full the fullest disk is."),
+                           ("absorbs_node_loss", "1 if the other nodes have room for any one's replicas.")):
+            yield self._gauge(f"storage_{name}", text, ("storage",),
+                              (((each.name,), value) for each in status.storage
+                               if (value := getattr(each, name)) is not None))
+        yield self._gauge("storage_health_check", "1 for each health check that is raised and not muted.",
+                          ("storage", "check", "severity"),
+                          (((each.name, check.code, check.severity.value), 1)
+                           for each in status.storage for check in each.checks))
 
     def _gauge(self, name: str, text: str, labels: Sequence[str], samples: Iterable[Sample]) -> Metric:
         gauge = GaugeMetricFamily(f"fournines_{name}", text, labels=["cluster", *labels])

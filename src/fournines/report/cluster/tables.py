@@ -9,6 +9,7 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
+from fournines.blueprint.contribution import StorageReport
 from fournines.blueprint.node_names import IN_FULL, grouped, name_list
 from fournines.cluster.timers import ChainRow, Row
 from fournines.engine.status import Condition, Loss, MembersStatus, SingletonStatus, State, Status
@@ -82,6 +83,8 @@ def show_status(console: Console, status: Status) -> None:
                       _margin(members))
     console.print(table)
     console.print()
+    for storage in status.storage:
+        _show_storage(console, storage)
     if status.self_tests:
         table = _table("standby mechanism", "last successful test", "reported by")
         for self_test in status.self_tests:
@@ -89,6 +92,22 @@ def show_status(console: Console, status: Status) -> None:
         console.print(table)
         console.print()
     _show_losses(console, status.losses)
+
+
+def _show_storage(console: Console, storage: StorageReport) -> None:
+    if storage.used_bytes is None or storage.size_bytes is None:
+        console.print(line((storage.name, STRONG), (": capacity unknown", DOUBTFUL)))
+    else:
+        used, size = storage.used_bytes / 2**30, storage.size_bytes / 2**30
+        console.print(line((storage.name, STRONG), f": {used:,.1f} of {size:,.1f} GiB used with all replicas"
+                           f"; the fullest disk is at {storage.fullest_ratio:.0%}"))
+        console.print(line("  after the loss of a node: ", {
+            True: ("the others have room for its replicas", GOOD),
+            False: ("the others lack room for its replicas", DOUBTFUL),
+            None: ("its replicas are missing until it returns", QUIET)}[storage.absorbs_node_loss]))
+    for check in storage.checks:
+        console.print(line((f"  {check.severity}: ", _SEVERITY[check.severity]), str(check)))
+    console.print()
 
 
 def _show_unmet(console: Console, status: Status) -> None:

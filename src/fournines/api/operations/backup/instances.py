@@ -89,7 +89,8 @@ class Instances:
         self._moved = {uuid: host for uuid, host in map(str.split, rows.splitlines())}
         if "cinder" in getattr(context.site.cluster.layers["api"], "services", ()):
             images = await _output(context, self._database, "list the volumes in Ceph",
-                                   ("rbd", "--id", "cinder", "ls", backends.VOLUMES_POOL))
+                                   ("rbd", "--id", backends.ceph_user(context.site.cluster, "cinder"), "ls",
+                                    backends.ceph_pool(context.site.cluster, backends.VOLUMES_POOL)))
             known = {f"volume-{uuid}" for uuid in (await self._query(context, _VOLUMES)).split()}
             context.result["unknown_volumes"] = unknown = list(_unknown_volumes(images.split(), known))
             _report(context, "volumes that Cinder does not know; cinder manage takes one over", unknown)

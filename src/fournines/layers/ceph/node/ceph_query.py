@@ -54,7 +54,8 @@ def commands_of(cluster: Any) -> Command:
 
 def cluster_state(run: Command) -> dict[str, object]:
     """The fields of ``health.ClusterState``. Keys leave the node only as digests."""
-    status, crush = run("status"), run("osd crush dump")
+    status, crush, dump = run("status"), run("osd crush dump"), run("osd dump")
+    applications = {name for pool in dump["pools"] for name in pool["application_metadata"]}
     osds = status["osdmap"]
     groups = {each["state_name"]: each["count"] for each in status["pgmap"].get("pgs_by_state", ())}
     rules = {rule["rule_id"]: rule["rule_name"] for rule in crush["rules"]}
@@ -70,18 +71,21 @@ def cluster_state(run: Command) -> dict[str, object]:
                             + f" at the last report; {osds['num_up_osds']} of {osds['num_osds']} OSDs are up",
         "pools": {pool["pool_name"]: f"size {pool['size']}, min_size {pool['min_size']}, "
                                      f"rule {rules.get(pool['crush_rule'])}"
-                  for pool in run("osd dump")["pools"] if "rbd" in pool["application_metadata"]},
+                  for pool in dump["pools"] if {"rbd", "mgr"} & set(pool["application_metadata"])},
         "rules": sorted(rules.values()),
         "parents": {hosts[item["id"]]: bucket["name"] for bucket in crush["buckets"]
                     for item in bucket["items"] if item["id"] in hosts},
         "users": [_digest(user) for user in run("auth ls")["auth_dump"]
                   if not user["entity"].startswith("osd.")],
+        "not_serving": [str(osd["osd"]) for osd in dump["osds"] if not (osd["up"] and osd["in"])],
+        # The modules create the manager's pool within seconds of their first start.
+        "modules_may_start": not applications or "mgr" in applications or "noautoscale" in dump["flags"],
     }
 
 
 def _is_clean(states: set[str]) -> bool:
     """A group that the balancer is moving has all its replicas, and counts as clean."""
-    impaired = {"degraded", "undersized", "stale", "inconsistent"}
+    impaired = {"degraded", "undersized", "stale", "inconsistent", "backfill_toofull"}
     return "active" in states and bool(states & {"clean", "remapped"}) and not states & impaired
 
 

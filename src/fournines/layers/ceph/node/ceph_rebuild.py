@@ -18,6 +18,7 @@ from pathlib import Path
 
 sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
 from fournines.layers.node.disk_content import Refused, tool
+from fournines.layers.node.osd_volumes import volumes
 
 DATA = Path("/var/lib/ceph")
 WORK = DATA / "tmp" / "fournines-rebuild"
@@ -41,16 +42,16 @@ def receive_store() -> None:
         tool("tar", "--extract", f"--file={WORK}/store.tar", f"--directory={STORE}", timeout_s=TIMEOUT_S)
 
 
-def blocks(path: Path) -> Iterator[Path]:
-    """Where BlueStore is: in a file, or in the logical volume that ceph-volume made on a device."""
+def blocks(path: Path, fsid: str = "") -> Iterator[Path]:
+    """Where BlueStore is: in a file, or in the logical volumes on a device and all those of ``fsid``."""
     if path.is_file():
         if "ceph_bluestore" in tool("blkid", "--probe", str(path), check=False):
             yield path
         return
-    listed = tool("pvs", "--noheadings", "--options", "lv_path,lv_tags", str(path), check=False)
-    for volume in dict.fromkeys(line.split()[0] for line in listed.splitlines() if "ceph.type=block" in line):
-        tool("lvchange", "--activate", "y", volume)
-        yield Path(volume)
+    for volume in volumes():
+        if volume.cluster == fsid or volume.device == str(path.resolve()):
+            tool("lvchange", "--activate", "y", volume.path)
+            yield Path(volume.path)
 
 
 def data_directory(block: Path, fsid: str) -> Path:
@@ -76,7 +77,7 @@ def data_directory(block: Path, fsid: str) -> Path:
 
 def collect(fsid: str, *paths: str) -> None:
     """Pass the store on with this node's additions."""
-    for block in (each for path in paths for each in blocks(Path(path))):
+    for block in dict.fromkeys(each for path in paths for each in blocks(Path(path), fsid)):
         directory = data_directory(block, fsid)
         tool("ceph-objectstore-tool", "--data-path", str(directory), "--no-mon-config",
              "--op", "update-mon-db", "--mon-store-path", str(STORE), timeout_s=TIMEOUT_S)

@@ -15,15 +15,19 @@ from pathlib import Path
 
 sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
 from fournines.layers.node.disk_content import Refused, holds, in_use, tool
+from fournines.layers.node.osd_volumes import Osd, Volume, enabled, volumes
 
 DATA = Path("/var/lib/ceph")
 SOCKETS = Path("/run/ceph")
 ENABLED = Path("/etc/systemd/system/ceph-osd.target.wants")
 MONITOR_KEYRING = Path("/etc/fournines/ceph.mon.keyring")
 FORMAT_TIMEOUT_S = 900.0
+CRASHES = 5   # restarts in a row after which an OSD counts as failed
 
 # The states of a device or file. Any other text says why it cannot be used.
 BLANK, INACTIVE, PREPARED = "blank", "inactive", "prepared"
+FAILED = "failed"     # of an OSD whose disk is gone
+UNUSED = "unused"     # of a blank device whose name may have been that of an OSD before the last boot
 
 
 def create_monitor(fsid: str, name: str, addresses: str) -> None:
@@ -48,41 +52,116 @@ def create_monitor(fsid: str, name: str, addresses: str) -> None:
     tool("rm", "-rf", str(work))
 
 
-def active_osds() -> int:
-    """The number of local OSDs whose admin socket reports the state active."""
-    count = 0
+def _active() -> set[str]:
+    """The numbers of the local OSDs whose admin socket reports the state active."""
+    found = set()
     for path in SOCKETS.glob("ceph-osd.*.asok"):
         try:
             with socket.socket(socket.AF_UNIX) as link:
-                link.settimeout(2.0)
+                link.settimeout(5.0)
                 link.connect(str(path))
                 link.sendall(b'{"prefix": "status"}\0')
                 with link.makefile("rb") as reply:
-                    count += json.loads(reply.read(int.from_bytes(reply.read(4), "big")))["state"] == "active"
+                    if json.loads(reply.read(int.from_bytes(reply.read(4), "big")))["state"] == "active":
+                        found.add(path.name.split(".")[1])
         except (OSError, ValueError, KeyError):   # stopped, hung or still starting
             continue
-    return count
+    return found
+
+
+def active_osds() -> int:
+    """The number of active local OSDs."""
+    return len(_active())
+
+
+def failed_osds(expected: int, active: set[str]) -> list[Osd]:
+    """The OSDs whose disk is gone or unreadable, and those that keep crashing while others here run. If all
+    crash, the cause is more likely their configuration."""
+    if not (ours := enabled()):
+        return []
+    present = {each.osd for each in volumes()}.intersection(ours)
+    crashing = [osd for osd in sorted(present) if active and osd.number not in active and int(
+        tool("systemctl", "show", "--value", "--property=NRestarts", f"ceph-osd@{osd.number}")) >= CRASHES]
+    return [*(osd for osd in ours if osd not in present and len(present) < expected), *crashing]
+
+
+def local_osds(expected: int) -> dict[str, object]:
+    """The fields of ``health.LocalOsds``. LVM is queried only if an OSD is missing."""
+    active = _active()
+    failed = {osd.number for osd in failed_osds(expected, active)} if len(active) < expected else set()
+    return {"active": len(active), "all_active": len(active) >= expected,
+            "rest_active": len(active | failed) >= expected, "failed": sorted(failed)}
 
 
 def _text(path: Path) -> str:
     return path.read_text().strip() if path.exists() else ""
 
 
-def device_state(device: str, fsid: str) -> str:
-    """Recognises an OSD by the LVM tags that ceph-volume sets."""
+def _is_set_up(osd: Osd) -> bool:
+    return osd in enabled() and _text(DATA / "osd" / f"ceph-{osd.number}" / "fsid") == osd.uuid
+
+
+def _members(fsid: str, found: list[Volume], *, must_know: bool = False) -> tuple[list[Volume], list[Osd]]:
+    """The cluster's volumes, and its OSDs here that have lost theirs. Purged OSDs are left out: activating
+    one would displace the OSD that has its number now. The monitors are queried only if something is amiss.
+    """
+    ours = [each for each in found if each.cluster == fsid]
+    lost = [osd for osd in enabled() if osd not in {each.osd for each in found}]
+    if not lost and all(_is_set_up(each.osd) for each in ours):
+        return ours, []
+    listed = tool("ceph", "--name=client.fournines", "--connect-timeout=20", "osd", "info", "--format=json",
+                  check=must_know)
+    return ([each for each in ours if not listed or each.osd.uuid in listed or _is_set_up(each.osd)],
+            [osd for osd in lost if not listed or osd.uuid in listed])
+
+
+def _content(device: str, found: list[Volume]) -> str:
     if not os.path.exists(device):
         return f"{device} does not exist"
-    listed = tool("pvs", "--noheadings", "--options", "lv_tags", device, check=False)
-    tags = dict(tag.split("=", 1) for tag in listed.replace(",", " ").split() if "=" in tag)
-    if tags.get("ceph.cluster_fsid") == fsid:
-        directory = DATA / "osd" / f"ceph-{tags.get('ceph.osd_id')}"
-        return PREPARED if _text(directory / "fsid") == tags.get("ceph.osd_fsid") else INACTIVE
-    if "ceph.cluster_fsid" in tags:
-        return f"{device} holds an OSD of Ceph cluster {tags['ceph.cluster_fsid']}"
-    found = holds(device)
-    if found != BLANK:
-        return found if found.startswith(device) else f"{device} holds {found}"
+    for volume in found:
+        if volume.device == os.path.realpath(device):
+            return f"{device} holds {volume.osd} of Ceph cluster {volume.cluster}"
+    try:
+        content = holds(device)
+    except (Refused, OSError) as problem:
+        return f"{device} cannot be read: {problem}"
+    if content != BLANK:
+        return content if content.startswith(device) else f"{device} holds {content}"
     return f"{device} is in use" if in_use(device) else BLANK
+
+
+def device_state(device: str, fsid: str) -> str:
+    """The state of one device, regardless of the others."""
+    found = volumes()
+    for volume in _members(fsid, found)[0]:
+        if volume.device == os.path.realpath(device):
+            return PREPARED if _is_set_up(volume.osd) else INACTIVE
+    return _content(device, found)
+
+
+def _device_states(fsid: str, paths: list[str]) -> dict[str, str]:
+    """The state of each OSD, and of the paths that are left when each OSD has accounted for one.
+
+    An OSD on a disk that no path names accounts for a name such as /dev/sdb, which may be any disk after a
+    boot, or for a path that is gone. One without a disk accounts for any path. What is at such a path today
+    is neither formatted nor a problem.
+    """
+    found = volumes()
+    (ours, lost), real = _members(fsid, found), set(map(os.path.realpath, paths))
+    result = {each.osd.uuid: PREPARED if _is_set_up(each.osd) else INACTIVE for each in ours}
+    result |= {osd.uuid: FAILED for osd in lost}
+    rest = {path: _content(path, found) for path in paths
+            if os.path.realpath(path) not in {each.device for each in ours}}
+    moved = min(sum(each.device not in real for each in ours),
+                sum(not (path.startswith("/dev/disk/") and os.path.exists(path)) for path in rest))
+    blank = [path for path, content in rest.items() if content == BLANK]
+    vacancies = len(rest) - moved - len(lost)
+    if vacancies <= 0:
+        return result | dict.fromkeys(blank, UNUSED)
+    if len(blank) > vacancies:
+        return result | {blank[0]: f"only {vacancies} of {', '.join(blank)} can be new: replace failed disks "
+                                   "first, and write /dev/disk/by-id paths"}
+    return result | (dict.fromkeys(blank, BLANK) if len(blank) == vacancies else rest)
 
 
 def osd_on(file: Path) -> Path | None:
@@ -149,18 +228,59 @@ def _uuid_of(pending: Path) -> str:
 
 
 def states(fsid: str, paths: list[str], file_size: int) -> dict[str, str]:
-    """The state of each device or file."""
+    """The state of each file, or of each OSD and each device that is to become one."""
     real = [os.path.realpath(path) for path in paths]
-    return {path: f"{path} is named twice, as {target}" if real.count(target) > 1
-            else file_state(Path(path), file_size) if file_size else device_state(path, fsid)
-            for path, target in zip(paths, real, strict=True)}
+    if twice := {path: f"{path} is named twice, as {target}" for path, target in zip(paths, real, strict=True)
+                 if real.count(target) > 1}:
+        return twice
+    if file_size:
+        return {path: file_state(Path(path), file_size) for path in paths}
+    return _device_states(fsid, paths)
 
 
 def summary(found: dict[str, str]) -> dict[str, object]:
-    """The fields of ``health.Disks``."""
-    problem = "; ".join(state for state in found.values() if state not in (BLANK, INACTIVE, PREPARED))
-    return {"prepared": set(found.values()) == {PREPARED}, "blank": set(found.values()) == {BLANK},
+    """The first fields of ``health.Disks``."""
+    settled = {PREPARED, FAILED, UNUSED}
+    problem = "; ".join(state for state in found.values() if state not in (BLANK, INACTIVE, *settled))
+    return {"prepared": set(found.values()) <= settled, "blank": set(found.values()) == {BLANK},
             "usable": not problem, "problem": problem}
+
+
+def disks(fsid: str, paths: list[str], file_size: int) -> dict[str, object]:
+    """The fields of ``health.Disks``."""
+    found = states(fsid, paths, file_size)
+    if file_size:
+        return summary(found)
+    failed, present = failed_osds(len(paths), _active()), volumes()
+    warnings = [f"the disk of {osd} has failed" for osd in failed] or [
+        f"{path} is blank but is not formatted, because another OSD may have had its name: write "
+        "/dev/disk/by-id paths in the cluster file" for path, state in found.items() if state == UNUSED]
+    contents = {path: _content(path, present) for path in paths}
+    return {**summary(found), "warning": "; ".join(warnings), "contents": contents,
+            "blank": set(contents.values()) == {BLANK} and all(each.cluster != fsid for each in present),
+            "osds": [" ".join(osd) for osd in enabled()], "failed": [" ".join(osd) for osd in failed]}
+
+
+def _format(device: str) -> None:
+    tool("ceph-volume", "lvm", "create", "--bluestore", "--data", device, timeout_s=FORMAT_TIMEOUT_S)
+
+
+def _activate(volume: Volume) -> None:
+    """ceph-volume expects an active volume, which it is not if LVM was installed after the boot."""
+    tool("lvchange", "--activate", "y", volume.path)
+    tool("ceph-volume", "lvm", "activate", "--bluestore", *volume.osd, timeout_s=FORMAT_TIMEOUT_S)
+
+
+def _set_up_existing(fsid: str) -> None:
+    """Forget the OSDs that have lost their disk and were purged, and activate the others."""
+    found = volumes()
+    ours, lost = _members(fsid, found, must_know=True)
+    for osd in set(enabled()).difference(lost, (each.osd for each in found)):
+        stop_osd(osd)
+        tool("systemctl", "disable", osd.unit)
+    for volume in ours:
+        if not _is_set_up(volume.osd):
+            _activate(volume)
 
 
 def create_osds(fsid: str, paths: list[str], file_size: int) -> None:
@@ -168,6 +288,8 @@ def create_osds(fsid: str, paths: list[str], file_size: int) -> None:
     found = states(fsid, paths, file_size)
     if problem := summary(found)["problem"]:
         raise Refused(f"{problem}: no OSD was created")
+    if not file_size:
+        _set_up_existing(fsid)
     for path, state in found.items():
         if file_size:
             if state == BLANK:
@@ -176,10 +298,33 @@ def create_osds(fsid: str, paths: list[str], file_size: int) -> None:
             if directory := osd_on(Path(path)):
                 tool("systemctl", "enable", "--now", _unit(directory))
         elif state == BLANK:
-            tool("ceph-volume", "lvm", "create", "--bluestore", "--data", os.path.realpath(path),
-                 timeout_s=FORMAT_TIMEOUT_S)
-    if not file_size and INACTIVE in found.values():
-        tool("ceph-volume", "lvm", "activate", "--all", timeout_s=FORMAT_TIMEOUT_S)
+            _format(path)
+
+
+def stop_osd(osd: Osd) -> None:
+    """Stop it and release its disk, but keep the record of it. Its number may be another OSD's by now."""
+    directory, unit = DATA / "osd" / f"ceph-{osd.number}", f"ceph-osd@{osd.number}.service"
+    tool("systemctl", "stop", osd.unit, check=False)
+    if _text(directory / "fsid") not in ("", osd.uuid):
+        return
+    tool("systemctl", "disable", "--runtime", "--now", unit, timeout_s=FORMAT_TIMEOUT_S)
+    tool("systemctl", "reset-failed", unit, check=False)
+    if os.path.ismount(directory):
+        tool("umount", str(directory))
+    for mapping in Path("/dev/mapper").glob(f"*-osd--block--{osd.uuid.replace('-', '--')}"):
+        tool("dmsetup", "remove", "--retry", mapping.name, check=False)
+
+
+def replace_osd(osd: Osd, fsid: str, device: str) -> None:
+    """The old OSD is forgotten last, which tells a repeated run that the replacement is complete."""
+    state = device_state(device, fsid)
+    if state == BLANK:
+        _format(device)
+    elif state == INACTIVE:
+        _activate(next(each for each in volumes() if each.device == os.path.realpath(device)))
+    elif state != PREPARED:
+        raise Refused(f"{state}: no OSD was created")
+    tool("systemctl", "disable", osd.unit)
 
 
 def main(argv: list[str]) -> int:
@@ -195,15 +340,22 @@ def main(argv: list[str]) -> int:
         command.add_argument("fsid")
         command.add_argument("--file-size", type=int, default=0, help="the paths are files of so many bytes")
         command.add_argument("paths", nargs="+")
+    for name, more in (("stop-osd", ()), ("replace-osd", ("fsid", "device"))):
+        command = commands.add_parser(name, help="a part of fournines ceph replace-disk")
+        for argument in ("number", "uuid", *more):
+            command.add_argument(argument)
     given = parser.parse_args(argv)
     try:
         if given.command == "monitor":
             create_monitor(given.fsid, given.name, given.new)
         elif given.command == "osds":
-            active = active_osds()
-            print(json.dumps({"active": active, "all_active": active >= given.expected}))
+            print(json.dumps(local_osds(given.expected)))
+        elif given.command == "stop-osd":
+            stop_osd(Osd(given.number, given.uuid))
+        elif given.command == "replace-osd":
+            replace_osd(Osd(given.number, given.uuid), given.fsid, given.device)
         elif given.command == "disks":
-            print(json.dumps(summary(states(given.fsid, given.paths, given.file_size))))
+            print(json.dumps(disks(given.fsid, given.paths, given.file_size)))
         else:
             create_osds(given.fsid, given.paths, given.file_size)
     except (Refused, OSError) as problem:

@@ -6,6 +6,8 @@ Sources: Gnocchi's installation and operating guides (4.6); Debian's gnocchi 4.6
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from fournines.artifacts import ini
 from fournines.blueprint.contribution import RbdClient
 from fournines.blueprint.files import NodeFile
@@ -52,8 +54,10 @@ def _config(site: Site) -> ini.Document:
         "keystone_authtoken": SERVICE.authtoken(site),
         "metricd": {"workers": settings.spec_of(site.cluster).workers},
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
-        "storage": {"driver": "ceph", "ceph_pool": CEPH_USER.pools[0], "ceph_username": CEPH_USER.user,
-                    "ceph_keyring": CEPH_USER.keyring, "ceph_conffile": backends.CEPH_CONFIG},
+        "storage": {"driver": "ceph", "ceph_pool": backends.ceph_pool(site.cluster, CEPH_USER.pools[0]),
+                    "ceph_username": (user := backends.ceph_user(site.cluster, CEPH_USER.user)),
+                    "ceph_keyring": replace(CEPH_USER, user=user).keyring,
+                    "ceph_conffile": backends.CEPH_CONFIG},
     })
 
 

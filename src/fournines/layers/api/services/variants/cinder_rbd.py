@@ -51,10 +51,10 @@ def _config(site: Site, node: Node) -> ini.Document:
         "ceph": {
             "volume_driver": "cinder.volume.drivers.rbd.RBDDriver",
             "volume_backend_name": "ceph",
-            "rbd_pool": backends.VOLUMES_POOL,
+            "rbd_pool": backends.ceph_pool(cluster, backends.VOLUMES_POOL),
             "rbd_ceph_conf": backends.CEPH_CONFIG,
-            "rbd_user": "cinder",
-            "rbd_secret_uuid": backends.libvirt_secret(cluster, "cinder"),
+            "rbd_user": backends.ceph_user(cluster, "cinder"),
+            "rbd_secret_uuid": backends.libvirt_secret(cluster, backends.ceph_user(cluster, "cinder")),
             "report_discard_supported": True,
         },
         "coordination": {"backend_url": settings.coordination_url(site, "cinder")},

@@ -31,7 +31,8 @@ def _config(site: Site, node: Node) -> ini.Document:
         # With the URL, Nova and Cinder clone a raw image inside Ceph and do not download it.
         "DEFAULT": {**sections["DEFAULT"], "enabled_backends": "ceph:rbd", "show_image_direct_url": True},
         "glance_store": {"default_backend": "ceph"},
-        "ceph": {"rbd_store_pool": backends.IMAGES_POOL, "rbd_store_user": "glance",
+        "ceph": {"rbd_store_pool": backends.ceph_pool(site.cluster, backends.IMAGES_POOL),
+                 "rbd_store_user": backends.ceph_user(site.cluster, "glance"),
                  "rbd_store_ceph_conf": backends.CEPH_CONFIG},
     })
 
