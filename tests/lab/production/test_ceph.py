@@ -1,0 +1,131 @@
+"""Ceph on the disks of two virtual machines and a file. Each test leaves the cluster healthy."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from lab.conftest import on
+from lab.controlplane import EXAMPLE, ControlPlane
+
+FAILED_DISK, NEARLY_FULL = "every Ceph disk works and has an OSD", "no Ceph OSD or pool is nearly full"
+ALERTS = EXAMPLE.parents[1] / "monitoring" / "alerts.yml"
+SCRIPT = "/usr/lib/fournines/ceph_query.py"
+# As ceph-mgr does for its modules.
+IMPORT_TWICE = """
+import _interpreters
+for _ in range(2):
+    print(_interpreters.exec(_interpreters.create("legacy"), "import bcrypt"))
+"""
+
+
+def ceph(plane: ControlPlane, command: str):
+    return json.loads(on(plane.lab, "ctl1", "ceph", "--format=json", *command.split()))
+
+
+def eventually(read: Callable[[], object], wanted: object) -> None:
+    deadline = time.monotonic() + 600
+    while (seen := read()) != wanted:
+        assert time.monotonic() < deadline, seen
+        time.sleep(5)
+
+
+def verify(plane: ControlPlane, invariant: str) -> tuple[int, dict[str, object]]:
+    said = plane.run("verify", "--json")
+    return said.code, next(each for each in json.loads(said.out) if each["invariant"] == invariant)
+
+
+def test_the_manager_runs_its_modules_and_the_cluster_is_health_ok(plane: ControlPlane) -> None:
+    eventually(lambda: ceph(plane, "health")["checks"], {})
+    assert ceph(plane, "health")["status"] == "HEALTH_OK"
+    assert ceph(plane, "balancer status")["active"] is True
+    assert ".mgr" in ceph(plane, "osd pool ls")
+
+
+def test_the_manager_still_needs_an_empty_bcrypt(plane: ControlPlane) -> None:
+    fixed = "Debian has fixed this: remove BCRYPT from layers/ceph"
+    source = on(plane.lab, "ctl1", "cat", "/usr/share/ceph/mgr/mgr_util.py")
+    assert "import bcrypt" in source.splitlines(), fixed
+    assert "PyO3" in on(plane.lab, "ctl1", "python3", "-c", IMPORT_TWICE), fixed
+
+
+@pytest.mark.tool("promtool", "prometheus")
+def test_a_nearly_full_cluster_fails_verify_and_fires_an_alert(plane: ControlPlane, tool: str,
+                                                               tmp_path: Path) -> None:
+    fullest = max(osd["kb_used"] / osd["kb"] for osd in ceph(plane, "osd df")["nodes"])
+    try:
+        on(plane.lab, "ctl1", "ceph", "osd", "set-nearfull-ratio", f"{fullest + 0.005:.4f}")   # 51 MiB more
+        for part in range(4):
+            on(plane.lab, "ctl1", "sh", "-ec",
+               f"head -c 32M /dev/urandom | rados -p volumes put filler{part} -")
+        eventually(lambda: "OSD_NEARFULL" in ceph(plane, "health")["checks"], True)
+        code, result = verify(plane, NEARLY_FULL)
+        metrics = plane.run("verify", "--format", "prometheus").out
+    finally:
+        on(plane.lab, "ctl1", "sh", "-c", "ceph osd set-nearfull-ratio 0.85; "
+           "rados -p volumes rm filler0 filler1 filler2 filler3; true")
+    assert (code, result["holds"], result["severity"]) == (1, False, "error")
+
+    samples = [line.rpartition(" ") for line in metrics.splitlines() if line.startswith("fournines_storage")]
+    (tmp_path / "test.yml").write_text(json.dumps({"rule_files": [str(ALERTS)], "tests": [{
+        "interval": "1m",
+        "input_series": [{"series": series, "values": f"{value}x5"} for series, _, value in samples],
+        "promql_expr_test": [{
+            "expr": 'count(ALERTS{alertname="FourninesStorageNearlyFull", alertstate="firing", '
+                    'check="OSD_NEARFULL"})',
+            "eval_time": "3m", "exp_samples": [{"labels": "{}", "value": 1}]}]}]}))
+    done = subprocess.run([tool, "test", "rules", tmp_path / "test.yml"], capture_output=True, text=True,
+                          check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+    plane.wait_healthy()
+
+
+def test_a_failed_disk_does_not_block_apply_and_is_replaced(plane: ControlPlane) -> None:
+    def disks() -> dict[str, str]:
+        listed = json.loads(on(plane.lab, "vm2", "lsblk", "--json", "--nodeps", "-o", "SERIAL,PATH"))
+        return {each["serial"]: each["path"] for each in listed["blockdevices"] if each["serial"]}
+
+    def lab_disk(verb: str) -> None:
+        said = plane.run("lab", "disk", "vm2", verb, "/dev/sdb")
+        assert said.code == 0, said.out + said.err
+
+    former = disks().keys()
+    lab_disk("pull")
+    eventually(lambda: len(disks()), len(former) - 1)
+    # The OSD notices at this write, which ends when the other two have taken over.
+    digest = on(plane.lab, "ctl1", "sh", "-ec", "head -c 4M /dev/urandom >/tmp/kept; "
+                "rados -p volumes put kept /tmp/kept; sha256sum </tmp/kept")
+    eventually(lambda: ceph(plane, "osd stat")["num_up_osds"], 2)
+    _, warning = verify(plane, FAILED_DISK)
+    assert (warning["holds"], warning["severity"]) == (False, "warning")
+    assert "fournines ceph replace-disk" in str(warning["remedy"])
+
+    on(plane.lab, "vm2", "sh", "-c", f"echo >>{SCRIPT}")
+    ended = plane.run("apply", "--json").events[-1]
+    assert (ended["failed"], ended["skipped"]) == (0, 0), ended
+    # Three nodes have nowhere to rebuild the third replica, and the final check says so.
+    assert any("active and clean" in each for each in ended["missing"]), ended
+    plane.assert_no_plan()
+
+    lab_disk("insert")
+    eventually(lambda: len(disks().keys() - former), 1)
+    [device] = (path for serial, path in disks().items() if serial not in former)
+    on(plane.lab, "vm2", "mkswap", device)
+    replace = ("ceph", "replace-disk", "vm2", "--device", device, "--yes")
+    assert "wipe-disk" in plane.run(*replace).err
+    for command in (("ceph", "wipe-disk", "vm2", device, "--yes"), replace):
+        said = plane.run(*command, timeout_s=2400)
+        assert said.code == 0, said.out + said.err
+
+    plane.wait_healthy()
+    assert ceph(plane, "osd stat")["num_osds"] == 3
+    assert verify(plane, FAILED_DISK)[1]["holds"] is True
+    assert on(plane.lab, "ctl1", "sh", "-ec", "rados -p volumes get kept - | sha256sum; "
+              "rados -p volumes rm kept") == digest
+    assert "is in use" in plane.run("ceph", "wipe-disk", "vm2", device, "--destroy-osd", "--dry-run").err
+    plane.assert_no_plan()
