@@ -25,7 +25,7 @@ from lab.conftest import on
 
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "three-controllers.yaml"
 HEALTHY_TIMEOUT_S = 600.0
-BARE_TIMEOUT_S = 7200.0
+DEPLOY_TIMEOUT_S = 7200.0
 Event = dict[str, object]
 
 
@@ -177,12 +177,12 @@ def up_and_applied(folder: Path, example: Path, changes: Mapping[str, str],
     try:
         if bare or before is not None:
             booted = made.run("lab", "up", "--machines-only", *["--bare"] * bare, file,
-                              timeout_s=BARE_TIMEOUT_S)
+                              timeout_s=DEPLOY_TIMEOUT_S)
             assert booted.code == 0, booted.out + booted.err
         if before is not None:
             before(made.lab)
-        up = (made.run("apply", *made.over_ssh, timeout_s=BARE_TIMEOUT_S) if bare
-              else made.run("lab", "up", file))
+        up = (made.run("apply", *made.over_ssh, timeout_s=DEPLOY_TIMEOUT_S) if bare
+              else made.run("lab", "up", file, timeout_s=DEPLOY_TIMEOUT_S))
         assert up.code == 0, up.out + up.err
         yield made
     finally:

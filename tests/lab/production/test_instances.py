@@ -6,11 +6,13 @@ import json
 
 import pytest
 
+from fournines.api.context import open_cluster
 from fournines.lab.drivers.driver import Power
 from fournines.lab.process import run
 from lab.cloud import create_instance, host_of, in_guest, openstack, ssh_words
 from lab.conftest import TIMEOUT_S, eventually, on
 from lab.controlplane import ControlPlane
+from lab.exposure import undocumented
 
 MACHINES = ("vm1", "vm2")
 ON_VLAN = "10.100.0.10"
@@ -135,3 +137,7 @@ def test_apparmor_has_confined_the_instance_and_denied_nothing(plane: ControlPla
         log = on(plane.lab, node, "journalctl", "-o", "cat", "_TRANSPORT=kernel", "_TRANSPORT=audit")
         assert 'apparmor="STATUS"' in log
         assert [line for line in log.splitlines() if 'apparmor="DENIED"' in line] == []
+
+
+def test_every_listening_port_is_documented(plane: ControlPlane) -> None:
+    assert undocumented(plane.lab, open_cluster(plane.file).cluster) == {}
