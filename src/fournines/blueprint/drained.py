@@ -23,6 +23,15 @@ def probe(nodes: Iterable[str]) -> Probe:
     return Probe(PROBE, dict.fromkeys(nodes, ReadFile(MARK)), _parse)
 
 
+def read_by(node: str, script: str) -> Probe:
+    """Whether the installed version of a script knows the mark."""
+    return Probe(f"{PROBE} is read by {script}", {node: ReadFile(script)}, _names_mark)
+
+
+def _names_mark(reply: JsonValue) -> bool:
+    return isinstance(reply, dict) and MARK.encode() in base64.b64decode(str(reply["content"]))
+
+
 def _parse(reply: JsonValue) -> str:
     if not isinstance(reply, dict):
         return NO

@@ -13,12 +13,11 @@ from fournines.blueprint import drained as mark
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work, can_spare
-from fournines.blueprint.predicate import All, OnAny
+from fournines.blueprint.predicate import All, Fact, OnAny
 from fournines.cluster.topology import Cluster
 from fournines.cluster.wording import proposal
 from fournines.engine.apply import COMES_LATE_S
 from fournines.engine.observe import consulted
-from fournines.engine.steps.desired_state import FilesAsWanted, PathState
 from fournines.engine.verify import verify_one
 from fournines.errors import Refused
 from fournines.layers.host import maintenance as host
@@ -90,7 +89,7 @@ async def drained(context: Context) -> tuple[str, ...]:
 def drain_stages(context: Context, node: str) -> list[Stage]:
     """The stages that drain the node. They are refused unless the cluster could lose it at that time."""
     site, (first, *later) = context.site, Drain
-    work = (Work(requires=(*_can_spare(context, node), *_reads_mark(context, node)))
+    work = ((Work(requires=_can_spare(context, node)) + _reads_mark(context, node))
             .then(context.in_phases((first,), lambda life: life.drain, node))
             .then(host.begin_drain(site, node))
             .then(context.in_phases(later, lambda life: life.drain, node)).then(host.end_drain(site, node)))
@@ -133,12 +132,13 @@ def _can_spare(context: Context, node: str) -> tuple[Invariant, ...]:
                       for each in context.blueprint.members), node)
 
 
-def _reads_mark(context: Context, node: str) -> tuple[Invariant, ...]:
-    """The scripts that an earlier version of Fournines installed would ignore the mark."""
-    scripts = tuple(PathState.wanted(each) for each in context.blueprint.files[node]
-                    if mark.MARK.encode() in each.content)
-    return (Invariant(f"the health checks on {node} are up to date",
-                      OnAny((node,), FilesAsWanted({node: scripts})), "fournines apply"),) if scripts else ()
+def _reads_mark(context: Context, node: str) -> Work:
+    """The scripts that an early version of Fournines installed would ignore the mark."""
+    probes = tuple(mark.read_by(node, each.path) for each in context.blueprint.files[node]
+                   if mark.MARK.encode() in each.content)
+    reads = OnAny((node,), All(tuple(Fact(each.name) for each in probes)))
+    return Work(probes=probes, requires=(Invariant(f"the health checks on {node} are up to date", reads,
+                                                   "fournines apply"),)) if probes else Work()
 
 
 async def _require_spare(context: Context, nodes: Collection[str]) -> None:
