@@ -60,4 +60,5 @@ def test_troubleshooting_names_real_invariants():
     cells = re.findall(r"^\|[^|]+\|([^|]+)\|[^|]+\|$", page, flags=re.MULTILINE)
     named = {name for cell in cells for name in re.findall(r"`([^`]+)`", cell)}
     checked = {each.name for each in blueprint(ROOT / "examples" / "cloud.yaml").invariants}
-    assert named - checked == {"every Ceph user reaches its pools"}   # only with an external Ceph
+    assert named - checked == {"every Ceph user reaches its pools",      # only with an external Ceph
+                               "every Ceph disk works and has an OSD"}   # only with devices
