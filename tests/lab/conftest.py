@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import socket
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -89,6 +90,15 @@ def assert_silent_power_loss(lab: Lab, name: str, address: str) -> None:
             peer.recv(1)
     with pytest.raises(CommandFailed, match="powered off"):
         on(lab, name, "true")
+
+
+def reset_through_bmc(lab: Lab, node: str, kind: str) -> None:
+    """A Redfish request from ctl1."""
+    access = lab.bmc.access((node,))
+    url = f"https://{access.address}:{access.port}{access.systems[node]}/Actions/ComputerSystem.Reset"
+    run(lab.machine("ctl1").enter_argv(["curl", "-fsS", "--config", "-", url, "--json",
+                                        json.dumps({"ResetType": kind})]),
+        stdin=f'user = "{access.user}:{lab.bmc.password}"', timeout_s=TIMEOUT_S)
 
 
 def eventually(holds: Callable[[], bool], what: str, timeout_s: float = TIMEOUT_S) -> None:

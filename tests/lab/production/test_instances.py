@@ -8,9 +8,8 @@ import pytest
 
 from fournines.api.context import open_cluster
 from fournines.lab.drivers.driver import Power
-from fournines.lab.process import run
 from lab.cloud import create_instance, host_of, in_guest, openstack, ssh_words
-from lab.conftest import TIMEOUT_S, eventually, on
+from lab.conftest import TIMEOUT_S, eventually, on, reset_through_bmc
 from lab.controlplane import ControlPlane
 from lab.exposure import undocumented
 
@@ -48,15 +47,6 @@ def osd_starts(plane: ControlPlane) -> dict[int, int]:
 def assert_reached_on_the_vlan(plane: ControlPlane, address: str) -> None:
     in_guest(plane, address, f"sudo ip link set eth1 up && sudo ip address replace {ON_VLAN}/24 dev eth1")
     assert on(plane.lab, other_than(host_of(plane)), "sh", "-c", FROM_VLAN) == "SSH-2.0-"
-
-
-def reset(plane: ControlPlane, node: str, kind: str) -> None:
-    """A Redfish request from a controller."""
-    access = plane.lab.bmc.access((node,))
-    url = f"https://{access.address}:{access.port}{access.systems[node]}/Actions/ComputerSystem.Reset"
-    run(plane.lab.machine("ctl1").enter_argv(["curl", "-fsS", "--config", "-", url, "--json",
-                                              json.dumps({"ResetType": kind})]),
-        stdin=f'user = "{access.user}:{plane.lab.bmc.password}"', timeout_s=TIMEOUT_S)
 
 
 def test_it_runs_under_kvm_with_its_disk_on_osds_of_ceph_volume(plane: ControlPlane, address: str) -> None:
@@ -117,10 +107,10 @@ def test_a_machine_returns_from_a_power_loss_with_swapped_disks(plane: ControlPl
     machine, system = plane.lab.machine(node), on(plane.lab, node, "findmnt", "-no", "SOURCE", "/")
     boot = in_guest(plane, address, f"{BOOT_ID} | tee boot && sync")
 
-    reset(plane, node, "ForceOff")
+    reset_through_bmc(plane.lab, node, "ForceOff")
     assert machine.power is Power.OFF
     assert plane.run("lab", "disk", node, "/dev/sdb", "swap", "--with", "/dev/sda").code == 0
-    reset(plane, node, "On")
+    reset_through_bmc(plane.lab, node, "On")
     machine.wait_up(600.0)
     plane.wait_healthy()
 

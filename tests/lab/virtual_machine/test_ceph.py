@@ -1,4 +1,4 @@
-"""Ceph on the disks of two virtual machines and a file. Each test leaves the cluster healthy."""
+"""Ceph on the disk of a virtual machine and on two files. Each test leaves the cluster healthy."""
 
 from __future__ import annotations
 
@@ -87,11 +87,11 @@ def test_a_nearly_full_cluster_fails_verify_and_fires_an_alert(plane: ControlPla
 
 def test_a_failed_disk_does_not_block_apply_and_is_replaced(plane: ControlPlane) -> None:
     def disks() -> dict[str, str]:
-        listed = json.loads(on(plane.lab, "vm2", "lsblk", "--json", "--nodeps", "-o", "SERIAL,PATH"))
+        listed = json.loads(on(plane.lab, "vm1", "lsblk", "--json", "--nodeps", "-o", "SERIAL,PATH"))
         return {each["serial"]: each["path"] for each in listed["blockdevices"] if each["serial"]}
 
     def lab_disk(verb: str) -> None:
-        said = plane.run("lab", "disk", "vm2", verb, "/dev/sdb")
+        said = plane.run("lab", "disk", "vm1", verb, "/dev/sdb")
         assert said.code == 0, said.out + said.err
 
     former = disks().keys()
@@ -105,7 +105,7 @@ def test_a_failed_disk_does_not_block_apply_and_is_replaced(plane: ControlPlane)
     assert (warning["holds"], warning["severity"]) == (False, "warning")
     assert "fournines ceph replace-disk" in str(warning["remedy"])
 
-    on(plane.lab, "vm2", "sh", "-c", f"echo >>{SCRIPT}")
+    on(plane.lab, "vm1", "sh", "-c", f"echo >>{SCRIPT}")
     ended = plane.run("apply", "--json").events[-1]
     assert (ended["failed"], ended["skipped"]) == (0, 0), ended
     # Three nodes have nowhere to rebuild the third replica, and the final check says so.
@@ -115,10 +115,10 @@ def test_a_failed_disk_does_not_block_apply_and_is_replaced(plane: ControlPlane)
     lab_disk("insert")
     eventually(lambda: len(disks().keys() - former), 1)
     [device] = (path for serial, path in disks().items() if serial not in former)
-    on(plane.lab, "vm2", "mkswap", device)
-    replace = ("ceph", "replace-disk", "vm2", "--device", device, "--yes")
+    on(plane.lab, "vm1", "mkswap", device)
+    replace = ("ceph", "replace-disk", "vm1", "--device", device, "--yes")
     assert "wipe-disk" in plane.run(*replace).err
-    for command in (("ceph", "wipe-disk", "vm2", device, "--yes"), replace):
+    for command in (("ceph", "wipe-disk", "vm1", device, "--yes"), replace):
         said = plane.run(*command, timeout_s=2400)
         assert said.code == 0, said.out + said.err
 
@@ -127,5 +127,5 @@ def test_a_failed_disk_does_not_block_apply_and_is_replaced(plane: ControlPlane)
     assert verify(plane, FAILED_DISK)[1]["holds"] is True
     assert on(plane.lab, "ctl1", "sh", "-ec", "rados -p volumes get kept - | sha256sum; "
               "rados -p volumes rm kept") == digest
-    assert "is in use" in plane.run("ceph", "wipe-disk", "vm2", device, "--destroy-osd", "--dry-run").err
+    assert "is in use" in plane.run("ceph", "wipe-disk", "vm1", device, "--destroy-osd", "--dry-run").err
     plane.assert_no_plan()
