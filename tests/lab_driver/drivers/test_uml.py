@@ -16,8 +16,9 @@ from fournines.cluster.timers import derive
 from fournines.engine.compile import exchange
 from fournines.errors import LabError
 from fournines.lab import requirements
-from fournines.lab.drivers import own_kernel, uml, uml_disk
+from fournines.lab.drivers import uml, uml_disk
 from fournines.lab.drivers.nspawn import NspawnMachine
+from fournines.lab.drivers.own_kernel import transport_argv
 from fournines.lab.drivers.uml import Card, Disks, UmlMachine
 from fournines.lab.drivers.uml_kernel import Kernel, fetch, sources
 from fournines.lab.image.apt_sources import Archive
@@ -159,7 +160,7 @@ def test_macs_are_stable_and_unique() -> None:
 
 
 def test_logins_use_the_labs_key_and_check_the_host_key(tmp_path: Path) -> None:
-    words = own_kernel.transport_argv("ctl1", 4711, LabPlaces(tmp_path / "100%"))
+    words = transport_argv("ctl1", 4711, LabPlaces(tmp_path / "100%"))
 
     assert words[0] == "ssh"
     assert words[-1] == "ctl1"
