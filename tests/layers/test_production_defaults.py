@@ -14,6 +14,8 @@ from fournines.api.context import open_cluster
 from fournines.artifacts import ini
 from fournines.blueprint.snapshot import Snapshot, Unreadable
 from fournines.cluster.rules import advice
+from fournines.engine.planner import make_plan
+from fournines.engine.steps.desired_state import PACKAGES
 from fournines.layers.api.housekeeping import name_servers, purge
 from fournines.layers.config import replaced_options
 from fournines.layers.host import disks
@@ -239,3 +241,11 @@ def test_only_a_new_cloud_is_refused_for_a_loopback_name_server(blueprint, serve
     values = {node: {name_servers.PROBE: servers, name_servers.CONFIGURED: configured and node == "ctl2"}
               for node in CONTROLLERS}
     assert blueprint.step(name_servers.CHECK).only_if.judge(Snapshot(values, {}), "ctl1").truth is passes
+
+
+@pytest.mark.parametrize(("version", "planned"), [(None, True), ("1.0", False)])
+def test_proxies_are_disabled_by_the_apply_that_installs_them(blueprint, version, planned):
+    snapshot = Snapshot({node: {PACKAGES: dict.fromkeys(blueprint.packages[node], version),
+                                "api.unused_proxies": ()} for node in CONTROLLERS}, {})
+    steps = {action.step for action in make_plan(blueprint, snapshot, str).actions}
+    assert ("api: disable the unused console proxies" in steps) is planned

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from functools import cache, partial
 
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.node_names import name_list
-from fournines.blueprint.requests import MakeDirectory, RemoveFile, Request, WriteFile
+from fournines.blueprint.requests import MakeDirectory, RemoveFile, Request, Unit, WriteFile
 from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.steps import On, Step
 from fournines.engine import graph, os_release
@@ -28,12 +29,14 @@ from fournines.engine.steps.decide import (
 )
 from fournines.engine.steps.desired_state import file_state
 from fournines.engine.steps.service_steps import STAMPS
+from fournines.engine.steps.step_order import INSTALL
 from fournines.engine.steps.wording import Wording
 from fournines.findings import Finding, Severity
 
 Contents = Mapping[tuple[str, str], bytes]
 """The current content of files, by (node, path)."""
 _Diff = Callable[[str, WriteFile], str]
+_Decided = Mapping[str, tuple[Decision, ...]]
 _NAMED = 3   # how many steps an error about an unreachable node lists
 
 
@@ -50,7 +53,7 @@ def make_plan(blueprint: Blueprint, snapshot: Snapshot, mask: Mask, old: Content
         before = (old or {}).get((node, request.path))
         return "" if before is None else masked(request.path, before, request.content)
 
-    decided = {step.name: decide(step, snapshot) for step in blueprint.steps}
+    decided = _after_installing(blueprint, {step.name: decide(step, snapshot) for step in blueprint.steps})
     wording = Wording(snapshot, (probe.name for probe in blueprint.probes))
     waves = []
     for names in graph.levels(blueprint.needs):
@@ -72,6 +75,20 @@ def contents_to_read(plan: Plan) -> tuple[tuple[str, str], ...]:
     """The (node, path) of files whose content will change and may be shown."""
     return tuple(dict.fromkeys((action.node, change.path) for action in plan.actions
                                for change in action.changes if change.rewrites and not change.secret))
+
+
+def _after_installing(blueprint: Blueprint, decided: _Decided) -> _Decided:
+    """A unit that is not enabled now may be once its package is installed, so keep the steps that disable."""
+    installing = {each.node for each in decided.get(INSTALL, ()) if each.verdict is DecisionKind.ACT}
+
+    def kept(step: Step, decision: Decision) -> Decision:
+        disables = any(isinstance(each, Unit) and each.act == "disable" for each in step.do[decision.node])
+        if not (disables and decision.node in installing and decision.verdict is DecisionKind.NOTHING):
+            return decision
+        return replace(decision, verdict=DecisionKind.ACT,
+                       because=f"{decision.node}: a new package may enable it{CHECKED_AGAIN}")
+
+    return {step.name: tuple(kept(step, each) for each in decided[step.name]) for step in blueprint.steps}
 
 
 def _planned(blueprint: Blueprint, step: Step, decisions: Sequence[Decision], snapshot: Snapshot, mask: Mask,
