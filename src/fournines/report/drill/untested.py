@@ -35,12 +35,18 @@ OWN_KERNELS_CANNOT_SHOW = (
      "starting a process takes about ten times as long. Resource agents and boots are slower, so failover "
      "figures are pessimistic."),
 )
+QEMU_CANNOT_SHOW = (
+    OWN_KERNELS_CANNOT_SHOW[0],
+    ("Speed", "an emulated CPU is 10 to 30 times slower, so failover figures may be pessimistic."),
+)
 NO_LAB_CAN_SHOW = (
     ("Switches", "the lab's bridges learn addresses at once; a real one may add time after an address has "
                  "moved."),
 )
 """The docs on the lab list the same limits."""
-_CONTAINER, _OWN_KERNEL = "nspawn", "uml"   # the names of the lab's drivers
+_BY_DRIVER = {"nspawn": ("Containers, which share one host and one kernel", CONTAINERS_CANNOT_SHOW),
+              "uml": ("With kernels of their own, on one host", OWN_KERNELS_CANNOT_SHOW),
+              "qemu": ("Virtual machines, on one host", QEMU_CANNOT_SHOW)}
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,11 +109,8 @@ def limits(machines: Mapping[str, str] | None) -> tuple[Limit, ...]:
                       "and one kernel, and cannot show this:", (*CONTAINERS_CANNOT_SHOW, *NO_LAB_CAN_SHOW)),)
     if not machines:
         return (Limit("The machines were real hosts, not those of a lab."),)
-    shared, own = (", ".join(name for name, driver in machines.items() if driver == kind)
-                   for kind in (_CONTAINER, _OWN_KERNEL))
-    found = (Limit(f"Containers, which share one host and one kernel: {shared}.", CONTAINERS_CANNOT_SHOW),
-             Limit(f"With kernels of their own, on one host: {own}.", OWN_KERNELS_CANNOT_SHOW))
-    there = [limit for limit, names in zip(found, (shared, own), strict=True) if names]
+    there = [Limit(f"{what}: {', '.join(names)}.", points) for kind, (what, points) in _BY_DRIVER.items()
+             if (names := [name for name, driver in machines.items() if driver == kind])]
     return (*there, Limit("All of them, in the lab's network:", NO_LAB_CAN_SHOW))
 
 
