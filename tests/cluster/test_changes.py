@@ -46,6 +46,7 @@ def changes(example: str, old: str, new: str) -> dict[str, Kind]:
     ("  database: {}\n", "", {"layers.database": Kind.IMPOSSIBLE}),
     ("database: {}", "database: {pattern: active-passive}", {"layers.database.pattern": Kind.IMPOSSIBLE}),
     ("file_size: 10GiB", "devices: [/dev/sdb]", {"layers.ceph.file_size": Kind.IMPOSSIBLE}),
+    ("10GiB", "10GiB\n    node_devices: {ctl1: [/dev/sdb]}", {"layers.ceph.node_devices": Kind.IMPOSSIBLE}),
     ("4.200", "4.220", {}),
     ("4.200", "4.150", {"layers.ovn.floating_range": Kind.DISRUPTIVE}),
     ("172.24.4.0/24", "172.24.4.0/23", {"networks.external.cidr": Kind.IMPOSSIBLE}),
@@ -60,6 +61,16 @@ def changes(example: str, old: str, new: str) -> dict[str, Kind]:
     ("compute], rack: r1", "compute], rack: r4", {})])
 def test_an_edit_of_the_cloud_is_classified(old, new, expected) -> None:
     assert changes("cloud", old, new) == expected
+
+
+@pytest.mark.parametrize(("names", "kinds"), [
+    ("users: {nova: cinder}", [Kind.IMPOSSIBLE]), ("pools: {vms: disks}", [Kind.IMPOSSIBLE]),
+    ("users: {nova: nova}", []), ("pools: {metrics: m}", [])])
+def test_the_names_in_an_external_ceph_cannot_change_once_used(names, kinds) -> None:
+    text = (EXAMPLES / "cloud.yaml").read_text().replace("storage, ", "")
+    old, new = (version_of(text.replace("file_size: 10GiB", f"external: {{config: a, keyrings: b, {each}}}")
+                           .encode(), SPECS) for each in ("", names))
+    assert [change.impact.kind for change in compare(old, new)] == kinds
 
 
 def test_pacemaker_s_services_cannot_change_their_address() -> None:

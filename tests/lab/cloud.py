@@ -12,10 +12,11 @@ from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
 
 THIRD_COMPUTE = ("\nlayers:", "\n  - {name: cmp3, roles: [compute], rack: r3, management: 192.168.52.23, "
                               "tunnel: 10.0.53.23}\nlayers:")
+RENAMED = {"cluster: cloud": "cluster: cloudtest"}
 
 
 def cloud_up(folder: Path) -> AbstractContextManager[ControlPlane]:
-    return up_and_applied(folder, EXAMPLE.with_name("cloud.yaml"), {"cluster: cloud": "cluster: cloudtest"})
+    return up_and_applied(folder, EXAMPLE.with_name("cloud.yaml"), RENAMED)
 
 
 def openstack(plane: ControlPlane, *words: str) -> str:
@@ -24,10 +25,14 @@ def openstack(plane: ControlPlane, *words: str) -> str:
     return said.out
 
 
+def ssh_words(plane: ControlPlane, address: str, command: str) -> tuple[str, ...]:
+    return ("ssh", "-F/dev/null", f"-i{plane.file.parent}/key", "-oBatchMode=yes", "-oConnectTimeout=30",
+            "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null", f"guest@{address}", command)
+
+
 def in_guest(plane: ControlPlane, address: str, command: str) -> str:
     """Run a command over SSH, waiting for the guest to boot."""
-    ssh = ("ssh", "-F/dev/null", f"-i{plane.file.parent}/key", "-oBatchMode=yes", "-oConnectTimeout=30",
-           "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null", f"guest@{address}", command)
+    ssh = ssh_words(plane, address, command)
     deadline = time.monotonic() + 600
     while (said := plane.run("lab", "run", "--cluster", plane.file, "--", *ssh)).code:
         assert time.monotonic() < deadline, said.err

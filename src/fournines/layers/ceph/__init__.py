@@ -4,19 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 
 from fournines.blueprint.contribution import Contribution, Exchange, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.hardware import Disk, Hardware
 from fournines.blueprint.operation import Work
 from fournines.blueprint.preconditions import precondition
 from fournines.cluster.changes.keys import racks_of
 from fournines.cluster.timers import Timers
-from fournines.cluster.topology import Cluster
+from fournines.cluster.topology import STORAGE, Cluster
 from fournines.errors import ClusterFileError
 from fournines.layers.availability import ModelService, Way, replication
 from fournines.layers.ceph import (
     artifacts,
     backup,
+    checks,
     existing_data,
     external,
     health,
@@ -40,6 +43,8 @@ from fournines.layers.lifecycle import (
     Upgrade,
 )
 
+_LAB_DISK_MIB = 10 << 10
+
 
 def _spec(cluster: Cluster) -> CephSpec:
     return cluster.spec(CephSpec) or CephSpec()
@@ -50,13 +55,18 @@ def exchange(cluster: Cluster, timers: Timers) -> Exchange:
     spec = _spec(cluster)
     if problems := list(topology.problems(cluster, spec)):
         raise ClusterFileError(problems)
-    return Exchange(rbd_clients=spec.clients)
+    disks = {node.name: tuple(Disk(path, _LAB_DISK_MIB) for path in spec.devices_of(node.name))
+             for node in cluster.with_role(STORAGE)}
+    return Exchange(rbd_clients=spec.clients,
+                    hardware=tuple(Hardware(node, ("sd_mod",), own) for node, own in disks.items() if own))
 
 
 def secrets(cluster: Cluster, requests: Exchange) -> tuple[SecretNeed, ...]:
     """A key for every daemon and for every user that a layer requested."""
     clients = requests.rbd_clients
     if given := _spec(cluster).external:
+        clients = external.named(_spec(cluster), clients)
+        external.readers(clients)
         return (users.external_config(given), *(users.external_keyring(given, each) for each in clients))
     every = (users.MONITOR, users.ADMIN, *users.imported(topology.monitors(cluster), clients))
     return (SecretNeed(topology.FSID_SECRET, SecretKind.PASSWORD), *(user.secret for user in every))
@@ -90,9 +100,10 @@ def contribute(site: Site) -> Contribution:
         steps=(*procedures.monitor_steps(site.cluster, ceph),
                *procedures.daemon_steps(ceph, keyring, has_users), *procedures.pool_steps(ceph, pools),
                *lost_osds.steps(ceph, joining)),
-        probes=(existing_data.probe(names), *health.probes(ceph), *lost_osds.probes(ceph, joining)),
-        invariants=health.invariants(ceph, pools, usable),
-        members=health.members(ceph))
+        probes=(existing_data.probe(names), *health.probes(ceph), *checks.probes(ceph),
+                *lost_osds.probes(ceph, joining)),
+        invariants=(*health.invariants(ceph, pools, usable), *checks.invariants(ceph)),
+        members=health.members(ceph), storage=(partial(checks.report, ceph),))
 
 
 def _after_change(site: Site, former: Sequence[Cluster]) -> Work:

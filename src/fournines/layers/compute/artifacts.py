@@ -57,7 +57,7 @@ def _nova(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
     """It reads this one file. A compute must not have the database credentials of nova.conf."""
     config, unit, secret_script = NOVA_FILES
     secrets = ["+" + systemd.command((secret_script, backends.libvirt_secret(site.cluster, user), user))
-               for user in CEPH_USERS]
+               for user in dict.fromkeys(backends.ceph_user(site.cluster, each) for each in CEPH_USERS)]
     permitted = ["+" + systemd.command(remote_nodes.MAY_START_NOVA)] if site.cluster.remote_nodes else []
     command = (site.release.program("nova-compute"), f"--config-file={config}")
     service = {"User": "nova", "Group": "nova", "WorkingDirectory": "~",
@@ -65,14 +65,17 @@ def _nova(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
                "ExecStart": systemd.command(command)}
     return (NodeFile(config, ini.emit(_nova_config(site, spec, node)).encode(), 0o640, "root", "nova",
                      secret=True),
-            unit_file(site, unit, "OpenStack Compute hypervisor agent", LIBVIRT_UNIT, service),
+            # libvirt-guests shuts the guests down with the host. If Nova saw that, it would not resume them.
+            unit_file(site, unit, "OpenStack Compute hypervisor agent", LIBVIRT_UNIT, service,
+                      stops_before=("libvirt-guests.service",)),
             script("compute", secret_script))
 
 
 def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
     cluster = site.cluster
     messaging = oslo.messaging(site, BrokerAccount("nova", "api.nova.broker"))
-    emulated: oslo.Section = {"cpu_mode": "none", "tb_cache_size": 64} if spec.hypervisor == "qemu" else {}
+    hypervisor = spec.hypervisor_of(node.name)
+    emulated: oslo.Section = {"cpu_mode": "none", "tb_cache_size": 64} if hypervisor == "qemu" else {}
     return ini.oslo({
         "DEFAULT": {
             "use_stderr": True,
@@ -82,6 +85,8 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             "compute_driver": "libvirt.LibvirtDriver",
             "resume_guests_state_on_host_boot": True,
             "reserved_host_memory_mb": host_memory.reserved_mb(cluster, spec, node),
+            # 15 minutes instead of 3 for a boot volume, which Cinder must convert unless its image is raw.
+            "block_device_allocate_retries": 300,
             # Neutron's hash ring keeps a dead controller's workers for three minutes, and loses their share
             # of the events that say that a port is up. OVN connects the port all the same.
             "vif_plugging_is_fatal": False,
@@ -89,13 +94,13 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             **messaging["DEFAULT"],
         },
         "libvirt": {
-            "virt_type": spec.hypervisor,
+            "virt_type": hypervisor,
             **emulated,
             "images_type": "rbd",
-            "images_rbd_pool": backends.DISKS_POOL,
+            "images_rbd_pool": backends.ceph_pool(cluster, backends.DISKS_POOL),
             "images_rbd_ceph_conf": backends.CEPH_CONFIG,
-            "rbd_user": "nova",
-            "rbd_secret_uuid": backends.libvirt_secret(cluster, "nova"),
+            "rbd_user": backends.ceph_user(cluster, "nova"),
+            "rbd_secret_uuid": backends.libvirt_secret(cluster, backends.ceph_user(cluster, "nova")),
             "hw_disk_discard": "unmap",
             # Otherwise a q35 guest has room for only one or two more volumes or ports.
             "num_pcie_ports": 16,
@@ -116,7 +121,7 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             # The directory that an evacuation leaves behind would keep the instance from migrating back.
             "ensure_libvirt_rbd_instance_dir_cleanup": True,
             # Nova's comparison refuses hosts that can run the guest. libvirt compares the CPUs itself.
-            **({"skip_cpu_compare_on_dest": True} if spec.hypervisor == "kvm" else {}),
+            **({"skip_cpu_compare_on_dest": True} if hypervisor == "kvm" else {}),
         },
         **dict(_consoles(site, spec, node)),
         **oslo.nova_clients(site),
@@ -166,11 +171,12 @@ def _metadata(site: Site, node: Node) -> tuple[NodeFile, ...]:
 
 
 def unit_file(site: Site, path: str, description: str, after: str,
-              service: Mapping[str, systemd.Value]) -> NodeFile:
+              service: Mapping[str, systemd.Value], stops_before: tuple[str, ...] = ()) -> NodeFile:
     """Replaces Debian's unit, which starts after a local database and broker, and gives up on failure."""
     document = systemd.document({
         "Unit": {"Description": f"{description} (written by Fournines)",
-                 "After": f"network-online.target fournines-ovn-chassis.service {after}",
+                 "After": " ".join(("network-online.target fournines-ovn-chassis.service", after,
+                                    *stops_before)),
                  "Wants": f"network-online.target {after}", "StartLimitIntervalSec": 0},
         "Service": {**service, **site.release.unit_settings, "Restart": "always", "RestartSec": 5,
                     "LimitNOFILE": 65535},
