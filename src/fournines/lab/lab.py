@@ -282,7 +282,7 @@ class Lab:
             recipe = bare_recipe(recipe, distro)
         virtual = any(made.driver is Driver.QEMU for made in wanted.values())
         made = builder.ensure(self._roots.images, virtual_recipe(recipe) if virtual else recipe,
-                              self._progress, self._images_in_use())
+                              self._progress, self._images_in_use(), self._cluster.wheels.index)
         if virtual:
             qemu_program.ensure(made, self._progress)
         return made, self._system(made, wanted.values())
