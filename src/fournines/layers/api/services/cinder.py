@@ -7,7 +7,7 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Node
 from fournines.layers.api import settings, units, uwsgi
-from fournines.layers.api.services.service import ApiService, Endpoint, Registry
+from fournines.layers.api.services.service import ApiService, Database, Endpoint, Registry
 from fournines.layers.layer import Site
 from fournines.layers.oslo import Section
 
@@ -58,7 +58,8 @@ SERVICE = ApiService(
     hosts=Registry("api.former hosts in cinder", "/v3/{project}/os-services", "services", ("host",)),
     endpoint=Endpoint("volumev3", "OpenStack Block Storage", "/v3/%(project_id)s"),
     synthetic_path="/v3/{project}/types?limit=1", config=CONFIG,
-    migrate=Run(("cinder-manage", "db", "sync"), user="cinder", timeout_s=600.0),
+    databases=(Database("cinder", (Run(("cinder-manage", "db", "sync"), user="cinder", timeout_s=600.0),),
+                        "db/migrations/versions"),),
     migrate_data=Run(("cinder-manage", "db", "online_data_migrations"), user="cinder", timeout_s=3600.0),
-    migrations="db/migrations/versions", files=files, wsgi=CINDER_WSGI, identity_secret=IDENTITY_SECRET,
+    files=files, wsgi=CINDER_WSGI, identity_secret=IDENTITY_SECRET,
     listing="/v3/volumes?limit=1", can_return=True)

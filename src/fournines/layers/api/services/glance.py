@@ -12,7 +12,7 @@ from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Node
 from fournines.distros import Patch
 from fournines.layers.api import settings, units
-from fournines.layers.api.services.service import ApiService, Endpoint
+from fournines.layers.api.services.service import ApiService, Database, Endpoint
 from fournines.layers.layer import Site
 from fournines.layers.oslo import Section
 from fournines.layers.shipped_library import script
@@ -83,10 +83,10 @@ def sections(site: Site, node: Node) -> dict[str, Section]:
 SERVICE = ApiService(
     name="glance", unit=UNIT, agent="glance-api", port=PORT, uses_layers=("images",),
     endpoint=Endpoint("image", "OpenStack Image"), synthetic_path="/v2/images?limit=1", config=CONFIG,
-    migrate=Run(("glance-manage", "db", "sync"), user="glance", timeout_s=600.0),
+    databases=(Database("glance", (Run(("glance-manage", "db", "sync"), user="glance", timeout_s=600.0),),
+                        "db/sqlalchemy/alembic_migrations/versions"),),
     expand=tuple(Run(("glance-manage", "db", phase), user="glance", timeout_s=600.0)
                  for phase in ("expand", "migrate")),
-    migrations="db/sqlalchemy/alembic_migrations/versions",
     files=files, store=_store, listing="/v2/images?limit=1",
     directories=tuple(NodeDirectory(directory, 0o750, "glance", "glance") for directory in (STAGING, TASKS)),
     identity_secret=IDENTITY_SECRET, can_return=True)

@@ -15,7 +15,7 @@ from fournines.cluster.fernet import FernetKeys
 from fournines.cluster.topology import Node
 from fournines.distros import Patch
 from fournines.layers.api import settings, units, uwsgi
-from fournines.layers.api.services.service import ApiService, Endpoint
+from fournines.layers.api.services.service import ApiService, Database, Endpoint
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
 
@@ -97,9 +97,9 @@ SERVICE = ApiService(
     name="keystone", unit=UNIT, agent="keystone", port=settings.IDENTITY_PORT,
     repeatable_post="/v3/auth/tokens", synthetic_path="/v3/users/{user}/application_credentials",
     endpoint=Endpoint("identity", "OpenStack Identity", "/v3"), config=CONFIG,
-    migrate=Run(("keystone-manage", "db_sync"), user="keystone", timeout_s=600.0),
+    databases=(Database("keystone", (Run(("keystone-manage", "db_sync"), user="keystone", timeout_s=600.0),),
+                        "common/sql/migrations/versions"),),
     expand=(Run(("keystone-manage", "db_sync", "--expand"), user="keystone", timeout_s=600.0),),
-    migrations="common/sql/migrations/versions",
     files=files, wsgi=KEYSTONE_WSGI, keys=keys,
     directories=tuple(NodeDirectory(directory, 0o700, "keystone", "keystone")
                       for directory in (FERNET_KEYS, CREDENTIAL_KEYS)),

@@ -12,7 +12,7 @@ from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Node
 from fournines.layers import backends, oslo
 from fournines.layers.api import settings, units, uwsgi
-from fournines.layers.api.services.service import ApiService, Endpoint
+from fournines.layers.api.services.service import ApiService, Database, Endpoint
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
 
@@ -90,11 +90,13 @@ def _config(site: Site, node: Node) -> ini.Document:
     })
 
 
+_SYNC = Run(("masakari-manage", "db", "sync"), user="masakari", timeout_s=600.0)
+
 # It has no agent check and no client path in drills, because only administrators may use it.
 SERVICE = ApiService(
     name="masakari", on_demand=True,
     unit=UNIT, agent="", port=PORT, config=CONFIG, files=files, wsgi=MASAKARI_WSGI, companions=(ENGINE_UNIT,),
     needs_layers=("messaging",), needs_services=("nova",), check_path="/", admin_check="/v1/segments?limit=1",
-    migrate=Run(("masakari-manage", "db", "sync"), user="masakari", timeout_s=600.0),
-    migrations="db/sqlalchemy/migrations/versions", administrator=True, identity_secret=IDENTITY_SECRET,
+    databases=(Database("masakari", (_SYNC,), "db/sqlalchemy/migrations/versions"),),
+    administrator=True, identity_secret=IDENTITY_SECRET,
     endpoint=Endpoint("instance-ha", "OpenStack Instance HA", "/v1"))

@@ -11,7 +11,7 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Node
 from fournines.layers.api import settings, units, uwsgi
-from fournines.layers.api.services.service import ApiService, Endpoint, Registry
+from fournines.layers.api.services.service import ApiService, Database, Endpoint, Registry
 from fournines.layers.layer import Site
 
 HOST = "neutron-server"
@@ -22,6 +22,7 @@ PORT = 9696
 IDENTITY_SECRET = "api.neutron.identity"  # noqa: S105 - its name in the secret store
 ARGUMENTS = (f"--config-file={CONFIG}", f"--config-file={ML2}")
 NEUTRON_WSGI = uwsgi.Application("neutron", "neutron-api", "", PORT, " ".join(ARGUMENTS))
+_UPGRADE = Run(("neutron-db-manage", *ARGUMENTS, "upgrade", "heads"), user="neutron", timeout_s=900.0)
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
@@ -86,7 +87,7 @@ SERVICE = ApiService(
     hosts=Registry("api.former hosts in neutron", "/v2.0/agents", "agents", ("host",)),
     endpoint=Endpoint("network", "OpenStack Networking"), synthetic_path="/v2.0/networks?limit=1",
     config=CONFIG,
-    migrate=Run(("neutron-db-manage", *ARGUMENTS, "upgrade", "heads"), user="neutron", timeout_s=900.0),
+    databases=(Database("neutron", (_UPGRADE,), "db/migration/alembic_migrations/versions"),),
     expand=(Run(("neutron-db-manage", *ARGUMENTS, "upgrade", "--expand"), user="neutron", timeout_s=900.0),),
-    migrations="db/migration/alembic_migrations/versions", files=files, wsgi=NEUTRON_WSGI,
+    files=files, wsgi=NEUTRON_WSGI,
     identity_secret=IDENTITY_SECRET, listing="/v2.0/networks?limit=1", can_return=True)

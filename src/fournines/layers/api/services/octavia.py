@@ -13,7 +13,7 @@ from fournines.cluster.topology import Node
 from fournines.layers import backends, oslo
 from fournines.layers.api import drain, settings, units, uwsgi
 from fournines.layers.api.services import neutron
-from fournines.layers.api.services.service import ApiService, Endpoint
+from fournines.layers.api.services.service import ApiService, Database, Endpoint
 from fournines.layers.layer import Site
 
 UNIT, AGENT_UNIT = "octavia-api.service", "octavia-driver-agent.service"
@@ -21,6 +21,7 @@ CONFIG, UWSGI = "/etc/octavia/octavia.conf", "/etc/octavia/fournines-uwsgi.ini"
 PORT = 9876
 IDENTITY_SECRET = oslo.identity_secret("octavia")
 OCTAVIA_WSGI = uwsgi.Application("octavia", "octavia-api", "", PORT)
+_UPGRADE = Run(("octavia-db-manage", "upgrade", "head"), user="octavia", timeout_s=900.0)
 _LOAD_BALANCERS = "/v2/lbaas/loadbalancers?limit=1"
 _AWAIT_SOCKET = "until [ -S /run/octavia/get.sock ]; do sleep 1; done"
 _RECONNECT_S = 5   # the provider's back-off would reach 180 s
@@ -80,8 +81,8 @@ def _config(site: Site, node: Node) -> ini.Document:
 SERVICE = ApiService(
     name="octavia", unit=UNIT, agent="", port=PORT, config=CONFIG, files=files, on_demand=True,
     wsgi=OCTAVIA_WSGI, companions=(AGENT_UNIT,), needs_layers=("ovn",), needs_services=("neutron",),
-    migrate=Run(("octavia-db-manage", "upgrade", "head"), user="octavia", timeout_s=900.0),
-    migrations="db/migration/alembic_migrations/versions", uses_broker=False,
+    databases=(Database("octavia", (_UPGRADE,), "db/migration/alembic_migrations/versions"),),
+    uses_broker=False,
     endpoint=Endpoint("load-balancer", "OpenStack Load Balancing"), identity_secret=IDENTITY_SECRET,
     administrator=True, client_certificate=True, check_path="/", synthetic_path=_LOAD_BALANCERS,
     listing=_LOAD_BALANCERS)

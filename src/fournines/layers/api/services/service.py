@@ -126,7 +126,7 @@ class ApiService:
     """0 for a service without an API."""
     endpoint: Endpoint | None = None
     migrate: Run | None = None
-    """With ``migrations``: shorthand for one entry in ``databases``, named after the service."""
+    """With ``migrations``: the only entry of ``databases``, as released callers give and read it."""
     migrations: str = ""
     expand: tuple[Run, ...] = ()
     """The part of its migration that older servers tolerate. Empty if they tolerate all of it."""
@@ -205,6 +205,9 @@ class ApiService:
     def __post_init__(self) -> None:
         if self.migrate and not self.databases:
             object.__setattr__(self, "databases", (Database(self.user, (self.migrate,), self.migrations),))
+        elif not self.migrate and len(self.databases) == 1:
+            object.__setattr__(self, "migrate", self.databases[0].migrate[0])
+            object.__setattr__(self, "migrations", self.databases[0].revisions)
         listing = [each.release for each in PLATFORMS if self.key in each.release.services]
         if listing and not self.releases:
             object.__setattr__(self, "releases", tuple(dict.fromkeys(each.name for each in listing)))
