@@ -1,7 +1,7 @@
 # A whole cloud: three controllers that also store data and route tenant traffic, and two computes.
 # `make demo-cloud` builds it in a lab. For real hosts, remove the settings marked "lab".
 cluster: cloud
-release: 2025.1
+release: 2026.1
 recovery:
   recover_within: 30s           # the longest gap that clients may see after any single failure
 networks:

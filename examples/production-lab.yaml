@@ -2,7 +2,7 @@
 # Open vSwitch's kernel datapath, disks, a bond and VLANs. The controllers stay containers.
 # Without nested KVM on the lab host, it needs more than two cores.
 cluster: production-lab
-release: 2025.1
+release: 2026.1
 recovery:
   recover_within: 30s
 networks:

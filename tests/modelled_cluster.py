@@ -17,6 +17,7 @@ from fournines.blueprint.predicate import All, Fact, OnEvery, Test
 from fournines.blueprint.requests import Reply, Request, Run, RunInUnit, Unit
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, Step
+from fournines.distros.environment import split
 from fournines.engine.steps.desired_state import UnitUp
 from fournines.layers.layer import Layer
 from fournines.nodes.fake import FakeNode, FakeUnit
@@ -94,8 +95,9 @@ def modelled(layer: Layer, gate_s: float = 30.0) -> Layer:
         services = tuple(replace(each, ready=Gate(All((UnitUp(each.unit), *reaches)), gate_s),
                                  others_ok=None, may_start=None, effective=None, joint_restart=None,
                                  live_change=None) for each in real.services)
+        packages = {node: split(names)[0] for node, names in real.packages.items()}   # no wheels to download
         return Contribution(
-            real.packages, real.directories, real.files, services, before_packages=real.before_packages,
+            packages, real.directories, real.files, services, before_packages=real.before_packages,
             steps=tuple(_step(each, gate) for each in real.steps),
             probes=(Probe("model", {node.name: STATE for node in site.cluster.nodes}, dict),) * bool(reaches),
             invariants=tuple(Invariant(each.unit, OnEvery(each.nodes, each.ready.holds), "")

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 LAB = Path(__file__).parent / "lab"
-RELEASES = ("2025.1", "zed")
+RELEASES = ("2026.1", "2025.1", "zed")
 # Any other file or folder in tests/lab is an area of its own: test_bare_hosts.py is bare-hosts.
 AREAS = {
     "three-controllers": "controllers",

@@ -29,6 +29,18 @@ def test_an_example_renders_to_its_golden_files(example: Path, pytestconfig: pyt
     assert not differences, "if this is intended, run make golden:\n" + "\n".join(differences)
 
 
+def test_the_former_release_differs_by_its_golden_diff(tmp_path: Path, as_recorded) -> None:
+    """Together with the cloud's golden files, the diff fixes what 2025.1 gets."""
+    example, former = ROOT / "examples" / "cloud.yaml", tmp_path / "cloud.yaml"
+    former.write_text(example.read_text().replace("release: 2026.1", "release: 2025.1"))
+    new, old = rendered(example), rendered(former)
+    diff = "".join(f"{line}\n" for name in sorted({*new, *old}) if name.startswith(("ctl1/", "cmp1/"))
+                   for line in difflib.unified_diff(new.get(name, "").splitlines(),
+                                                    old.get(name, "").splitlines(), name, name, n=0,
+                                                    lineterm="") if not line.startswith(("@@", "+++")))
+    as_recorded(Path(__file__).with_name("cloud-2025.1.diff"), diff)
+
+
 def test_rendering_is_deterministic() -> None:
     assert rendered(EXAMPLES[0]) == rendered(EXAMPLES[0])
 

@@ -22,6 +22,7 @@ from fournines.lab.lab import Lab
 from fournines.lab.paths import Places
 from fournines.layers.ceph.artifacts import OSD_FILE
 from lab.conftest import on
+from selection import RELEASES
 
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "three-controllers.yaml"
 HEALTHY_TIMEOUT_S = 600.0
@@ -151,6 +152,11 @@ class ControlPlane:
         """Fail, showing the plan, unless it is empty."""
         plan = self.run("plan")
         assert plan.code == 0, plan.out + plan.err
+
+
+def on_release(release: str) -> dict[str, str]:
+    """The change that gives an example of the default release another one."""
+    return {f"release: {RELEASES[0]}": f"release: {release}"}
 
 
 @contextmanager

@@ -6,6 +6,7 @@ import json
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from fournines.api.context import open_cluster
 from fournines.lab.process import run
 from lab.controlplane import ControlPlane
 
@@ -17,7 +18,8 @@ SLOW_STATEMENT_S = 32
 def run_cases(plane: ControlPlane) -> dict[str, dict]:
     """Run all cases at the same time, because they mostly wait. Returns each report by case."""
     def report(node: str, *arguments: str) -> dict:
-        argv = plane.lab.machine(node).enter_argv(("python3", "-c", SCRIPT, *arguments))
+        release = open_cluster(plane.file).cluster.platform.release
+        argv = plane.lab.machine(node).enter_argv(release.command("python3", "-c", SCRIPT, *arguments))
         return json.loads(run(argv, timeout_s=300.0).output.splitlines()[-1])
 
     cases = {"rpc": ("ctl1", "rpc"), "keep-alive": ("ctl2", "keep-alive", MEMBER, VIP),

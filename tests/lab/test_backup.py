@@ -1,4 +1,4 @@
-"""Back up, reinstall every controller and restore, on 2025.1 and from Zed to 2025.1."""
+"""Back up, reinstall every controller and restore, on the default release and from Zed to 2025.1."""
 
 from __future__ import annotations
 

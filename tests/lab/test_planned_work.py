@@ -12,12 +12,12 @@ import pytest
 
 from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
 from lab.package_updates import offer
-from lab.test_upgrade import UNITS, archive, newer, version  # noqa: F401 - archive is a fixture
+from lab.test_upgrade import PACKAGED, UNITS, archive, newer, version  # noqa: F401 - archive is a fixture
 
 
 @pytest.fixture(scope="module")
 def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    changes = {"cluster: demo": "cluster: planned", "recover_within: 5s": "recover_within: 30s"}
+    changes = {"cluster: demo": "cluster: planned", "recover_within: 5s": "recover_within: 30s", **PACKAGED}
     with up_and_applied(tmp_path_factory.mktemp("plane"), EXAMPLE, changes) as made:
         made.wait_healthy()
         yield made

@@ -12,12 +12,13 @@ from pathlib import Path
 import pytest
 
 from lab.conftest import on
-from lab.controlplane import EXAMPLE, ControlPlane, kill_once, up_and_applied
+from lab.controlplane import EXAMPLE, ControlPlane, kill_once, on_release, up_and_applied
 from lab.package_updates import Archive, offer, put, rebuilt
 
 NODES = ("ctl1", "ctl2", "ctl3")
 UNITS = {"haproxy": "haproxy", "keystone": "keystone", "mariadb-server": "mariadb",
          "rabbitmq-server": "rabbitmq-server"}
+PACKAGED = on_release("2025.1")   # so that Keystone is a Debian package too
 # Its preinst fails, so dpkg keeps the installed version.
 BROKEN = {"preinst": "#!/bin/sh\necho this package is broken >&2\nexit 1\n"}
 
@@ -36,8 +37,8 @@ def plane(archive: Archive, tmp_path_factory: pytest.TempPathFactory) -> Iterato
             put(lab.machine(node), "/var/tmp/older.deb", older.read_bytes())
             on(lab, node, "dpkg", "--force-confold", "--install", "/var/tmp/older.deb")
 
-    with up_and_applied(tmp_path_factory.mktemp("plane"), EXAMPLE, {"cluster: demo": "cluster: upgrade"},
-                        before=downgrade) as made:
+    with up_and_applied(tmp_path_factory.mktemp("plane"), EXAMPLE,
+                        {"cluster: demo": "cluster: upgrade", **PACKAGED}, before=downgrade) as made:
         yield made
 
 

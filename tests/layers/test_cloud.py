@@ -56,7 +56,7 @@ def options(blueprint, node, path):
     (", tunnel: 10.0.53.21", "", "node cmp1 has no address in network tunnel"),
     ("  compute:\n    hypervisor: qemu ", " ", "has the role compute, which needs layer compute"),
     ("roles: [compute]", "roles: [computer]", "compute"),
-    ("release: 2025.1", "release: zed", "layer ovn is not supported on release zed"),
+    ("release: 2026.1", "release: zed", "layer ovn is not supported on release zed"),
 ])
 def test_an_incomplete_or_harmful_file_is_refused(tmp_path, old, new, message):
     with pytest.raises(ClusterFileError) as refusal:

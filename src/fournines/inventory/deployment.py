@@ -10,6 +10,7 @@ from pathlib import Path
 from fournines.cluster.config.rules import ON_COMPUTES
 from fournines.cluster.config.values import section_of
 from fournines.cluster.topology import COMPUTE, CONTROLLER
+from fournines.distros import PLATFORMS
 from fournines.findings import Finding, Place
 from fournines.inventory.inputs import Inputs
 from fournines.inventory.notes import Topic
@@ -18,6 +19,8 @@ from fournines.inventory.variables import Variables
 SERVICES = ("keystone", "glance", "placement", "nova", "neutron", "cinder", "octavia", "heat", "horizon",
             "gnocchi", "aodh", "ceilometer", "masakari")
 """Swift is not among them, because its rings are never guessed."""
+RELEASES = tuple(each.release.name for each in PLATFORMS if each.distribution is PLATFORMS[0].distribution)
+"""Those that an imported file can have. The first is the default."""
 
 
 @dataclass(slots=True)
@@ -123,6 +126,8 @@ class Deployment:
     """Every ceph.conf that was found. ``ceph_config`` is the one to use."""
     effective: dict[tuple[str, str, str], dict[str, Option]] = field(default_factory=dict)
     """The option that each host ends up with, by its key."""
+    release: str = ""
+    """The release of OpenStack, if the inventory names one of ``RELEASES``."""
     _assigned: set[Option] = field(default_factory=set, init=False)
 
     def __post_init__(self) -> None:

@@ -8,7 +8,7 @@ from pathlib import Path
 from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, ROLES, STORAGE
 from fournines.inventory.addressing import MISSING, Resolver, add_addresses
 from fournines.inventory.customizing import add_certificates, add_interfaces, add_options, relative
-from fournines.inventory.deployment import SERVICES, Deployment, ipv4
+from fournines.inventory.deployment import RELEASES, SERVICES, Deployment, ipv4
 from fournines.inventory.notes import Topic
 from fournines.inventory.writer import Outline
 from fournines.layers.api.services import descriptions
@@ -20,7 +20,7 @@ def translate(deployment: Deployment, resolve: Resolver, directory: Path) -> Out
                       "same shape,\nand does not adopt the running one. Review every TODO before the first "
                       "apply.")
     outline.put(("cluster",), "openstack", "choose the name before the first plan")
-    outline.put(("release",), 2025.1, "the hosts must run Debian 13")
+    outline.put(("release",), float(deployment.release or RELEASES[0]), "the hosts must run Debian 13")
     outline.put(("recovery", "recover_within"), "30s", "the longest outage after any single failure")
     outline.settings |= {"networks": {}, "vips": {}}
     outline.put(("tls",), {}, "encrypt all traffic; a generated CA issues the missing certificates")

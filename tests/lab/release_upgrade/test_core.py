@@ -10,7 +10,7 @@ from collections.abc import Iterator
 import pytest
 
 from lab.conftest import on
-from lab.controlplane import EXAMPLE, ControlPlane, kill_once, up_and_applied
+from lab.controlplane import EXAMPLE, ControlPlane, kill_once, on_release, up_and_applied
 from lab.test_backup import CONTROLLERS, openstack, populate, state, succeed
 
 OLD, NEW = "2025.1", "2026.1"
@@ -18,7 +18,8 @@ OLD, NEW = "2025.1", "2026.1"
 
 @pytest.fixture(scope="module")
 def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    changes = {"cluster: demo": "cluster: releases", "recover_within: 5s": "recover_within: 30s"}
+    changes = {"cluster: demo": "cluster: releases", "recover_within: 5s": "recover_within: 30s",
+               **on_release(OLD)}
     with up_and_applied(tmp_path_factory.mktemp("plane"), EXAMPLE, changes, reapply=False) as made:
         if "analytics" not in openstack(made, "project", "list"):
             populate(made)

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
+from lab.controlplane import EXAMPLE, ControlPlane, on_release, up_and_applied
 from tls_cluster import plain_text
 
 
@@ -17,6 +17,7 @@ def plane(can_host: None, release: str, tmp_path_factory: pytest.TempPathFactory
     changes = {"cluster: demo": "cluster: controllers"}
     if release != "zed":
         changes["[keystone, glance]"] = "[keystone, glance, placement], workers: 1"
+        changes |= on_release(release)
     with up_and_applied(tmp_path_factory.mktemp("plane"), example, changes) as made:
         made.wait_healthy()
         yield made

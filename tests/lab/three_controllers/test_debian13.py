@@ -1,4 +1,4 @@
-"""What is specific to Debian 13 with OpenStack 2025.1."""
+"""What is specific to Debian 13."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import pytest
 from lab.conftest import on
 from lab.controlplane import ControlPlane
 
-pytestmark = [pytest.mark.only_on("2025.1"), pytest.mark.quick]
+pytestmark = [pytest.mark.only_on("2026.1", "2025.1"), pytest.mark.quick]
 
 
 def test_verify_passes_and_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:
@@ -17,9 +17,9 @@ def test_verify_passes_and_a_second_apply_has_nothing_to_do(plane: ControlPlane)
     assert not shipped & {"glance_api.py", "keystone_wsgi.py", "rabbitmq_code.erl", "rabbitmq_leaders.erl"}
 
 
-def test_plan_refuses_a_file_for_another_release(plane: ControlPlane) -> None:
+def test_plan_refuses_a_file_for_another_release(plane: ControlPlane, release: str) -> None:
     before = plane.file.read_text()
-    plane.change("release: 2025.1", "release: zed")
+    plane.change(f"release: {release}", "release: zed")
     plane.change(", placement", "")
     try:
         said = plane.run("plan")
