@@ -91,7 +91,7 @@ def test_a_failed_disk_does_not_block_apply_and_is_replaced(plane: ControlPlane)
         return {each["serial"]: each["path"] for each in listed["blockdevices"] if each["serial"]}
 
     def lab_disk(verb: str) -> None:
-        said = plane.run("lab", "disk", "vm1", verb, "/dev/sdb")
+        said = plane.run("lab", "disk", "vm1", "/dev/sdb", verb)
         assert said.code == 0, said.out + said.err
 
     former = disks().keys()
