@@ -2,8 +2,8 @@
 
 It uses the node's own library and nova-compute's settings, with the drills' account and virtual host. It is
 sent like the agent and never installed. The first input line is JSON: {"config", "user", "password",
-"vhost", "timeout_s"}. Each further line is a value to send in one call. The output for it is "VALUE ok" or
-"VALUE ERROR". The program ends with its input.
+"vhost", "timeout_s", "site"}. Each further line is a value to send in one call. The output for it is
+"VALUE ok" or "VALUE ERROR". The program ends with its input.
 """
 
 from __future__ import annotations
@@ -62,6 +62,8 @@ def delete_queues(url: Any) -> None:
 def main() -> None:
     os.write(1, READY)
     wanted = json.loads(sys.stdin.buffer.readline())
+    if wanted["site"]:
+        site.addsitedir(wanted["site"])
     site.main()   # programs are started without the site packages
     messaging = import_module("oslo_messaging")
     transport, url = connect(messaging, wanted)

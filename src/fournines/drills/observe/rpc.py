@@ -29,6 +29,8 @@ class RpcSettings:
     password: str = field(repr=False)
     vhost: str
     timeout_s: float = 10.0
+    site: str = ""
+    """The site-packages of the release's virtual environment, if it has one."""
 
 
 class RpcWorkload:

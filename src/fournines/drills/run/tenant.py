@@ -131,9 +131,11 @@ def preparing(paths: frozenset[TenantPath], options: TenantOptions, prefix: Sequ
     return prepare
 
 
-def rpc_settings(secrets: Mapping[str, str]) -> RpcSettings:
-    """The drills' broker account, with nova-compute's messaging options."""
-    return RpcSettings(NOVA_COMPUTE_CONFIG, DRILL_ACCOUNT.user, secrets[DRILL_ACCOUNT.secret], DRILL_VHOST)
+def rpc_settings(secrets: Mapping[str, str], cluster: Cluster | None = None) -> RpcSettings:
+    """The drills' broker account, with nova-compute's messaging options and libraries."""
+    environment = cluster and cluster.platform.release.environment
+    return RpcSettings(NOVA_COMPUTE_CONFIG, DRILL_ACCOUNT.user, secrets[DRILL_ACCOUNT.secret], DRILL_VHOST,
+                       site=environment.site if environment else "")
 
 
 @asynccontextmanager
