@@ -20,6 +20,8 @@ from fournines.engine.environment import install
 from fournines.errors import ClusterFileError
 from fournines.lab.image.bare import bare_recipe
 from fournines.lab.image.recipe import on_demand_packages, recipe_for
+from fournines.layers import compute
+from layers.test_departure import site_of
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 RELEASE = platform_of("2026.1").release
@@ -120,3 +122,9 @@ def test_what_is_refused(tmp_path, more, release, message):
     with pytest.raises(ClusterFileError) as refused:
         api.load(written(tmp_path, "cloud", more, release))
     assert message in " ".join(f"{each.summary} {each.remedy}" for each in refused.value.findings)
+
+
+def test_a_joining_compute_looks_up_its_identity_with_the_environments_libraries(tmp_path):
+    site = site_of(api.load(written(tmp_path, "cloud")), "cmp1")
+    [step] = (each for each in compute.LAYER.contribute(site).steps if "identity" in each.name)
+    assert f"PATH={ENVIRONMENT.link}/bin:/usr/sbin:/usr/bin" in step.do["cmp1"][-1].argv

@@ -83,7 +83,8 @@ def _contribute(site: Site) -> Contribution:
                            refusal="enable virtualization in the node's firmware, or write hypervisor: qemu"),
               ) if with_kvm else ()
     joining = tuple(name for name in nodes if name in site.joining)
-    steps = (*checks, *encryption.steps(site, nodes, artifacts.LIBVIRT_UNIT), *identity.steps(joining),
+    steps = (*checks, *encryption.steps(site, nodes, artifacts.LIBVIRT_UNIT),
+             *identity.steps(joining, site.release.command(*identity.PYTHON)),
              *remote_nodes.before_nova(site.cluster))
     packages = sorted((*site.distribution.packages.hypervisor, *site.release.packages["compute"]))
     return Contribution(

@@ -10,6 +10,7 @@ from fournines.layers.compute import artifacts
 from fournines.layers.shipped_library import run_once
 
 HAS_ID, ID_FILE = "compute.identity", "/var/lib/nova/compute_id"
+PYTHON = ("python3", "-I")
 
 
 def probes(joining: tuple[str, ...]) -> tuple[Probe, ...]:
@@ -18,10 +19,10 @@ def probes(joining: tuple[str, ...]) -> tuple[Probe, ...]:
     return (probe,) if joining else ()
 
 
-def steps(joining: tuple[str, ...]) -> tuple[Step, ...]:
-    """It must run before nova-compute starts."""
+def steps(joining: tuple[str, ...], python: tuple[str, ...] = PYTHON) -> tuple[Step, ...]:
+    """It must run before nova-compute starts. ``python`` must find Nova's libraries."""
     requests = run_once("compute", "compute_id.py", artifacts.NOVA_FILES[0], ID_FILE,
-                        python=("python3", "-I"), user="nova", timeout_s=300.0)
+                        python=python, user="nova", timeout_s=300.0)
     step = Step("compute: look up the former identity", On.EACH, dict.fromkeys(joining, requests),
                 "nova-compute refuses to start with a new identity on a host that Nova knows",
                 unless=Fact(HAS_ID))
