@@ -42,12 +42,6 @@ def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[
         assert kept or not made.file.exists() or made.run("lab", "down", made.file).code == 0
 
 
-def under_load(plane: ControlPlane, *commands: str) -> None:
-    began = time.monotonic()
-    failed = plane.under_load(*commands, timeout_s=3600)
-    print(f"\n{commands[-1]}: {time.monotonic() - began:.0f} s with the drill, failed requests: {failed}")
-
-
 def test_the_instance_and_the_clients_live_through_the_upgrade(plane: ControlPlane) -> None:
     address = create_instance(plane)
     boot = in_guest(plane, address, f"rm -f /tmp/end && test -b /dev/vdb && echo {MARK} | "
@@ -59,12 +53,12 @@ def test_the_instance_and_the_clients_live_through_the_upgrade(plane: ControlPla
         if "release: 2025.1" in plane.file.read_text():
             applied = plane.run("apply", plane.file, "--yes", timeout_s=3600)
             assert applied.code == 0, applied.out + applied.err
-            # In two drills, because each allows its command 30 minutes.
-            under_load(plane, "sed -i 's/^release: 2025.1/release: 2026.1/' cluster.yaml",
-                       "fournines upgrade --yes --stop-after-first")
+            plane.change("release: 2025.1", "release: 2026.1")
         elif not plane.run("status", "--json").data["upgrade"]:
             pytest.skip("the kept lab has been upgraded")
-        under_load(plane, "fournines upgrade --yes")
+        began = time.monotonic()
+        failed = plane.under_load("fournines upgrade --yes", timeout_s=7200)
+        print(f"\nupgrade: {time.monotonic() - began:.0f} s with the drill, failed requests: {failed}")
 
         after = in_guest(plane, address, f"touch /tmp/end; {BOOT_ID}; sudo head -n1 /dev/vdb")
         assert after.split() == [boot, MARK]

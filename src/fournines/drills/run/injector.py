@@ -108,7 +108,7 @@ class Injector:
         began_s, during = time.monotonic(), self.drill.during
         self.tell(f"running: {during}" if during else f"watching the clients for {self.drill.observe_s:g} s")
         if during:
-            self.during_status = await command.run_command(during)
+            self.during_status = await command.run_command(during, None)   # no fault waits for its end
         await asyncio.sleep(began_s + self.drill.observe_s - time.monotonic())
         ended_s = time.monotonic()
         self.injections.append(Injection(f"run {during}" if during else "watch", "end",
