@@ -10,6 +10,7 @@ from markdown import code, table
 
 from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.files import NodeDirectory, NodeFile
+from fournines.distros.environment import split
 
 
 def page(example: Example) -> str:
@@ -27,8 +28,9 @@ def page(example: Example) -> str:
 
 def _layer(example: Example, layer: str, part: Contribution) -> Iterator[str]:
     yield f"## {layer}"
-    names = sorted({name for group in part.packages.values() for name in group})
+    names, parts = split(sorted({name for group in part.packages.values() for name in group}))
     yield f"Packages: {', '.join(map(code, names))}." if names else ""
+    yield f"From OpenStack's wheels: {', '.join(map(code, parts))}." if parts else ""
     yield table(("path", "mode", "owner", "where"), _paths(example, part))
     yield table(("unit", "when its files change", "where"), (
         (code(service.unit), f"{service.on_change.value}, one node at a time", _where(example, service.nodes))

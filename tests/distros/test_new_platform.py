@@ -79,6 +79,7 @@ def renamed(platform: Platform) -> Platform:
                 fence_base="new-fence", fence_agents=names(system.fence_agents)),
         replace(release, services=names(release.services), packages=names(release.packages),
                 programs=VENV, python=(f"{VENV}/python3", "-I"), patches=frozenset(),
+                environment=None, settings={},
                 wsgi={name: {"module": "new"} for name in release.wsgi},
                 paths={name: f"/opt/openstack/{name}" for name in release.paths}))
 

@@ -124,7 +124,7 @@ def test_the_cell_is_created_only_if_it_is_known_to_be_missing(tmp_path, bluepri
     answer = f"echo '{listed}'" if listed else "exit 1"
     tool.write_text(f'#!/bin/sh\nif [ "$2" = list_cells ]; then {answer}; else touch created; fi\n')
     tool.chmod(0o755)
-    command = blueprint.step("api: migrate the schema of nova_cell0").do["ctl1"][1].argv
+    command = blueprint.step("api: migrate the schema of nova_cell0").do["ctl1"][1].argv[-3:]   # sh -c
     subprocess.run(command, env={"PATH": f"{tmp_path}:/usr/bin:/bin"}, cwd=tmp_path, check=False)
     assert (tmp_path / "created").exists() is created
 

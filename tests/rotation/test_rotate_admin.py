@@ -47,7 +47,7 @@ def test_credentials_has_the_password_that_was_set_and_no_output_does(file, boot
     assert [run(*argv, "--yes", "--json") for _ in range(2)] == [1, 0]
 
     new = api.admin_credentials(opened).password
-    assert (bootstraps[-1].argv[3], bootstraps[-1].env["OS_BOOTSTRAP_PASSWORD"]) == ("admin", given or new)
+    assert (bootstraps[-1].argv[5], bootstraps[-1].env["OS_BOOTSTRAP_PASSWORD"]) == ("admin", given or new)
     assert old != new == (given or new)
     assert new not in "".join((*capsys.readouterr(), *map(Path.read_text, opened.state.rglob("*.jsonl"))))
 

@@ -55,5 +55,5 @@ def test_only_the_schemas_invariants_are_suspended(site, blueprint):
 
 
 def test_three_services_have_online_data_migrations(site):
-    assert {step.do["ctl1"][0].argv[0] for step in rolling_upgrade.online_migrations(site).steps} == {
+    assert {step.do["ctl1"][0].argv[-3] for step in rolling_upgrade.online_migrations(site).steps} == {
         "nova-manage", "cinder-manage", "placement-manage"}

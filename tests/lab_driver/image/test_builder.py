@@ -76,7 +76,7 @@ def test_the_image_has_every_package_that_the_layers_install(example: Path) -> N
     opened = open_cluster(example)
     wanted = {name for names in opened.blueprint_with_placeholders().packages.values() for name in names}
     assert wanted
-    image = recipe_for(DISTROS[opened.cluster.distro], ARCHIVES, opened.cluster.layers,
+    image = recipe_for(opened.cluster.platform.distro, ARCHIVES, opened.cluster.layers,
                        on_demand_packages(opened.cluster))
     by_hook = {REMOTE} if REMOTE_HOOK in image.hooks else set()
     assert not wanted - {*image.packages} - by_hook - COME_ALONG - ONLY_ON_REAL_HOSTS

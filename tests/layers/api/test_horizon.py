@@ -98,9 +98,9 @@ def test_the_firewall_opens_the_web_ports_and_no_others(opened):
 
 
 def test_only_labs_that_name_it_get_its_packages_and_plugins(opened, tmp_path):
-    assert "openstack-dashboard" not in packages_of("2025.1", cloud=True)
-    assert set(on_demand_packages(opened.cluster)) == {"openstack-dashboard", "python3-mysqldb"}
-    assert "python3-heat-dashboard" in on_demand_packages(cloud(tmp_path, "horizon, heat").cluster)
+    assert "part:horizon" not in packages_of("2026.1", cloud=True)
+    assert set(on_demand_packages(opened.cluster)) == {"part:horizon", "python3-mysqldb"}
+    assert "part:heat-dashboard" in on_demand_packages(cloud(tmp_path, "horizon, heat").cluster)
 
 
 @pytest.mark.parametrize(("added", "message"), [

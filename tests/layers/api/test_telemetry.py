@@ -8,6 +8,7 @@ import subprocess
 import pytest
 from ruamel.yaml import YAML
 
+from fournines.engine.environment import install
 from fournines.errors import ClusterFileError
 from fournines.lab.image.recipe import on_demand_packages
 from fournines.layers.api.services.telemetry import aodh, ceilometer_agents, gnocchi
@@ -48,8 +49,8 @@ def test_each_compute_polls_its_own_instances(opened, blueprint):
     config = options(blueprint, "cmp1", telemetry.CONFIG)
     assert (config["DEFAULT", "host"], config["DEFAULT", "debug"]) == ("cmp1", "true")
     assert ("coordination", "backend_url") not in config
-    assert "ceilometer-agent-compute" in set(blueprint.packages["cmp1"]) & set(
-        on_demand_packages(opened.cluster))
+    assert "ceilometer-compute" in blueprint.step(install.STEP).do["cmp1"][-1].argv
+    assert "part:ceilometer-compute" in on_demand_packages(opened.cluster)
 
 
 def test_events_go_only_where_something_reads_them(blueprint, tmp_path):
@@ -79,7 +80,7 @@ def test_an_incomplete_selection_is_refused(tmp_path, services, changes, message
 def test_controllers_take_turns_to_create_the_resource_types(blueprint):
     unit = content(blueprint, "ctl2", f"/etc/systemd/system/{ceilometer_agents.UNIT}")
     (line,) = (line for line in unit.splitlines() if line.startswith("ExecStartPre=/usr/bin/etcdctl "))
-    assert " lock --ttl=60 ceilometer-upgrade -- /usr/bin/ceilometer-upgrade " in line
+    assert "/bin/ceilometer-upgrade " in line.partition(" lock --ttl=60 ceilometer-upgrade -- ")[2]
 
 
 def test_the_group_s_own_key_is_no_member():

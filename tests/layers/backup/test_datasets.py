@@ -89,12 +89,16 @@ def test_only_the_operators_ceph_users_are_loaded():
     assert dataset("ceph-users.keyring").edit(b"".join(sections)) == sections[2]
 
 
-@pytest.mark.parametrize(("release", "services", "example", "said"), [
-    ("zed", ("keystone", "glance", "cinder"), "three-controllers", ""),
-    ("zed", ("keystone", "glance", "cinder"), "cloud", "databases of cinder cannot be migrated"),
-    ("2025.1", ("keystone",), "three-controllers-zed", "cannot be migrated to zed")])
-def test_only_keystone_and_glance_change_their_release(release, services, example, said):
-    header, site = SimpleNamespace(release=release, services=services), site_of(EXAMPLES / f"{example}.yaml")
+@pytest.mark.parametrize(("release", "example", "into", "said"), [
+    ("zed", "three-controllers", "2025.1", ""),
+    ("zed", "cloud", "2025.1", "databases of cinder cannot be migrated"),
+    ("zed", "three-controllers", "2026.1", "cannot be migrated to 2026.1"),
+    ("2025.1", "cloud", "2026.1", ""),
+    ("2025.1", "three-controllers-zed", "zed", "cannot be migrated to zed")])
+def test_a_backup_moves_only_along_upstreams_migrations(release, example, into, said):
+    header = SimpleNamespace(release=release, services=("keystone", "glance", "cinder"))
+    site = site_of(EXAMPLES / f"{example}.yaml")
+    site = replace(site, cluster=replace(site.cluster, release=into))
     if not said:
         assert refuse_other_release(header, site) is None
         return
