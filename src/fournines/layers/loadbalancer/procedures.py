@@ -11,7 +11,18 @@ from dataclasses import dataclass
 
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.drained import UnlessDrained
-from fournines.blueprint.predicate import Answers, Either, Fact, Judgement, Not, OnEvery, OnOthers
+from fournines.blueprint.predicate import (
+    All,
+    Answers,
+    Either,
+    Fact,
+    Judgement,
+    Not,
+    OnEvery,
+    OnOthers,
+    Predicate,
+    Surely,
+)
 from fournines.blueprint.requests import FileFacts, JsonValue, RemoveFile, Request, Run, WriteFile
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import Gate, On, OnChange, Service, Step, restart_of
@@ -109,6 +120,13 @@ def _try_keepalived(site: Site, node: Node, text: str) -> tuple[Request, ...]:
             RemoveFile(_CANDIDATE))
 
 
+def _stands_by(site: Site) -> Predicate:
+    """A node that has not been reloaded yet has no instance for a new VIP, so only a known fault counts."""
+    names = sorted(instance_vips(site), key=lambda name: name != site.cluster.service_vip.name)
+    further = (Not(Surely(Not(health.takes_part(site, (name,))))) for name in names[1:])
+    return UnlessDrained(All((health.takes_part(site, names[:1]), *further)))
+
+
 def services(site: Site) -> tuple[Service, ...]:
     """HAProxy starts first, because Keepalived takes no VIP until it responds.
 
@@ -121,7 +139,7 @@ def services(site: Site) -> tuple[Service, ...]:
                 others_ok=OnOthers(names, balances), on_change=OnChange.RELOAD,
                 effective=health.runs_with_wanted(site), needs=(_HAPROXY_ACCEPTS,)),
         Service(artifacts.KEEPALIVED_UNIT, names, artifacts.KEEPALIVED_FILES, Gate(takes_part, _READY_S),
-                others_ok=OnOthers(site.established, takes_part), on_change=OnChange.RELOAD,
+                others_ok=OnOthers(site.established, _stands_by(site)), on_change=OnChange.RELOAD,
                 starts_last=tuple(name for name in names if name in site.joining),
                 needs=(_KEEPALIVED_ACCEPTS, restart_of("loadbalancer", artifacts.HAPROXY_UNIT))),
     )
