@@ -87,3 +87,14 @@ def test_the_public_network_takes_only_the_public_vip_with_it(public_site, tmp_p
         hung = only_holder(routers)
         os.killpg(hung.keepalived, signal.SIGSTOP)
         only_holder([each for each in routers if each is not hung])
+
+
+@pytest.mark.parametrize(("states", "reloads"), [
+    ({"internal": "BACKUP"}, True), ({"internal": "BACKUP", "public": "BACKUP"}, True),
+    ({"internal": "BACKUP", "public": "FAULT"}, False), ({"public": "BACKUP"}, None)])
+def test_keepalived_reloads_while_its_peers_lack_the_new_instance(public_site, states, reloads):
+    """As in a cluster that was deployed when the public VIP followed the internal one."""
+    [service] = (each for each in LAYER.contribute(public_site).services if "keepalived" in each.unit)
+    facts = {f"{health.VRRP}.{name}": state for name, state in states.items()}
+    seen = Snapshot(dict.fromkeys(public_site.controllers, facts), {})
+    assert service.others_ok.judge(seen, "ctl1").truth is reloads
