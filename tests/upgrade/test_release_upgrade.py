@@ -247,3 +247,13 @@ def test_the_packaged_policies_are_hidden_and_brought_back(tmp_path):
         for _ in range(2):
             subprocess.run(["sh", "-c", script, "sh", f"{tmp_path}/*/policy.d/{policy.name}"], check=True)
         assert [each.name for each in policy.parent.iterdir()] == [name]
+
+
+def test_a_warning_is_shown_without_the_checks_that_passed(cloud, capsys):
+    cells = ("| Upgrade Check Results |", "| Check: Workers |\n| Result: Warning |\n| Details: Set them |",
+             "| Check: Tags |\n| Result: Success |")
+    cloud.check = {"rc": 1, "stdout": "\n+---+\n".join(("", *cells, "")), "stderr": ""}
+    assert run("upgrade", "--yes", "--stop-after-first") == 0
+    said = " ".join("".join(capsys.readouterr()).split())
+    assert "neutron-status upgrade check warns: Check: Workers Result: Warning Details: Set them" in said
+    assert "Check: Tags" not in said

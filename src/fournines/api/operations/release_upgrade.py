@@ -6,6 +6,7 @@ stage asks the nodes what is left, and the controllers record whether the way ba
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -158,12 +159,20 @@ async def _check(context: Context) -> None:
     for request in requests:
         [reply] = await context.nodes[node].ask([request])
         done = reply if isinstance(reply, dict) else {"stderr": getattr(reply, "reason", "")}
-        name, results = " ".join(request.argv[-3:]), context.mask(str(done.get("stdout", "")).strip())
-        if done.get("rc") == 1 and "Upgrade Check Results" in results:
+        name = " ".join([word for word in request.argv if not word.startswith("--")][-3:])
+        printed = context.mask(str(done.get("stdout", "")).strip())
+        results = _not_passed(printed) or printed
+        if done.get("rc") == 1 and "Upgrade Check Results" in printed:
             context.notice(f"{name} warns:\n{results}")
         elif done.get("rc") != 0:
             raise Refused(f"{node}: {name} failed:\n{results or context.mask(str(done['stderr']))[-2000:]}",
                           hint="no service or database was changed. Fix that, then upgrade again")
+
+
+def _not_passed(table: str) -> str:
+    """The cells of oslo.upgradecheck's table that have a warning or a failure."""
+    return "\n".join(line.strip("|").rstrip() for cell in re.split(r"(?m)^\+-+\+$", table)
+                     if re.search("Result: (?!Success)", cell) for line in cell.strip().splitlines())
 
 
 async def _backup(before: Context) -> list[Stage]:

@@ -30,8 +30,8 @@ def daemons(cluster: Cluster) -> list[Daemon]:
 
 def checks(site: Site) -> list[Run]:
     """They read the configuration and the databases."""
-    return [Run(site.release.command(f"{service.user}-status", "upgrade", "check"), user=service.user,
-                timeout_s=600.0, check=False)
+    return [Run(site.release.command(f"{service.user}-status", *service.config_arguments, "upgrade", "check"),
+                user=service.user, timeout_s=600.0, check=False)
             for service in chosen(site.cluster) if service.has_upgrade_check]
 
 

@@ -90,4 +90,5 @@ SERVICE = ApiService(
     databases=(Database("neutron", (_UPGRADE,), "db/migration/alembic_migrations/versions"),),
     expand=(Run(("neutron-db-manage", *ARGUMENTS, "upgrade", "--expand"), user="neutron", timeout_s=900.0),),
     files=files, wsgi=NEUTRON_WSGI,
-    identity_secret=IDENTITY_SECRET, listing="/v2.0/networks?limit=1", can_return=True)
+    identity_secret=IDENTITY_SECRET, listing="/v2.0/networks?limit=1", can_return=True,
+    config_arguments=ARGUMENTS)

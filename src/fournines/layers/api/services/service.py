@@ -201,6 +201,8 @@ class ApiService:
     before an upgrade's point of no return."""
     pins_rpc: tuple[str, ...] = ()
     """Its units that keep the RPC version of their oldest peer until they are restarted."""
+    config_arguments: tuple[str, ...] = ()
+    """The arguments that name its configuration files, if its commands do not find all of them."""
 
     def __post_init__(self) -> None:
         if self.migrate and not self.databases:
