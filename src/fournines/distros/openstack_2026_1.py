@@ -41,8 +41,8 @@ _PARTS = {
     "cinder": Part(("cinder", "etcd3gw", *_API), "cinder",
                    commands=_stock("/etc/cinder", "{root}/etc/cinder/resource_filters.json")),
     "neutron": Part(("neutron", *_API), "neutron"),
-    # The shell is for migrations over SSH. The APIs of Nova and Masakari do not start without an
-    # api-paste.ini in /etc, although they take their pipeline from the environment's.
+    # The shell is for migrations over SSH. Masakari's API does not start without an api-paste.ini in
+    # /etc, although it takes its pipeline from the environment's.
     "nova": Part(("nova", *_API), "nova", ("--shell=/bin/sh",),
                  commands=_stock("/etc/nova", "{root}/etc/nova/api-paste.ini")),
     "nova-compute": Part(("nova",), "nova", ("--shell=/bin/sh",), ("/var/lib/nova/instances",),
@@ -132,6 +132,14 @@ _MODULES = {
 }
 
 
+def _wsgi(root: str, module: str) -> dict[str, str]:
+    # Nova takes its pipeline from the first of these files. An upgraded node has 2025.1's in /etc.
+    files = {"env": f"OS_NOVA_CONFIG_FILES={root}/etc/nova/api-paste.ini;nova.conf"}
+    # Without eventlet, Python's teardown waits for threads that never end, and a stop takes a minute.
+    return {"virtualenv": root, "module": f"{module}:application", "skip-atexit-teardown": "true",
+            **(files if module.startswith("nova.") else {})}
+
+
 def _options(root: str) -> dict[str, Options]:
     # Nova's daemons sleep this long whenever they stop, busy or not. The default of 160 s exceeds the time
     # after which systemd kills them.
@@ -162,9 +170,7 @@ def _release(pins: tuple[Wheel, ...]) -> Release:
         name="2026.1", aliases=("gazpacho",), options="Gazpacho", oslo_messaging=(17, 3),
         services=_SERVICES, packages=_PACKAGES, environment=environment, pinned=_release,
         programs=f"{root}/bin", python=(f"{environment.link}/bin/python", "-I"),
-        # Without eventlet, Python's teardown waits for threads that never end, and a stop takes a minute.
-        wsgi={name: {"virtualenv": root, "module": f"{module}:application", "skip-atexit-teardown": "true"}
-              for name, module in _MODULES.items()},
+        wsgi={name: _wsgi(root, module) for name, module in _MODULES.items()},
         paths={"glance.metadefs": f"{root}/etc/glance/metadefs",
                "heat.paste": f"{root}/etc/heat/api-paste.ini", "aodh.paste": f"{site}/aodh/api/api-paste.ini",
                "horizon.manage": f"{root}/bin/horizon-manage", "horizon.static": f"{site}/static"},

@@ -62,7 +62,8 @@ def command(path: str, layout: Layout | None = None) -> tuple[str, ...]:
 def emit(site: Site, node: Node, application: Application) -> bytes:
     """uWSGI's settings file."""
     arguments = {"pyargv": application.arguments} if application.arguments else {}
-    environment = {} if application.amqp_heartbeats else {"env": _NO_HEARTBEATS}
+    loading = {"wsgi-file": application.script} if application.script else site.release.wsgi[application.name]
+    variables = [*filter(None, [loading.get("env")]), *[_NO_HEARTBEATS] * (not application.amqp_heartbeats)]
     return ini.emit(ini.uwsgi({"uwsgi": {
         "plugins": "python3",
         "http-socket": f"{settings.listening(site, node)}:{application.port}",
@@ -72,9 +73,9 @@ def emit(site: Site, node: Node, application: Application) -> bytes:
         # The default of 4 s would cut a client that pauses in a request or a response.
         "socket-timeout": round(site.timers.seconds("haproxy.api.client")),
         "so-keepalive": True,
-        **({"wsgi-file": application.script} if application.script else site.release.wsgi[application.name]),
+        **loading,
         **arguments,
-        **environment,
+        **({"env": variables} if variables else {}),
         "name": application.name,
         "chdir": f"/var/lib/{application.user}",
         "master": True,
