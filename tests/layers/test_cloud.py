@@ -11,6 +11,8 @@ from fournines.artifacts import ini
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot, Unreadable
 from fournines.errors import ClusterFileError
 from fournines.layers.api import cloud
+from fournines.layers.api import health as api_health
+from fournines.layers.api.services import nova
 from fournines.layers.etcd.health import parse_status
 from fournines.layers.ovn.health import parse_busiest_gateway, parse_raft
 from fournines.layers.service_registry import Registered
@@ -180,3 +182,10 @@ def test_a_controller_that_is_a_compute_has_the_key_for_volumes_without_cinder(t
     combined = compiled(tmp_path, ("neutron, cinder]", "neutron]"),
                         ("ctl1, roles: [controller,", "ctl1, roles: [compute, controller,"))
     assert "[client.cinder]" in content(combined, "ctl1", "/etc/ceph/ceph.client.cinder.keyring")
+
+
+@pytest.mark.parametrize(("page", "ready"), [({}, None), ({"api.page.nova-metadata": 200}, True)])
+def test_the_metadata_api_is_not_ready_while_it_only_listens(page, ready):
+    facts = {f"api.unit.{nova.METADATA_UNIT}": True, "api.port.nova-metadata": True, **page}
+    holds = api_health.ready(nova.SERVICE, nova.METADATA_UNIT)
+    assert holds.judge(Snapshot({"ctl1": facts}, {}), "ctl1").truth is ready

@@ -112,6 +112,11 @@ def frontend_probe(frontend: Frontend) -> str:
     return f"api.port.{frontend.name}"
 
 
+def _page_probe(frontend: Frontend) -> str:
+    """uWSGI listens before it has loaded the application, and also if that then fails."""
+    return f"api.page.{frontend.name}"
+
+
 def _is_open(reply: JsonValue) -> bool:
     return isinstance(reply, dict) and reply.get("open") is True
 
@@ -181,9 +186,13 @@ def probes(site: Site) -> tuple[Probe, ...]:
     frontends = (Probe(frontend_probe(each), {node.name: TcpConnect(str(node.management), each.port, 5.0)
                                               for node in nodes}, _is_open)
                  for service in chosen(site.cluster) for each in service.frontends)
+    frontend_pages = (
+        Probe(_page_probe(each), {node.name: HttpGet(f"http://{node.management}:{each.port}{each.check_path}",
+                                                     _PAGE_S) for node in nodes}, parse_status)
+        for service in chosen(site.cluster) for each in service.frontends if each.wsgi)
     own = (probe for service in chosen(site.cluster) for probe in service.probes(site))
     checks = {node.name: records.check_request(site, node) for node in nodes}
-    return (*pages, *others, *frontends, *own,
+    return (*pages, *others, *frontends, *frontend_pages, *own,
             Probe(records.FACTS, {node.name: facts for node in nodes},
                   partial(parse_records, later=site.release.later_revisions), costly=True),
             Probe(AGENT_CHECK, checks, _all_served, costly=True),
@@ -205,7 +214,9 @@ def ready(service: ApiService, unit: str) -> Predicate:
     if unit not in service.daemons:
         return healthy(service)
     ports = tuple(Fact(frontend_probe(each)) for each in service.frontends if each.unit == unit)
-    return All((runs(unit), *ports)) if ports else runs(unit)
+    pages = (Fact(_page_probe(each), wanted=_OK) for each in service.frontends
+             if each.unit == unit and each.wsgi)
+    return All((runs(unit), *ports, *pages)) if ports else runs(unit)
 
 
 def schema_current(site: Site, service: ApiService, database: Database | None = None) -> Predicate:
