@@ -37,18 +37,23 @@ def released(folder, *argv, timeout_s=1800):
                    env={**os.environ, "HOME": str(folder), "PYTHONPATH": str(folder / "release" / "src")})
 
 
-@contextmanager
-def released_lab(folder, commit):
-    """The release's example, built by the release's code."""
+def unpack_release(folder, commit):
+    """Put the commit's code where ``released`` finds it. Returns the folder of its examples."""
     archive = subprocess.run(["git", "-C", ROOT, "archive", commit, "src", "examples"],
                              capture_output=True, check=False)
     if archive.returncode:
         pytest.skip(f"needs a clone with commit {commit}")
     old = folder / "release"
-    old.mkdir()
+    old.mkdir(exist_ok=True)
     subprocess.run(["tar", "-x", "-C", old], input=archive.stdout, check=True)
+    return old / "examples"
+
+
+@contextmanager
+def released_lab(folder, commit):
+    """The release's example, built by the release's code."""
     plane = ControlPlane(folder / "cluster.yaml")
-    example = (old / "examples" / "three-controllers.yaml").read_text()
+    example = (unpack_release(folder, commit) / "three-controllers.yaml").read_text()
     plane.file.write_text(example.replace("cluster: demo", "cluster: takeover"))
     try:
         released(folder, "lab", "up", plane.file)

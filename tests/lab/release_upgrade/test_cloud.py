@@ -6,7 +6,6 @@ On a kept lab, the test continues with the first part that has not finished.
 from __future__ import annotations
 
 import os
-import subprocess
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -15,7 +14,7 @@ import pytest
 
 from lab.cloud import create_instance, in_guest
 from lab.controlplane import ControlPlane
-from lab.test_takeover import ROOT, released
+from lab.test_takeover import released, unpack_release
 
 COMMIT, MARK = "c6e3e032", "written-before-the-upgrade"
 BOOT_ID = "cat /proc/sys/kernel/random/boot_id"
@@ -28,12 +27,7 @@ def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[
     made, built = ControlPlane(folder / "cluster.yaml"), folder / "built"
     try:
         if not built.exists():
-            archive = subprocess.run(["git", "-C", ROOT, "archive", "--prefix=release/", COMMIT, "src",
-                                      "examples"], capture_output=True, check=False)
-            if archive.returncode:
-                pytest.skip(f"needs a clone with commit {COMMIT}")
-            subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
-            example = (folder / "release" / "examples" / "cloud.yaml").read_text()
+            example = (unpack_release(folder, COMMIT) / "cloud.yaml").read_text()
             made.file.write_text(example.replace("cluster: cloud", "cluster: upgraded"))
             released(folder, "lab", "up", made.file, timeout_s=3600)
             built.touch()

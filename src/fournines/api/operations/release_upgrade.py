@@ -18,6 +18,7 @@ from fournines.api.operations.operation import Apply, Context, Local, Stage, Ste
 from fournines.api.operations.settled import pending_changes, require_settled
 from fournines.api.record import releases
 from fournines.api.record.releases import Progress
+from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import RemoveFile, Request, Run, WriteFile
@@ -41,6 +42,11 @@ _UNHIDE = 'for f in ${1%/*}/.${1##*/}; do [ ! -e "$f" ] || mv "$f" "${f%/*}/${f#
 def migrations(context: Context) -> list[Migrations]:
     """Of the layers that have schemas."""
     return [life.upgrade.migrations for life in context.lifecycles.values() if life.upgrade.migrations]
+
+
+def holds_meanwhile(schemas: Sequence[Migrations], invariant: Invariant) -> bool:
+    """Whether the invariant can hold while old and new servers run."""
+    return all(each.holds_meanwhile(invariant) for each in schemas)
 
 
 def while_mixed(site: Site, schemas: Sequence[Migrations], node: str, blueprint: Blueprint) -> Blueprint:
@@ -238,7 +244,7 @@ def _first_controller(context: Context, node: str) -> Stage:
                   if step.name in needed - own.keys() and step.do != whole.step(step.name).do}
     names = name_list(dict.fromkeys(each.group for each in daemons))
     return Steps(f"expand the schemas of {names}, and move them on {node}", _only(mixed, expansions | own),
-                 COMES_LATE_S, awaits=lambda each: all(layer.holds_meanwhile(each) for layer in schemas))
+                 COMES_LATE_S, awaits=partial(holds_meanwhile, schemas))
 
 
 async def _tell_of_pause(node: str, old: str, context: Context) -> None:

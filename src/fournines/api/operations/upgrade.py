@@ -18,7 +18,7 @@ from fournines.api.operations.operation import Apply, Context, Local, Operation,
 from fournines.api.operations.release_upgrade import at_release, data_migrations, migrations, while_mixed
 from fournines.api.operations.settled import pending_changes, require_settled
 from fournines.api.record import releases
-from fournines.blueprint.contribution import Contribution, Invariant
+from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work, can_spare
 from fournines.blueprint.predicate import All
@@ -35,7 +35,6 @@ from fournines.layers import LAYERS
 from fournines.layers.host import updates
 from fournines.layers.host.updates import Update, Updates, UpToDate
 from fournines.layers.layer import Site
-from fournines.layers.lifecycle import Migrations
 
 _STOP_S = 900.0
 _TURN, _LOCK = "turn", "lock"
@@ -117,7 +116,7 @@ class _Upgrade:
         elif lock and not context.remembered.get(_LOCK):
             await context.require_healthy()
         context.remembered[_LOCK] = bool(lock)
-        awaits = partial(_holds_meanwhile, migrations(context))
+        awaits = partial(release_upgrade.holds_meanwhile, migrations(context))
         stages = [replace(each, awaits=awaits) if isinstance(each, Steps) else each
                   for each in await _node_stages(context, parts, pending)]
         return [*lock, *_download(pending), *stages, *self._last_stages(context, pending)]
@@ -264,7 +263,3 @@ def _install(context: Context, parts: Mapping[str, Contribution], node: str,
                 refusal="bring the other members back first (fournines status), then upgrade again")
     spared = can_spare(context.blueprint.members, node) if parts else ()
     return Steps(f"install the updates on {node}", Work((step,), (updates.probe((node,)),), requires=spared))
-
-
-def _holds_meanwhile(schemas: Sequence[Migrations], invariant: Invariant) -> bool:
-    return all(each.holds_meanwhile(invariant) for each in schemas)

@@ -63,7 +63,9 @@ def emit(site: Site, node: Node, application: Application) -> bytes:
     """uWSGI's settings file."""
     arguments = {"pyargv": application.arguments} if application.arguments else {}
     loading = {"wsgi-file": application.script} if application.script else site.release.wsgi[application.name]
-    variables = [*filter(None, [loading.get("env")]), *[_NO_HEARTBEATS] * (not application.amqp_heartbeats)]
+    variables = [loading["env"]] if "env" in loading else []
+    if not application.amqp_heartbeats:
+        variables.append(_NO_HEARTBEATS)
     return ini.emit(ini.uwsgi({"uwsgi": {
         "plugins": "python3",
         "http-socket": f"{settings.listening(site, node)}:{application.port}",
