@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import time
+import cProfile
 from collections.abc import Mapping
 
 import pytest
@@ -43,22 +43,27 @@ def test_a_mutated_fault_is_evaluated(data: st.DataObject) -> None:
     judge(cloud({**planted, name: " ".join(words)}))
 
 
-@pytest.mark.parametrize(("kind", "text"), [
-    ("haproxy", "listen a\n" + " server a 10.0.0.1:80 check\n" * 40_000),
-    ("haproxy", "".join(f"backend b{n}\n server a 10.0.0.1:{n % 60000}\nfrontend f{n}\n default_backend "
-                        f"b{n}\n"
-                        for n in range(10_000))),
-    ("haproxy", "".join(f"backend b{n}\n server a a{n}:8774\n server b b{n}:8774\n" for n in range(20_000))),
-    ("haproxy", "# fournines: ignore HAP001 because x\n" * 50_000),
-    ("nova", "[DEFAULT]\na = 1\n" + " more\n" * 300_000),
-    ("keepalived", "a {\n" * 50_000),
-    ("corosync", "a {\n" * 200_000),
-    ("rabbitmq", "".join(f"cluster_partition_handlin{n} = 1\n" for n in range(50_000))),
-    ("advanced", "[" * 200_000),
-    ("my.cnf", "[mysqld]\n" + "!includedir /etc/mysql\n" * 20_000),
-    ("memcached", "-l '" + "a" * 100_000),
+def calls(kind: str, text: str) -> int:
+    with cProfile.Profile() as profile:
+        judge(cloud({kind: text}))
+    return sum(entry.callcount for entry in profile.getstats())
+
+
+@pytest.mark.parametrize(("kind", "start", "repeated"), [
+    ("haproxy", "listen a\n", " server a 10.0.0.1:80 check\n"),
+    ("haproxy", "", "backend bN\n server a 10.0.0.1:N\nfrontend fN\n default_backend bN\n"),
+    ("haproxy", "", "backend bN\n server a aN:8774\n server b bN:8774\n"),
+    ("haproxy", "", "# fournines: ignore HAP001 because x\n"),
+    ("nova", "[DEFAULT]\na = 1\n", " more\n"),
+    ("keepalived", "", "a {\n"),
+    ("corosync", "", "a {\n"),
+    ("rabbitmq", "", "cluster_partition_handlinN = 1\n"),
+    ("advanced", "", "["),
+    ("my.cnf", "[mysqld]\n", "!includedir /etc/mysql\n"),
+    ("memcached", "-l '", "a"),
 ])
-def test_a_long_file_does_not_take_quadratic_time(kind: str, text: str) -> None:
-    begun = time.process_time()
-    judge(cloud({kind: text}))
-    assert time.process_time() - begun < 5
+def test_the_calls_grow_linearly_with_the_file(kind: str, start: str, repeated: str) -> None:
+    """The longer file also nests deeper than Python's recursion limit. benchmarks/audit measures the time."""
+    short, long = (calls(kind, start + "".join(repeated.replace("N", str(n)) for n in range(count)))
+                   for count in (500, 2000))
+    assert long < 5 * short
