@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from fournines.distros.release import Release, wsgi_files
 
+# Python's teardown would wait for threads that never end, so that a stop takes a minute.
+_CINDER_API = {"wsgi-file": "/usr/bin/cinder-wsgi", "skip-atexit-teardown": "true"}
+
 RELEASE = Release(
     name="2025.1", aliases=("epoxy",), options="Epoxy", oslo_messaging=(16, 1),
     services={
@@ -37,13 +40,13 @@ RELEASE = Release(
     },
     wsgi=wsgi_files({
         "keystone-api": "/usr/bin/keystone-wsgi-public", "placement-api": "/usr/bin/placement-api",
-        "cinder-api": "/usr/bin/cinder-wsgi", "neutron-api": "/usr/bin/neutron-api",
+        "neutron-api": "/usr/bin/neutron-api",
         "nova-api": "/usr/bin/nova-api-wsgi", "nova-metadata": "/usr/bin/nova-metadata-wsgi",
         "octavia-api": "/usr/bin/octavia-wsgi", "masakari-api": "/usr/bin/masakari-wsgi",
         "heat-api": "/usr/bin/heat-wsgi-api", "heat-api-cfn": "/usr/bin/heat-wsgi-api-cfn",
         "gnocchi-api": "/usr/bin/gnocchi-api", "aodh-api": "/usr/share/aodh-common/app.wsgi",
         "horizon": "/usr/share/openstack-dashboard/wsgi.py",
-    }),
+    }) | {"cinder-api": _CINDER_API},
     paths={
         "glance.metadefs": "/usr/share/glance-common/metadefs",
         "heat.paste": "/etc/heat/api-paste.ini",
