@@ -37,6 +37,8 @@ def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[
 
 
 def test_the_instance_and_the_clients_live_through_the_upgrade(plane: ControlPlane) -> None:
+    if "release: 2026.1" in plane.file.read_text():
+        pytest.skip("the kept lab has been upgraded")
     address = create_instance(plane)
     boot = in_guest(plane, address, f"rm -f /tmp/end && test -b /dev/vdb && echo {MARK} | "
                                     f"sudo dd of=/dev/vdb conv=fsync && {BOOT_ID}")
@@ -44,14 +46,12 @@ def test_the_instance_and_the_clients_live_through_the_upgrade(plane: ControlPla
                           "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null", f"guest@{address}",
                           "until [ -e /tmp/end ]; do echo; sleep 2; done; echo still connected")
     try:
-        if "release: 2025.1" in plane.file.read_text():
-            applied = plane.run("apply", plane.file, "--yes", timeout_s=3600)
-            assert applied.code == 0, applied.out + applied.err
-            plane.change("release: 2025.1", "release: 2026.1")
-        elif not plane.run("status", "--json").data["upgrade"]:
-            pytest.skip("the kept lab has been upgraded")
+        applied = plane.run("apply", plane.file, "--yes", timeout_s=3600)
+        assert applied.code == 0, applied.out + applied.err
         began = time.monotonic()
-        failed = plane.under_load("fournines upgrade --yes", timeout_s=7200)
+        # A drill first verifies the cloud against the file, so the edit is part of its command.
+        failed = plane.under_load("sed -i 's/^release: 2025.1/release: 2026.1/' cluster.yaml",
+                                  "fournines upgrade --yes", timeout_s=7200)
         print(f"\nupgrade: {time.monotonic() - began:.0f} s with the drill, failed requests: {failed}")
 
         after = in_guest(plane, address, f"touch /tmp/end; {BOOT_ID}; sudo head -n1 /dev/vdb")
