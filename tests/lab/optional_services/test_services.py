@@ -44,6 +44,7 @@ def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[
 @pytest.fixture(scope="module")
 def window(plane: ControlPlane) -> Iterator[Browser]:
     with web.window_on(plane) as opened:
+        web.log_in_at_the_vip_holder(plane, opened)
         yield opened
 
 
@@ -61,6 +62,10 @@ def test_an_object_is_stored_once_in_each_rack(plane: ControlPlane) -> None:
     swift.every_node_has(plane, 1)
 
 
+def test_the_dashboard_lists_the_instance(plane: ControlPlane, window: Browser) -> None:
+    assert web.list_instances(plane, window, "healthy") == web.vip_holder(plane)
+
+
 def test_a_spice_console_opens(plane: ControlPlane, window: Browser) -> None:
     web.open_console(plane, window, "healthy")
 
@@ -75,7 +80,6 @@ class TestWithAControllerOff:
     @classmethod
     def outage(cls, plane: ControlPlane, window: Browser) -> Iterator[Outage]:
         node = web.vip_holder(plane)
-        web.log_in_at_the_vip_holder(plane, window)
         outage = Outage(node, window.session_id(), heat.start_slow_stack(plane, node))
         machine = plane.lab.machine(node)
         machine.power_off()

@@ -60,7 +60,6 @@ def log_in_at_the_vip_holder(plane: ControlPlane, window: Browser) -> None:
                       f"set server horizon/{other} state drain")
     window.log_in(f"http://{NAME}/", "admin", plane.secrets()["api.admin"])
     assert window.evaluate("location.protocol") == "https:"
-    assert list_instances(plane, window, "healthy") == holder
 
 
 def open_console(plane: ControlPlane, window: Browser, name: str) -> None:
