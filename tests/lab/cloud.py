@@ -69,4 +69,5 @@ def create_instance(plane: ControlPlane) -> str:
     floating = json.loads(openstack(plane, "floating", "ip", "create", "--port", "test", "public", "-fjson"))
     in_guest(plane, floating["floating_ip_address"], "true")
     openstack(plane, "server", "add", "volume", "test", "test")
+    in_guest(plane, floating["floating_ip_address"], "test -b /dev/vdb")   # the attachment is asynchronous
     return floating["floating_ip_address"]
