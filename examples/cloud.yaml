@@ -38,6 +38,7 @@ layers:
     datapath: userspace         # lab
   api:
     services: [keystone, glance, placement, nova, neutron, cinder]
+    volume_backups: {}          # cinder-backup, into Ceph
     workers: 1                  # lab
   compute:
     hypervisor: qemu            # lab

@@ -66,7 +66,9 @@ layers:
     tunnel_network: tunnel
   api:
     services: [keystone, glance, placement, nova, neutron, cinder, swift, octavia, heat, horizon,
-               gnocchi, aodh, ceilometer, masakari]
+               gnocchi, aodh, ceilometer, masakari, barbican, designate]
+    volume_backups: {}          # into Ceph
+    s3: true                    # on Swift's port
     notifications: true         # Ceilometer reads them
   compute: {consoles: [novnc, spice]}
   instances: {recover: true}    # restart the instances of a failed compute on the other

@@ -67,6 +67,7 @@ layers:
       physnet2: {interface: bond1, vlans: 100-199}
   api:
     services: [keystone, glance, placement, nova, neutron, cinder]
+    volume_backups: {}          # into the pool backups
   compute: {}
 config:
   keystone:

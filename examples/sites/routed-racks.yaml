@@ -46,4 +46,5 @@ layers:
     tunnel_network: tunnel
   api:
     services: [keystone, glance, placement, nova, neutron, cinder]
+    volume_backups: {}          # into the pool backups
   compute: {}

@@ -74,7 +74,7 @@ layers:
     tunnel_network: tunnel
     floating_range: 203.0.113.20-203.0.113.90
   api:                              # the OpenStack services
-    services: [keystone, glance, placement, nova, neutron, cinder, horizon]
+    services: [keystone, glance, placement, nova, neutron, cinder, barbican, horizon]
   compute: {}                       # nova-compute with libvirt
 config:
   keystone:
@@ -82,7 +82,6 @@ config:
       trusted_dashboard: "https://cloud.example.net/auth/websso/"  # from kayobe/kolla/config/keystone.conf:2
 
 # Not translated, services and features:
-#   kayobe/kolla.yml:4: service barbican: Fournines does not deploy it
 #   kayobe/secrets.yml: passwords: to keep them, give them to fournines import-secrets before the first plan
 
 # Not translated, hosts:

@@ -82,7 +82,7 @@ layers:
   ceph:                             # images, volumes and instance disks
     external:
       config: kolla/config/glance/ceph.conf
-      keyrings: ceph                # TODO: copy ceph.client.USER.keyring there for glance, cinder, nova
+      keyrings: ceph                # TODO: copy ceph.client.USER.keyring there for glance, cinder
   ovn:                              # tenant networks, routers and floating IPs
     floating_range: 203.0.113.100-203.0.113.200  # TODO: an example; write the allocation pool of the external network
     provider_networks:
@@ -94,7 +94,9 @@ layers:
     services: [keystone, glance, placement, nova, neutron, cinder, octavia, horizon]
     region: north
     workers: 4
-  compute: {}                       # nova-compute with libvirt
+    volume_backups: {}              # in Ceph's pool backups
+  compute:                          # nova-compute with libvirt
+    disks: local
 config:
   nova:
     DEFAULT:
@@ -108,9 +110,7 @@ policies:
   nova: kolla/config/nova/policy.yaml
 
 # Not translated, services and features:
-#   service cinder-backup: Fournines does not deploy it
 #   kolla/globals.yml:23: Octavia's amphora provider: Fournines deploys Octavia with the OVN provider
-#   instance disks on the computes' own disks: Fournines keeps them in Ceph
 #   kolla/globals.yml:15: enable_neutron_provider_networks for the first physical network: only gateways connect to network external; for instances directly on a physical network, add it under provider_networks of layer ovn
 
 # Not translated, hosts:

@@ -70,7 +70,7 @@ layers:
         vlans: "100-199"
         interface: bond2
   api:                              # the OpenStack services
-    services: [keystone, glance, placement, nova, neutron, cinder, heat, horizon]
+    services: [keystone, glance, placement, nova, neutron, cinder, barbican, heat, horizon]
   compute: {}                       # nova-compute with libvirt
 config:
   nova:
@@ -80,11 +80,11 @@ config:
       enabled_filters: [ComputeFilter, ImagePropertiesFilter]  # from openstack_deploy/user_variables.yml:12
 
 # Not translated, services and features:
-#   openstack_deploy/conf.d/more/heat.yaml:4: service barbican: Fournines does not deploy it
 #   openstack_deploy/openstack_user_config.yml:5: network storage
 
 # Not translated, hosts:
 #   openstack_deploy/conf.d/more/heat.yaml:1: orchestration_hosts on extra1: Fournines runs it on the controllers
+#   openstack_deploy/conf.d/more/heat.yaml:4: key_manager_hosts on extra1: Fournines runs it on the controllers
 #   openstack_deploy/conf.d/more/heat.yaml:2: host extra1 is no controller, compute, gateway or OSD
 
 # Not translated, options, policies and certificates:

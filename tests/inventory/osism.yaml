@@ -82,10 +82,10 @@ layers:
   api:                              # the OpenStack services
     services: [keystone, glance, placement, nova, neutron, cinder, octavia, horizon, gnocchi, aodh, ceilometer, masakari]
     notifications: true
+    volume_backups: {}              # in Ceph's pool backups
   compute: {}                       # nova-compute with libvirt
 
 # Not translated, services and features:
-#   service cinder-backup: Fournines does not deploy it
 #   service grafana: Fournines does not deploy it
 #   service prometheus: Fournines does not deploy it
 #   osism/environments/kolla/secrets.yml: passwords: to keep them, give them to fournines import-secrets before the first plan

@@ -90,7 +90,7 @@ def test_refused_encrypted_and_templated_values_are_listed():
     assert (cluster.layers["compute"].hypervisor, cluster.layers["api"].region) == ("kvm", "RegionOne")
     assert cluster.node("cmp1").reach.port == 0
     for note in ("vmware", "port", "globals.yml:3: openstack_region_name is a template", "token is encrypted",
-                 "Nova and Cinder need Ceph", "Fournines uses OVN"):
+                 "Fournines uses OVN"):
         assert note in skipped
 
 
@@ -238,16 +238,16 @@ def test_kollas_whole_directory_may_be_named():
 
 def test_services_are_deployed_or_listed_first():
     switches = "".join(f"enable_{name}: 'yes'\n" for name in (
-        "neutron_provider_networks", "octavia", "aodh", "barbican", "designate"))
+        "neutron_provider_networks", "octavia", "aodh", "barbican", "designate", "magnum"))
     write({"hosts": CONTROL + COMPUTES,
            "globals.yml": "docker_registry: r\nx: 1\n" + VIP + switches + "enable_heat: 'no'\n"})
     cluster, skipped = translated("hosts")
-    assert cluster.layers["api"].services[5:] == ("octavia", "horizon")
+    assert cluster.layers["api"].services[5:] == ("barbican", "designate", "octavia", "horizon")
+    assert (cluster.layers["compute"].disks, "ceph" in cluster.layers) == ("local", False)
     lines = skipped.splitlines()
-    assert [re.search(r"service (\w+)", line)[1] for line in lines[:3]] == ["barbican", "designate", "aodh"]
+    assert [re.search(r"service (\w+)", line)[1] for line in lines[:2]] == ["magnum", "aodh"]
     assert lines[-2:] == ["globals.yml:2: x", "globals.yml:1: docker_registry"]
     assert "globals.yml:4: enable_neutron_provider_networks" in skipped
-    assert "instance disks on the computes' own disks" in skipped
 
 
 def test_conf_d_is_merged_key_by_key():

@@ -179,7 +179,7 @@ def test_a_daemon_counts_only_if_its_service_lists_it_as_up():
 
 
 def test_a_controller_that_is_a_compute_has_the_key_for_volumes_without_cinder(tmp_path):
-    combined = compiled(tmp_path, ("neutron, cinder]", "neutron]"),
+    combined = compiled(tmp_path, ("neutron, cinder]\n    volume_backups: {}", "neutron]"),
                         ("ctl1, roles: [controller,", "ctl1, roles: [compute, controller,"))
     assert "[client.cinder]" in content(combined, "ctl1", "/etc/ceph/ceph.client.cinder.keyring")
 

@@ -180,6 +180,13 @@ def test_it_rolls_back_from_the_first_controller(cloud, capsys):
     assert (run("plan"), run("upgrade", "--rollback")) == (0, 0)
 
 
+def test_a_service_that_the_old_release_lacks_is_added_afterwards(cloud, capsys):
+    cloud.write("cinder]", "cinder, barbican]")
+    assert run("upgrade", "--yes") == 1
+    assert "release 2025.1 has no service barbican" in capsys.readouterr().err
+    assert cloud.events == []
+
+
 def test_a_second_run_finishes_what_failed_after_the_point_of_no_return(cloud, capsys):
     cloud.fails = "restart nova-conductor.service ctl2"
     assert run("upgrade", "--yes") == 1

@@ -229,25 +229,38 @@ def tempest(
     user: Annotated[str, typer.Option("--guest-user", envvar="GUEST_USER",
                                       help="The guest image's SSH account.")] = "guest",
     as_json: Json = False,
+    test_list: Annotated[Path | None, typer.Option(
+        "--list", metavar="FILE",
+        help="Run the tests in this file, one ID per line, instead of the smoke tests.")] = None,
 ) -> int:
     """Run Tempest's smoke tests for the deployed services against the lab. Exit code 1 if any fails.
 
     The first run builds an image with the platform's Tempest package. Two flavors and two images stay in the
     cloud for later runs. The last line is `N passed, N failed, N skipped`.
 
-    Examples: `fournines lab tempest` · `fournines lab tempest --regex tempest.scenario`
+    Examples: `fournines lab tempest` · `fournines lab tempest --regex tempest.scenario` ·
+    `fournines lab tempest --list tests.lst`
     """
     from fournines.api.credentials import admin_environment
+    from fournines.lab.tempest.config import listed_tests
     from fournines.lab.tempest.runner import Options, run_tempest
 
+    if test_list and not test_list.is_file():
+        raise typer.BadParameter(f"there is no file {test_list}", param_hint="--list")
+    tests = listed_tests(test_list.read_text(encoding="utf-8-sig", errors="replace")) if test_list else ()
+    if test_list and (regex or everything or not tests):
+        raise typer.BadParameter("it cannot be combined with --regex or --all" if tests else
+                                 f"{test_list} names no test", param_hint="--list")
     opened = open_cluster(file)
     directory = opened.state / "tempest" / time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
     results = run_tempest(opened.cluster, admin_environment(opened), directory,
-                          Options(regex, not everything, concurrency, image, user, ram_mb), _show_progress)
+                          Options(regex, not everything, concurrency, image, user, ram_mb, tests),
+                          _show_progress)
     if as_json:
         print(json.dumps({**asdict(results), "directory": str(directory)}, indent=1))
     else:
-        print(*(f"failed: {name}" for name in results.failed), f"logs: {directory}", results, sep="\n")
+        print(*(f"not found: {name}" for name in results.missing),
+              *(f"failed: {name}" for name in results.failed), f"logs: {directory}", results, sep="\n")
     return 1 if results.failed else 0
 
 

@@ -277,7 +277,7 @@ class Cluster:
         if ovn is None or not (node.has(GATEWAY) or node.has(COMPUTE)):
             return {}
         networks = (name for name in ovn.bridged_on(node.name)
-                    if node.has(GATEWAY) or name != ovn.external_network)
+                    if any(map(node.has, ovn.external_roles)) or name != ovn.external_network)
         return {**{name: self.interface(node, name) for name in networks},
                 **{name: node.interfaces.get(name, provider.interface)
                    for name, provider in ovn.provider_networks.items() if any(map(node.has, provider.roles))}}

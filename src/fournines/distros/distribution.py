@@ -36,6 +36,12 @@ class Layout:
     qemu_user: str = "libvirt-qemu"
     trusted_roots: str = "/usr/local/share/ca-certificates"
     update_trust: str = "update-ca-certificates"
+    trust_bundle: str = "/etc/ssl/certs/ca-certificates.crt"
+    apache: str = "/usr/sbin/apache2"
+    apache_modules: str = "/usr/lib/apache2/modules"
+    bind_user: str = "bind"
+    bind_config: str = "/etc/bind"
+    bind_zones: str = "/var/cache/bind"
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,9 +71,15 @@ class Packages:
     ceph_monitor: Names = ("ceph-base", "ceph-mgr", "ceph-mon")   # ceph-base creates their directories
     ceph_osd: Names = ("ceph-osd",)
     etcd: Names = ("etcd-client", "etcd-server")
+    etcd_client: Names = ("etcd-client",)
     ovn_central: Names = ("ovn-central",)
     ovn_chassis: Names = ("openvswitch-switch", "ovn-host")
     hypervisor: Names = ("haproxy", "libvirt-clients", "openssh-client", "xorriso")   # on computes
+    name_server: Names = ("bind9", "bind9-dnsutils")
+    openid_proxy: Names = ("apache2-bin", "libapache2-mod-auth-openidc")
+    nfs_client: Names = ("nfs-common",)
+    syslog_forwarder: Names = ("rsyslog", "rsyslog-openssl")
+    journal_forwarder: Names = ("systemd-journal-remote",)
     rsync: Names = ("rsync",)
     xfs: Names = ("xfsprogs",)
     spice: Names = ()   # a SPICE server, if QEMU's package has none

@@ -34,6 +34,7 @@ RELEASE = Release(
         "images": ("glance-common",),   # creates the user
         "compute": ("neutron-ovn-metadata-agent", "nova-compute", "nova-compute-kvm"),
         "compute.ceilometer": ("ceilometer-agent-compute",),
+        "cinder.backup": ("cinder-backup",),
         "horizon.heat": ("python3-heat-dashboard",),
         "swift.rings": ("swift",),
         "swift.storage": ("swift-account", "swift-container", "swift-object"),

@@ -47,6 +47,10 @@ _PARTS = {
                  commands=_stock("/etc/nova", "{root}/etc/nova/api-paste.ini")),
     "nova-compute": Part(("nova",), "nova", ("--shell=/bin/sh",), ("/var/lib/nova/instances",),
                          commands=(("usermod", "--append", "--groups=libvirt", "nova"),)),
+    "barbican": Part(("barbican", *_API), "barbican"),
+    # Its API reads api-paste.ini and designate.conf from one directory.
+    "designate": Part(("designate", "etcd3gw", *_API), "designate", commands=(
+        ("ln", "-sf", "/etc/designate/designate.conf", "{root}/etc/designate/"),)),
     "swift": Part(("swift",), "swift"),
     "swift-proxy": Part(("swift", "keystonemiddleware", "python-memcached"), "swift"),
     "octavia": Part(("octavia", "ovn-octavia-provider", *_API), "octavia"),
@@ -77,7 +81,8 @@ _PARTS = {
 
 _ENVIRONMENT = Environment(
     "2026.1", python="3.13", glibc=41, parts=_PARTS,
-    series={"aodh": "==22.*", "ceilometer": "==26.*", "cinder": "==28.*", "glance": "==32.*",
+    series={"aodh": "==22.*", "barbican": "==22.*", "ceilometer": "==26.*", "cinder": "==28.*",
+            "designate": "==22.*", "glance": "==32.*",
             "gnocchi": "[keystone,mysql]==4.7.*", "heat-dashboard": "==15.*", "keystone": "==29.*",
             "masakari": "==21.*", "neutron": "==28.*", "nova": "==33.*", "octavia": "==18.*",
             "openstack-heat": "==26.*", "openstack-placement": "==15.*", "ovn-octavia-provider": "==10.*",
@@ -103,6 +108,8 @@ _SERVICES = {
     "cinder.ceph": ("part:cinder", "cryptsetup-bin", "qemu-utils", "sudo"),
     "neutron.ovn": ("part:neutron", "openvswitch-common", _OVS),   # it runs ovsdb-client
     "nova": ("part:nova", "novnc", "spice-html5", _OVS),
+    "barbican": ("part:barbican",),
+    "designate": ("part:designate",),
     "swift": ("part:swift-proxy",),
     "octavia": ("part:octavia", _OVS, _WSME),
     "heat": ("part:heat",),
@@ -127,17 +134,19 @@ _PACKAGES = {
 _MODULES = {
     **{f"{name}-api": f"{name}.wsgi.api" for name in ("aodh", "cinder", "gnocchi", "heat", "keystone",
                                                       "masakari", "neutron", "octavia", "placement")},
-    "heat-api-cfn": "heat.wsgi.cfn", "horizon": "openstack_dashboard.wsgi",
+    "designate-api": "designate.wsgi.api", "heat-api-cfn": "heat.wsgi.cfn",
+    "horizon": "openstack_dashboard.wsgi",
     "nova-api": "nova.wsgi.osapi_compute", "nova-metadata": "nova.wsgi.metadata",
 }
 
 
 def _wsgi(root: str, module: str) -> dict[str, str]:
     # Nova takes its pipeline from the first of these files. An upgraded node has 2025.1's in /etc.
-    files = {"env": f"OS_NOVA_CONFIG_FILES={root}/etc/nova/api-paste.ini;nova.conf"}
+    variable = {"nova": f"OS_NOVA_CONFIG_FILES={root}/etc/nova/api-paste.ini;nova.conf",
+                "designate": f"OS_DESIGNATE_CONFIG_DIR={root}/etc/designate"}.get(module.partition(".")[0])
     # Without eventlet, Python's teardown waits for threads that never end, and a stop takes a minute.
     return {"virtualenv": root, "module": f"{module}:application", "skip-atexit-teardown": "true",
-            **(files if module.startswith("nova.") else {})}
+            **({"env": variable} if variable else {})}
 
 
 def _options(root: str) -> dict[str, Options]:
@@ -170,7 +179,10 @@ def _release(pins: tuple[Wheel, ...]) -> Release:
         name="2026.1", aliases=("gazpacho",), options="Gazpacho", oslo_messaging=(17, 3),
         services=_SERVICES, packages=_PACKAGES, environment=environment, pinned=_release,
         programs=f"{root}/bin", python=(f"{environment.link}/bin/python", "-I"),
-        wsgi={name: _wsgi(root, module) for name, module in _MODULES.items()},
+        wsgi={**{name: _wsgi(root, module) for name, module in _MODULES.items()},
+              # Its module would read the pipeline from /etc.
+              "barbican-api": {"virtualenv": root, "skip-atexit-teardown": "true",
+                               "paste": f"config:{root}/etc/barbican/barbican-api-paste.ini"}},
         paths={"glance.metadefs": f"{root}/etc/glance/metadefs",
                "heat.paste": f"{root}/etc/heat/api-paste.ini", "aodh.paste": f"{site}/aodh/api/api-paste.ini",
                "horizon.manage": f"{root}/bin/horizon-manage", "horizon.static": f"{site}/static"},
@@ -179,7 +191,7 @@ def _release(pins: tuple[Wheel, ...]) -> Release:
         renamed={("cache", "memcache_socket_timeout"): "socket_timeout",
                  ("ml2", "tenant_network_types"): "project_network_types"},
         upgrades_from={"2025.1": tuple(dict.fromkeys(key.partition(".")[0] for key in _BEFORE.services))},
-        unsupported_layers=_BEFORE.unsupported_layers, successors=_BEFORE.successors)
+        unsupported_layers=_BEFORE.unsupported_layers, successors=_BEFORE.successors, company_logins=True)
 
 
 RELEASE = _release(())

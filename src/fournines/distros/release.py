@@ -65,6 +65,9 @@ class Release:
     later_revisions: Names = ()
     """The Alembic revisions that an upgrade which was rolled back leaves. This release works with them."""
 
+    company_logins: bool = False
+    """Whether Keystone is offered with LDAP domains and OpenID Connect."""
+
     @property
     def unit_settings(self) -> Mapping[str, str]:
         """For the section Service of its units, so that a daemon finds the helpers of its own version."""

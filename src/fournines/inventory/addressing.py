@@ -116,8 +116,9 @@ def _tenant_networks(outline: Outline, deployment: Deployment, guesser: _Guesser
                 "an example; write the allocation pool of the external network")
     guesser.taken |= {deployment.gateway or external[1],
                       *map(IPv4Address, range(int(external[first]), int(external[last]) + 1))}
-    if not all(host.interfaces.get("external") for host in deployment.hosts if GATEWAY in host.roles):
-        guesser.add("external", external, GATEWAY)
+    roles = deployment.external_roles
+    if not all(host.interfaces.get("external") for host in deployment.hosts if roles & {*host.roles}):
+        guesser.add("external", external, *roles)
 
 
 class _Guesser:

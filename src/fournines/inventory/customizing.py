@@ -32,7 +32,7 @@ def add_interfaces(outline: Outline, deployment: Deployment) -> None:
     nodes = outline.settings["nodes"]
     for name in outline.settings["networks"]:
         members = [index for index, node in enumerate(nodes)
-                   if name in node or (name == "external" and "gateway" in node["roles"])]
+                   if name in node or (name == "external" and deployment.external_roles & {*node["roles"]})]
         _interfaces(outline, deployment, name, members, ("networks", name))
     for name, provider in deployment.providers.items():
         if "ovn" not in outline.settings["layers"]:

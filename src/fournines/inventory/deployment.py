@@ -9,15 +9,15 @@ from pathlib import Path
 
 from fournines.cluster.config.rules import ON_COMPUTES
 from fournines.cluster.config.values import section_of
-from fournines.cluster.topology import COMPUTE, CONTROLLER
+from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, INTERNAL, PUBLIC
 from fournines.distros import PLATFORMS
 from fournines.findings import Finding, Place
 from fournines.inventory.inputs import Inputs
 from fournines.inventory.notes import Topic
 from fournines.inventory.variables import Variables
 
-SERVICES = ("keystone", "glance", "placement", "nova", "neutron", "cinder", "octavia", "heat", "horizon",
-            "gnocchi", "aodh", "ceilometer", "masakari")
+SERVICES = ("keystone", "glance", "placement", "nova", "neutron", "cinder", "barbican", "designate",
+            "octavia", "heat", "horizon", "gnocchi", "aodh", "ceilometer", "masakari")
 """Swift is not among them, because its rings are never guessed."""
 RELEASES = tuple(each.release.name for each in PLATFORMS if each.distribution is PLATFORMS[0].distribution)
 """Those that an imported file can have. The first is the default."""
@@ -128,12 +128,27 @@ class Deployment:
     """The option that each host ends up with, by its key."""
     release: str = ""
     """The release of OpenStack, if the inventory names one of ``RELEASES``."""
+    local_disks: bool = False
+    volume_backups: bool = False
+    distributed_floating_ips: bool = False
+    dns_domain: str = ""
+    name_servers: list[str] = field(default_factory=list)
     _assigned: set[Option] = field(default_factory=set, init=False)
 
     def __post_init__(self) -> None:
         if self.notes is not self.inputs.notes:
             self.notes += self.inputs.notes
             self.inputs.notes = self.notes
+
+    @property
+    def external_roles(self) -> set[str]:
+        """The roles that are connected to the external network."""
+        return {GATEWAY, COMPUTE} if self.distributed_floating_ips else {GATEWAY}
+
+    @property
+    def has_public_name(self) -> bool:
+        """Whether the VIP of the public endpoints has an FQDN."""
+        return bool((self.vips.get(PUBLIC) or self.vips.get(INTERNAL, Endpoint())).fqdn)
 
     def note(self, topic: Topic, where: Place | str, what: str, remedy: str = "") -> None:
         """Note something that the cluster file will not have."""
@@ -168,11 +183,6 @@ class Deployment:
         """Note an enabled service that is not in ``SERVICES``."""
         self.note(Topic.FEATURES, where, f"service {name}", "add it to layers.api.services, and its disks to "
                   "layer swift" if name == "swift" else "Fournines does not deploy it")
-
-    def skip_local_disks(self, where: Place | str) -> None:
-        """Note that instances keep their disks on the computes."""
-        self.note(Topic.FEATURES, where, "instance disks on the computes' own disks",
-                  "Fournines keeps them in Ceph")
 
 
 def ipv4(text: str) -> IPv4Address | None:

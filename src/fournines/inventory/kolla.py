@@ -39,7 +39,7 @@ DEFAULTS = {
 _ON_CONTROLLERS = ("mariadb", "rabbitmq", "memcached", "loadbalancer", "haproxy", "etcd", "ovn-database",
                    "neutron-server", "cinder-volume", *(name for name in SERVICES if name != "neutron"))
 _ALWAYS_ON = ("haproxy", "keepalived", "loadbalancer", "mariadb", "memcached", "rabbitmq", "keystone", "etcd",
-              "openvswitch", "ovn")
+              "openvswitch", "ovn", "neutron_qos", "neutron_trunk", "neutron_port_forwarding")
 _CEPH_NAMES = {"ceph_glance_user": "glance", "ceph_cinder_user": "cinder", "ceph_nova_user": "nova",
                "ceph_glance_pool_name": "images", "ceph_cinder_pool_name": "volumes",
                "ceph_nova_pool_name": "vms"}   # the defaults; other names are reported
@@ -172,8 +172,9 @@ def _interfaces(deployment: Deployment, scopes: Mapping[str, Variables], cloud: 
     on_computes = cloud.flag("enable_neutron_provider_networks")
     roles = [COMPUTE, GATEWAY] if on_computes else [GATEWAY]
     has_gateways = any(GATEWAY in host.roles for host in deployment.hosts)
-    connected = {*roles, GATEWAY if has_gateways else CONTROLLER}
-    if on_computes:
+    connected = {*roles, GATEWAY if has_gateways else CONTROLLER,
+                 *([COMPUTE] if deployment.distributed_floating_ips else [])}
+    if on_computes and not deployment.distributed_floating_ips:
         deployment.note(Topic.FEATURES, cloud.place("enable_neutron_provider_networks"),
                         "enable_neutron_provider_networks for the first physical network",
                         "only gateways connect to network external; for instances directly on a physical "
@@ -229,8 +230,12 @@ def _services(deployment: Deployment, cloud: Variables) -> None:
     deployment.services = ["keystone", *(name for name in SERVICES[1:]
                                          if cloud.flag(f"enable_{name}", core
                                                        and f"enable_{name}" in DEFAULTS))]
-    if "cinder" in deployment.services and cloud.flag("enable_cinder_backup"):
-        deployment.skip_service(cloud.place("enable_cinder_backup"), "cinder-backup")
+    if "designate" in deployment.services:
+        deployment.name_servers = [name.rstrip(".") for name in cloud.texts("designate_ns_record")]
+    if "neutron" in deployment.services:
+        deployment.dns_domain = cloud.text("neutron_dns_domain").rstrip(".")
+        deployment.distributed_floating_ips = any([cloud.flag("enable_neutron_dvr"),
+                                                   cloud.flag("neutron_ovn_distributed_fip")])
     providers = cloud.peek().text("octavia_provider_drivers", "amphora")
     if "octavia" in deployment.services and "amphora" in providers:
         deployment.note(Topic.FEATURES, cloud.place("enable_octavia"), "Octavia's amphora provider",
@@ -259,8 +264,14 @@ def _storage(deployment: Deployment, cloud: Variables) -> None:
     deployment.uses_ceph = any(in_ceph.values())
     for name in (name for name, ceph in in_ceph.items() if not ceph):
         if name == "nova":
-            deployment.skip_local_disks(cloud.place("nova_backend_ceph"))
+            deployment.local_disks = True
         elif deployment.uses_ceph:
             deployment.note(Topic.FEATURES, cloud.place(f"{name}_backend_ceph"),
                             f"{name}'s back end outside Ceph", "Fournines keeps its data in Ceph")
+    if "cinder" in deployment.services and cloud.flag("enable_cinder_backup"):
+        deployment.volume_backups = True
+        if (driver := cloud.text("cinder_backup_driver")) not in ("", "ceph"):
+            deployment.note(Topic.FEATURES, cloud.place("cinder_backup_driver"),
+                            f"cinder_backup_driver {shown(driver)}",
+                            "write it under volume_backups of layer api")
     cloud.use(*(name for name, usual in _CEPH_NAMES.items() if cloud.raw(name) == usual))

@@ -64,7 +64,7 @@ def _back_ends(deployment: Deployment, cloud: Variables, compute: Variables | No
     if compute:
         deployment.hypervisor = compute.text("nova_virt_type")
         if not (pool := compute.peek().text("nova_libvirt_images_rbd_pool")):
-            deployment.skip_local_disks("")
+            deployment.local_disks = True
         elif pool == "vms":
             compute.use("nova_libvirt_images_rbd_pool")
     plugin = cloud.text("neutron_plugin_type") if "neutron" in deployment.services else ""

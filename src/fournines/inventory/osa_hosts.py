@@ -22,13 +22,13 @@ _SERVICES = {"image": ("glance",), "os_infra": ("glance", "placement", "nova", "
              "storage_infra": ("cinder",), "compute_infra": ("placement", "nova"), "network": ("neutron",),
              "network_infra": ("neutron",), "placement_infra": ("placement",), "dashboard": ("horizon",),
              "orchestration": ("heat",), "octavia_infra": ("octavia",), "metrics": ("gnocchi",),
-             "metering_alarm": ("aodh",), "metering_infra": ("ceilometer",), "masakari_infra": ("masakari",)}
+             "metering_alarm": ("aodh",), "metering_infra": ("ceilometer",), "masakari_infra": ("masakari",),
+             "key_manager": ("barbican",), "dnsaas": ("designate",)}
 _ON_CONTROLLERS = (*_SERVICES, "haproxy", "load_balancer", "ceph_mon", "network_northd", "storage",
                    "database",
                    "mq", "memcaching", "coordination")
 _FOLLOW_SERVICES = ("metering_compute", "repo_infra", "operator")   # or exist only for containers
-_OTHER_SERVICES = {"key_manager": "barbican", "dnsaas": "designate", "reservation": "blazar",
-                   "mano": "tacker",
+_OTHER_SERVICES = {"reservation": "blazar", "mano": "tacker",
                    "rating": "cloudkitty", "swift_proxy": "swift", "skyline_dashboard": "skyline"}
 _ROLE_GROUPS = {CONTROLLER: ("haproxy", "haproxy_all", "keystone_all", "galera_all", "rabbitmq_all"),
                 COMPUTE: ("nova_compute", "neutron_ovn_controller"), GATEWAY: ("neutron_ovn_gateway",),

@@ -46,6 +46,11 @@ def _services(deployment: Deployment) -> list[str]:
     if "nova" in services and not _has(deployment, COMPUTE):
         services.remove("nova")
         deployment.note(Topic.FEATURES, "", "service nova lacks a compute host")
+    for name in list(services):
+        if not any((deployment.release or RELEASES[0]) in each.releases for each in descriptions(name)):
+            services.remove(name)
+            deployment.note(Topic.FEATURES, "", f"service {name} on release {deployment.release}",
+                            f"write release: {RELEASES[0]}, and add it to layers.api.services")
     for name in list(services):   # one that is removed here comes before those that need it
         if missing := [each for each in descriptions(name)[-1].needs_services if each not in services]:
             services.remove(name)
@@ -100,27 +105,35 @@ def _layers(outline: Outline, deployment: Deployment, services: list[str], direc
         _devices(outline, deployment)
         for path in (*deployment.ceph_configs, *deployment.ceph_keyrings):
             deployment.inputs.skip_file(Topic.UNNEEDED, path, "Fournines builds a new Ceph cluster")
-    elif {"nova", "cinder", "gnocchi"} & {*services} or (deployment.uses_ceph and "glance" in services):
+    elif ({"cinder", "gnocchi", *([] if deployment.local_disks else ["nova"])} & {*services}
+          or (deployment.uses_ceph and "glance" in services)):
         layer("ceph", "images, volumes and instance disks")
         _external_ceph(outline, deployment, services, directory)
     elif "glance" in services:
         layer("images", "a replicated directory for Glance")
     if "neutron" in services:
-        layer("ovn", "tenant networks, routers and floating IPs")
+        layer("ovn", "tenant networks, routers and floating IPs", dns_domain=deployment.dns_domain,
+              distributed_floating_ips=deployment.distributed_floating_ips)
     layer("api", "the OpenStack services", services=services, region=deployment.region,
           workers=_number(deployment.workers), notifications="ceilometer" in services)
+    if "cinder" in services and deployment.volume_backups:
+        outline.put(("layers", "api", "volume_backups"), {}, "in Ceph's pool backups")
+    if "designate" in services and (deployment.name_servers or not deployment.has_public_name):
+        outline.put(("layers", "api", "name_servers"), deployment.name_servers or ["ns1.example.org"],
+                    todo="" if deployment.name_servers else "write the name of Designate's name server")
     if "masakari" in services:
         deployment.note(Topic.FEATURES, "", "instance recovery by Masakari's monitors",
                         "add the layers instances and membership, with the hosts' BMCs")
     if "nova" in services:
-        layer("compute", "nova-compute with libvirt", hypervisor=deployment.hypervisor)
+        layer("compute", "nova-compute with libvirt", hypervisor=deployment.hypervisor,
+              disks=deployment.local_disks and "local")
 
 
 def _external_ceph(outline: Outline, deployment: Deployment, services: list[str], directory: Path) -> None:
     if not deployment.uses_ceph:
-        deployment.note(Topic.FEATURES, "", "storage on local disks, LVM or NFS",
-                        "Nova and Cinder need Ceph. Use an external cluster, or give three nodes the role "
-                        "storage and list their devices")
+        deployment.note(Topic.FEATURES, "", "storage outside Ceph",
+                        "write NFS or a vendor's driver under volume_backends of layer api, and replace the "
+                        "layer ceph by images. LVM is not offered, because it keeps only one copy")
     key, config = ("layers", "ceph", "external"), deployment.ceph_config
     outline.put((*key, "config"), relative(config, directory) if config else "ceph/ceph.conf",
                 todo="" if config else "copy the ceph.conf of your Ceph cluster there")
@@ -131,7 +144,8 @@ def _external_ceph(outline: Outline, deployment: Deployment, services: list[str]
                                         "all services use one ceph.conf")
     for path in deployment.ceph_keyrings:
         deployment.inputs.skip_file(Topic.OPTIONS, path, "this keyring", "copy it to keyrings of layer ceph")
-    users = [name for name in ("glance", "cinder", "nova", "gnocchi") if name in services]
+    users = [name for name in ("glance", "cinder", "nova", "gnocchi") if name in services
+             and not (name == "nova" and deployment.local_disks)]
     outline.put((*key, "keyrings"), "ceph",
                 todo=f"copy ceph.client.USER.keyring there for {', '.join(users)}")
 

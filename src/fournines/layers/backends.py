@@ -63,6 +63,23 @@ def consoles(cluster: Cluster) -> tuple[str, ...]:
     return tuple(getattr(cluster.layers.get("compute"), "consoles", ()))
 
 
+def has_local_disks(cluster: Cluster) -> bool:
+    """Whether instances keep their disks on the computes."""
+    return getattr(cluster.layers.get("compute"), "disks", "") == "local"
+
+
+def volume_packages(cluster: Cluster) -> tuple[str, ...]:
+    """What a controller or a compute needs to attach the volumes of Cinder's further back ends."""
+    nfs = cluster.platform.distribution.packages.nfs_client
+    further = getattr(cluster.layers.get("api"), "volume_backends", {}).values()
+    return tuple(dict.fromkeys(name for each in further for name in (nfs if each.nfs else each.packages)))
+
+
+def availability_zone(cluster: Cluster, node: Node) -> str:
+    """Of a compute or gateway. Empty if the cloud has no zones."""
+    return node.domains.get(getattr(cluster.layers.get("api"), "availability_zones", ""), "")
+
+
 def ovn_tls_port(port: int) -> int:
     """The TLS counterpart of one of OVN's ports. ovsdb-server cannot serve both protocols on one."""
     return port + _OVN_TLS_OFFSET

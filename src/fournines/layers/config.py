@@ -31,6 +31,7 @@ _NOT_ON_COMPUTES = ("database", "api_database", "keystone_authtoken")
 _TUNABLE = {("DEFAULT", "block_device_allocate_retries"),
             ("filter_scheduler", "build_failure_weight_multiplier"),
             ("DEFAULT", "allow_resize_to_same_host"), ("DEFAULT", "reserved_host_memory_mb"),
+            ("DEFAULT", "reserved_host_disk_mb"), ("DEFAULT", "default_volume_type"),
             ("libvirt", "live_migration_permit_auto_converge"), ("libvirt", "num_pcie_ports"),
             ("scheduler", "max_attempts"), ("workarounds", "ensure_libvirt_rbd_instance_dir_cleanup"),
             ("workarounds", "skip_cpu_compare_on_dest")}

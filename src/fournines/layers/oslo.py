@@ -107,7 +107,7 @@ def login(site: Site, user: str) -> Section:
     """keystoneauth's options for a service user that calls other APIs."""
     return {
         "auth_type": "password",
-        "auth_url": f"{site.cluster.tls.login_scheme}://{site.cluster.service_vip.host}:{IDENTITY_PORT}/v3",
+        "auth_url": _identity_url(site.cluster),
         **password_options(site, user, identity_secret(user)),
         "user_domain_name": DOMAIN,
         "project_name": SERVICE_PROJECT,
@@ -118,6 +118,19 @@ def login(site: Site, user: str) -> Section:
 def service_credentials(site: Site, user: str) -> Section:
     """``[service_credentials]``: how a Telemetry service calls other APIs."""
     return {**login(site, user), "region_name": region(site.cluster), "interface": "internal"}
+
+
+def key_manager(site: Site) -> dict[str, Section]:
+    """How a service reaches Barbican, if the cloud has it. It does so with the user's token."""
+    if "barbican" not in getattr(site.cluster.layers["api"], "services", ()):
+        return {}
+    return {"key_manager": {"backend": "barbican"},
+            "barbican": {"auth_endpoint": _identity_url(site.cluster), "barbican_endpoint_type": "internal",
+                         "barbican_region_name": region(site.cluster)}}
+
+
+def _identity_url(cluster: Cluster) -> str:
+    return f"{cluster.tls.login_scheme}://{cluster.service_vip.host}:{IDENTITY_PORT}/v3"
 
 
 def nova_clients(site: Site) -> dict[str, Section]:
@@ -134,4 +147,5 @@ def nova_clients(site: Site) -> dict[str, Section]:
         "placement": {**user, **internal},
         # Lets long operations outlive the user's token. Cinder also requires it to detach a volume.
         "service_user": {**user, "send_service_user_token": True},
+        **key_manager(site),
     }

@@ -6,7 +6,7 @@ import os
 
 from lab.conftest import on
 from lab.controlplane import ControlPlane
-from lab.optional_services.client import CONTROLLERS, eventually, openstack
+from lab.optional_services.client import CONTROLLERS, NAME, client, eventually, openstack, shown
 
 SIZE = 1_000_003   # no other object has it
 
@@ -22,6 +22,17 @@ def use(plane: ControlPlane, name: str) -> None:
         copy = plane.file.parent / "copy"
         openstack(plane, f"object save --file {copy} test {original.name}")
         assert copy.read_bytes() == original.read_bytes()
+
+
+def read_with_s3(plane: ControlPlane, name: str) -> None:
+    """With s3cmd, and the EC2 credentials of the object's owner."""
+    keys, folder = shown(plane, "ec2 credentials create"), plane.file.parent
+    (folder / "s3cfg").write_text(
+        f"[default]\naccess_key = {keys['access']}\nsecret_key = {keys['secret']}\nhost_base = {NAME}:8080\n"
+        f"host_bucket = {NAME}:8080\nbucket_location = RegionOne\n")
+    client(plane, "sh", "-c", 's3cmd --config=s3cfg --ca-certs="$OS_CACERT" get --force "$0" copy',
+           f"s3://test/{name}")
+    assert (folder / "copy").read_bytes() == (folder / "objects" / name).read_bytes()
 
 
 def every_node_has(plane: ControlPlane, objects: int) -> None:

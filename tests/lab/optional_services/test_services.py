@@ -19,7 +19,7 @@ pytestmark = pytest.mark.usefixtures("address")
 each_service = pytest.mark.parametrize("service", [swift, octavia, heat],
                                        ids=lambda module: module.__name__.rpartition(".")[2])
 CHANGES = {
-    "neutron, cinder]": "neutron, cinder, swift, octavia, heat, horizon]",
+    "neutron, cinder]": "neutron, cinder, swift, octavia, heat, horizon]\n    s3: true",
     "  ovn:\n": "  swift: {plain_directory: true, part_power: 6}\n  ovn:\n",
     "    hypervisor: qemu": "    consoles: [novnc, spice]\n    hypervisor: qemu",
 }
@@ -60,6 +60,10 @@ def test_use(plane: ControlPlane, service) -> None:
 
 def test_an_object_is_stored_once_in_each_rack(plane: ControlPlane) -> None:
     swift.every_node_has(plane, 1)
+
+
+def test_an_s3_client_reads_the_same_object(plane: ControlPlane) -> None:
+    swift.read_with_s3(plane, "healthy")
 
 
 def test_the_dashboard_lists_the_instance(plane: ControlPlane, window: Browser) -> None:

@@ -8,8 +8,8 @@ import pytest
 
 from fournines.errors import LabError
 from fournines.lab.tempest import runner
-from fournines.lab.tempest.config import Cloud, selection, tempest_conf
-from fournines.lab.tempest.results import parse_results
+from fournines.lab.tempest.config import Cloud, include_list, listed_tests, selection, tempest_conf
+from fournines.lab.tempest.results import Results, parse_results, with_missing
 from lab_cluster import small_cluster
 
 CREDENTIALS = {"OS_USERNAME": "admin", "OS_PASSWORD": "hush", "OS_PROJECT_NAME": "admin",
@@ -82,3 +82,16 @@ def test_layer_4_tests_stand_in_for_the_smoke_tests_of_octavia():
     ("telemetry_tempest_plugin.scenario.test_telemetry_integration.T.test_autoscaling", False)])
 def test_api_tests_stand_in_for_the_smoke_tests_of_heat_and_telemetry(name, is_smoke):
     assert bool(re.search(selection("", smoke=True), name)) == is_smoke
+
+
+def test_a_list_selects_exactly_its_tests_whatever_their_tags():
+    names = listed_tests("# a list\r\ntempest.api.image.A.test_a[id-9]\r\n\r\ntempest.api.volume.B.test\r\n")
+    patterns = include_list(names).splitlines()
+    assert [each for each in IDS if any(re.search(pattern, each) for pattern in patterns)] == [IDS[0]]
+
+
+def test_listed_tests_without_a_result_are_reported():
+    results = with_missing(Results(("a.A.test_a",), (), ("setUpClass (a.B)",), Path()),
+                           ("a.A.test_a", "a.A.test_gone", "a.B.test_b"))
+    assert results.missing == ("a.A.test_gone",)
+    assert str(results) == "1 passed, 0 failed, 1 skipped, 1 not found"

@@ -22,7 +22,7 @@ def blueprint():
 
 def test_the_example_has_every_service_of_its_release():
     supported = {service.name for service in SERVICES
-                 if any("2025.1" in each.releases for each in descriptions(service.name))}
+                 if any("2026.1" in each.releases for each in descriptions(service.name))}
     assert set(open_cluster(EVERYTHING).cluster.layers["api"].services) == supported
 
 

@@ -141,6 +141,14 @@ def test_an_api_restarts_only_while_all_others_are_healthy(site: Site) -> None:
         assert service.others_ok.judge(unknown, "ctl1").truth is None
 
 
+def test_an_api_that_is_broken_everywhere_may_restart_but_not_a_silent_one(site: Site) -> None:
+    keystone, probe = procedures.services(site)[0], health.health_probe(SERVICES[0])
+    broken = {node: {probe: 500} for node in site.controllers}
+    assert keystone.others_ok.judge(Snapshot(broken, {}), "ctl1").truth is True
+    silent = Snapshot({**broken, "ctl1": {probe: Absent("timed out")}}, {})
+    assert keystone.others_ok.judge(silent, "ctl1").truth is None
+
+
 def test_neutrons_rpc_server_is_checked_by_its_own_unit() -> None:
     """The API answers whether or not it runs."""
     site = make_site(make_cluster(ApiSpec(services=("keystone", "neutron"))))
@@ -151,9 +159,11 @@ def test_neutrons_rpc_server_is_checked_by_its_own_unit() -> None:
     for state, truth in (("active", True), ("failed", False)):
         seen = {page: 200, probe.name: probe.parse({RPC_UNIT: {"active": state}})}
         snapshot = Snapshot(dict.fromkeys(site.controllers, seen), {})
-        assert rpc.others_ok is not None
-        for judged in (rpc.ready.holds, rpc.others_ok, runs.holds):
+        for judged in (rpc.ready.holds, runs.holds):
             assert judged.judge(snapshot, "ctl1").truth is truth
+        own_runs = {"ctl1": {page: 200, probe.name: True}}
+        assert rpc.others_ok.judge(Snapshot(dict.fromkeys(site.controllers, seen) | own_runs, {}),
+                                   "ctl1").truth is truth
 
 
 def test_steps_and_services_only_need_what_exists(site: Site) -> None:

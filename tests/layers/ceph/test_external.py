@@ -41,18 +41,19 @@ def test_the_users_of_ceph_s_guide_are_enough(tmp_path):
     grants = {probe.name: {word for request in probe.requests.values() for word in request.argv[4:]}
               for probe in blueprint.probes if probe.name in (external.ACCESS, external.FULL_ACCESS)}
     assert grants[external.ACCESS] == {"glance:images:write", "cinder:volumes:write", "cinder:vms:write",
-                                       "cinder:images:read"}
+                                       "cinder:images:read", "cinder:backups:write"}
     assert grants[external.FULL_ACCESS] == {"glance:volumes:read", "glance:vms:read", "cinder:images:write"}
 
 
 def test_the_setup_is_printed_before_any_keyring_exists(tmp_path, capsys):
     assert cli.run(["ceph", "external-setup", str(write(tmp_path, NAMES))]) == 0
     commands = list(map(shlex.split, capsys.readouterr().out.splitlines()))
-    assert [each[-1] for each in commands if each[0] == "rbd"] == ["d", "i", "v"]
+    assert [each[-1] for each in commands if each[0] == "rbd"] == ["backups", "d", "i", "v"]
     assert {each[-1]: each[each.index("osd") + 1] for each in commands if "auth" in each} == {
         "ceph.client.img.keyring":
             "profile rbd-read-only pool=d, profile rbd pool=i, profile rbd-read-only pool=v",
-        "ceph.client.block.keyring": "profile rbd pool=d, profile rbd pool=i, profile rbd pool=v"}
+        "ceph.client.block.keyring":
+            "profile rbd pool=backups, profile rbd pool=d, profile rbd pool=i, profile rbd pool=v"}
 
 
 @pytest.mark.parametrize(("names", "message"), [

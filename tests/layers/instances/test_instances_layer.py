@@ -102,7 +102,7 @@ def test_without_recover_the_computes_are_left_alone(tmp_path):
 
 
 @pytest.mark.parametrize(("old", "new", "words"), [
-    (", masakari]", "]", "needs the service masakari"),
+    (" masakari,", "", "needs the service masakari"),
     ("    cmp2: {", "    # cmp2: {", "node cmp2 has no fencing device"),
     ("cmp2: {ip: 10.0.64.22}", "cmp2: {ip: 10.0.64.21}", "same target for cmp2 and cmp1"),
     ("ctl3, roles: [controller,", "ctl3, roles: [controller, compute,", "ctl3 is a compute and a controller"),

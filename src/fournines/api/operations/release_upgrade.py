@@ -24,6 +24,7 @@ from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import RemoveFile, Request, Run, WriteFile
 from fournines.blueprint.steps import On, Step, files_of
 from fournines.cluster.config.renamed import with_former_names
+from fournines.cluster.config.rules import services_of
 from fournines.cluster.timers import derive
 from fournines.cluster.topology import Wheels
 from fournines.engine import graph
@@ -119,6 +120,10 @@ def _refuse_impossible(context: Context, old: str, progress: Progress | None, pa
     if old not in cluster.platform.release.upgrades_from:
         raise Refused(f"the nodes run release {old}, whose databases cannot be migrated to {cluster.release}",
                       hint=f"write release: {old} again")
+    movable = cluster.platform.release.upgrades_from[old]
+    if added := [name for name in services_of(cluster) if name not in movable]:
+        raise Refused(f"release {old} has no service {added[0]}",
+                      hint="take it out of the file, and add it with fournines apply after the upgrade")
     if cluster.pattern("api") == "active-passive":
         raise Refused("active-passive APIs have no second server, so they have no rolling upgrade",
                       hint=f"take a backup with release: {old}, and restore it with {cluster.release}")

@@ -15,7 +15,7 @@ from fournines.distros.options import GONE, Options, login, named, options_of, r
 ON_COMPUTES = ("nova", "neutron", "ceilometer")
 _SECRET_NAME = re.compile(
     r"(.*_)?(password|secret|secret_id|secret_key|access_key|api_key|token|token_id|encryption_key)|"
-    r"fixed_key|hmac_keys|(swift_store|backup_swift|backup_s3_sse_customer)_key|synology_one_time_pass")
+    r"fixed_key|hmac_keys|kek|(swift_store|backup_swift|backup_s3_sse_customer)_key|synology_one_time_pass")
 _URL_WITH_PASSWORD = re.compile(r"://[^/\s:@]*:[^/\s@]+@")
 _NOT_A_SECRET = ("", "true", "false")   # such as inject_password
 _VARIABLE = re.compile(r"\$\{?(\w+)")
@@ -65,10 +65,10 @@ def _misplaced(cluster: Cluster, path: Path, node: Node | None, option: ServiceO
     if node and not (node.has(CONTROLLER) or (node.has(COMPUTE) and service in ON_COMPUTES)):
         return Problem(path[:-2], f"{service} does not run on node {node.name}",
                        "move the options to a controller, or to config at the top of the file", at_key=True)
-    if not (is_name(option.section) and is_name(option.name)):
+    if not (is_name(option.section.replace(":", "_")) and is_name(option.name)):
         return Problem(path, f"{option} is not the name of an option",
-                       "write letters, digits and _ . - in the names of sections and options", at_key=True)
-    if option.name == "connection" and section_of(option.section).endswith("database"):
+                       "write letters, digits and _ . : - in the names of sections and options", at_key=True)
+    if option.name == "connection" and section_of(option.section).endswith(("database", ":sqlalchemy")):
         return Problem(path, f"{option} cannot be changed, because apply creates and migrates that database",
                        "remove it; fournines import-secrets sets the password", at_key=True)
     return None
@@ -82,7 +82,8 @@ def _unknown(cluster: Cluster, path: Path, node: Node | None, option: ServiceOpt
     options, bit = options_of(service, listed), release_bit(listed)
     known = [each for each, bits in options.known.get(section, {}).items() if bits & bit]
     siblings = [each for each in (*cluster.config, *(node.config if node else ())) if each.service == service]
-    if section in _own_sections(service, siblings):
+    backends = getattr(cluster.layers["api"], "volume_backends", ()) if service == "cinder" else ()
+    if section in (*_own_sections(service, siblings), *backends):
         known = [*options.names, *login()]
     elif not known:
         near = get_close_matches(section, list(options.known), 1, 0.75)

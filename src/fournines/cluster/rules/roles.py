@@ -22,7 +22,7 @@ def needs_address(draft: Draft, node: DraftNode, network: str) -> bool:
     if draft.is_invalid("ovn"):
         return False   # the network's purpose is unknown
     if network == getattr(ovn, "external_network", None):
-        return node.has(GATEWAY) and network not in node.interfaces
+        return any(map(node.has, getattr(ovn, "external_roles", ()))) and network not in node.interfaces
     if network == getattr(ovn, "tunnel_network", None):
         return node.has(GATEWAY) or node.has(COMPUTE)
     return node.has(CONTROLLER)

@@ -24,11 +24,13 @@ def incomplete_services(cluster: Cluster) -> Iterator[Problem]:
         yield Problem(path, "glance has no shared store, so an image exists only on the controller that "
                       "received it", "add images: {} under layers. If you mount shared storage on "
                       f"{IMAGES_MOUNT} yourself, accept {_LOCAL_IMAGES_RULE} under audit")
-    if "cinder" in services and "ceph" not in layers:
+    api = cluster.layers.get("api")
+    if "cinder" in services and "ceph" not in layers and not getattr(api, "volume_backends", None):
         yield Problem(path, "cinder has only its API, without cinder-scheduler and cinder-volume, so no "
                       "volume can be created",
                       f"run them yourself, or use release {PLATFORMS[0].release.name} with the layers ceph "
-                      "and etcd" if "ceph" in unsupported else "add the layers ceph and etcd")
+                      "and etcd" if "ceph" in unsupported else
+                      "add the layers ceph and etcd, or volume_backends")
     if "neutron" in services and not layers & {"network", "ovn"}:
         yield Problem(path, "neutron has only its API, without agents, so its networks carry no traffic",
                       f"add the layer {'network' if 'ovn' in unsupported else 'ovn'}")
@@ -36,6 +38,15 @@ def incomplete_services(cluster: Cluster) -> Iterator[Problem]:
         yield Problem(("layers", "compute", "consoles"), "SPICE has no authentication on the computes, so "
                       "any host in the management network can open an instance's console",
                       "add firewall: {} under layers")
+    if cluster.remote_nodes and getattr(cluster.layers.get("compute"), "disks", "") == "local":
+        yield Problem(("layers", "compute", "disks"), "instance recovery cannot bring back a local disk: it "
+                      "rebuilds such an instance from its image, and only its volumes keep their data",
+                      "boot the instances that matter from volumes, or write disks: ceph")
+    for name, domain in getattr(api, "ldap_domains", {}).items():
+        if not domain.is_encrypted:
+            yield Problem(("layers", "api", "ldap_domains", name, "urls"),
+                          f"the passwords of domain {name} would cross the network in plain text",
+                          "write ldaps:// URLs, or use_tls: true under options")
 
 
 def _shares_images(cluster: Cluster) -> bool:

@@ -16,6 +16,7 @@ from fournines.layers import swift
 from fournines.layers.api.services import chosen, packages_of
 from fournines.layers.compute import telemetry
 from fournines.layers.compute.spec import ComputeSpec
+from fournines.layers.host import logs
 
 FORMAT = 1   # increase when ``builder.py`` builds a different image from the same recipe
 
@@ -105,7 +106,10 @@ class Recipe:
 def on_demand_packages(cluster: Cluster) -> tuple[str, ...]:
     """The packages that an image has only for clusters that use them."""
     compute = cluster.spec(ComputeSpec)
-    return (*(name for service in chosen(cluster) if service.on_demand for name in service.packages),
+    listed = cluster.platform.release.services
+    return (*(name for service in chosen(cluster) for name in service.packages
+              if service.on_demand or name not in listed.get(service.key, service.packages)),
+            *logs.packages(cluster),
             *(compute.console_packages(cluster.platform.distro) if compute else ()),
             *(telemetry.packages(cluster) if compute else ()),
             *((REMOTE,) if cluster.remote_nodes else ()),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
@@ -35,6 +36,8 @@ class Cloud:
     """Neutron's API extensions. Tempest's default, all, includes some that OVN lacks."""
     public_network: str = ""
     """The ID of the network for floating IPs."""
+    volume_backups: bool = False
+    """Whether cinder-backup runs."""
 
 
 def selection(regex: str, *, smoke: bool) -> str:
@@ -42,12 +45,26 @@ def selection(regex: str, *, smoke: bool) -> str:
     return f"^(?=.*{SMOKE})(?=.*(?:{regex}))" if smoke else regex or "."
 
 
-def tempest_conf(cloud: Cloud, credentials: Mapping[str, str], guest_user: str, directory: str) -> str:
+def listed_tests(text: str) -> tuple[str, ...]:
+    """The names in a list with one test ID per line. Their tags are dropped, because versions differ in them.
+    """
+    lines = (line.partition("#")[0].partition("[")[0].strip() for line in text.splitlines())
+    return tuple(dict.fromkeys(filter(None, lines)))
+
+
+def include_list(names: Sequence[str]) -> str:
+    """The file for ``--include-list`` that selects exactly these tests."""
+    return "".join(f"^{re.escape(name)}(\\[|$)\n" for name in names)
+
+
+def tempest_conf(cloud: Cloud, credentials: Mapping[str, str], guest_user: str, directory: str, *,
+                 local_disks: bool = False) -> str:
     """The configuration without the password, which oslo.config reads from ``PASSWORD_VARIABLES``.
 
     ``credentials`` are the admin's ``OS_*`` variables. ``directory`` takes the log and the lock files.
     """
     volume = next((kind for kind in ("block-storage", "volumev3") if kind in cloud.services), "")
+    has_barbican = "key-manager" in cloud.services
     sections: dict[str, dict[str, object]] = {
         "DEFAULT": {"log_dir": directory, "log_file": "tempest.log"},
         "oslo_concurrency": {"lock_path": f"{directory}/locks"},
@@ -61,10 +78,13 @@ def tempest_conf(cloud: Cloud, credentials: Mapping[str, str], guest_user: str, 
                               "glance": "image" in cloud.services, "cinder": bool(volume),
                               "swift": "object-store" in cloud.services, "horizon": False,
                               "heat": "orchestration" in cloud.services, "aodh": "alarming" in cloud.services,
-                              "gnocchi": "metric" in cloud.services},
+                              "gnocchi": "metric" in cloud.services, "barbican": has_barbican},
         "compute": {"image_ref": cloud.images[0], "image_ref_alt": cloud.images[1],
                     "flavor_ref": cloud.flavors[0], "flavor_ref_alt": cloud.flavors[1],
                     "min_compute_nodes": max(cloud.computes, 1), **BUILD},
+        "compute-feature-enabled": {
+            "resize": True, "volume_backed_live_migration": True, "attach_encrypted_volume": has_barbican,
+            "block_migration_for_live_migration": local_disks},
         # The default URLs are on the internet. Import tests need only something to download.
         "image": {"http_image": credentials["OS_AUTH_URL"], "http_qcow2_image": credentials["OS_AUTH_URL"],
                   "disk_formats": "raw,qcow2", **BUILD},
@@ -76,7 +96,7 @@ def tempest_conf(cloud: Cloud, credentials: Mapping[str, str], guest_user: str, 
         "object-storage": {"reseller_admin_role": "admin"},
         "object-storage-feature-enabled": {"container_sync": False},
         "volume": {"catalog_type": volume or "block-storage", "storage_protocol": "ceph", **BUILD},
-        "volume-feature-enabled": {"backup": False},
+        "volume-feature-enabled": {"backup": cloud.volume_backups, "extend_attached_volume": True},
         "load_balancer": {"provider": "ovn", "enabled_provider_drivers": "ovn:OVN", "test_with_ipv6": False},
         "heat_plugin": {"auth_url": credentials["OS_AUTH_URL"], "region": credentials["OS_REGION_NAME"],
                         "username": credentials["OS_USERNAME"],

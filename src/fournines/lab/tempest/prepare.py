@@ -27,6 +27,9 @@ def describe(cloud: Any, guest_image: str, ram_mb: int) -> dict[str, object]:
         facts["flavors"] = [_flavor(cloud, size_mb) for size_mb in (ram_mb, ram_mb + 64)]
         facts["computes"] = sum(service.state == "up" and service.status == "enabled"
                                 for service in cloud.compute.services(binary="nova-compute"))
+    if {"block-storage", "volumev3"} & set(services):
+        listed = cloud.block_storage.get("/os-services?binary=cinder-backup").json()["services"]
+        facts["volume_backups"] = any(service["state"] == "up" for service in listed)
     if "network" in services:
         facts["network_extensions"] = sorted(extension.alias for extension in cloud.network.extensions())
         for network in cloud.network.networks(is_router_external=True, name="public"):

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import csv
-from dataclasses import dataclass
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 
@@ -16,9 +18,12 @@ class Results:
     skipped: tuple[str, ...]
     directory: Path
     """Where the configuration, the log and stestr's repository are."""
+    missing: tuple[str, ...] = ()
+    """The tests of a list that this version of Tempest does not have, or that are excluded."""
 
     def __str__(self) -> str:
-        return f"{len(self.passed)} passed, {len(self.failed)} failed, {len(self.skipped)} skipped"
+        return (f"{len(self.passed)} passed, {len(self.failed)} failed, {len(self.skipped)} skipped"
+                + (f", {len(self.missing)} not found" if self.missing else ""))
 
 
 def parse_results(text: str, directory: Path) -> Results:
@@ -30,3 +35,11 @@ def parse_results(text: str, directory: Path) -> Results:
         outcome = {"success": passed, "xfail": passed, "skip": skipped}.get(row["status"], failed)
         outcome.append(row["test"].partition("[")[0])
     return Results(tuple(passed), tuple(failed), tuple(skipped), directory)
+
+
+def with_missing(results: Results, names: Sequence[str]) -> Results:
+    """The results with those of the named tests that have none, not even through their class's setup."""
+    seen = {re.sub(r"^setUpClass \((.*)\)$", r"\1", name)
+            for name in (*results.passed, *results.failed, *results.skipped)}
+    return replace(results, missing=tuple(name for name in names
+                                          if not {name, name.rpartition(".")[0]} & seen))

@@ -20,9 +20,10 @@ from fournines.lab.events import Event, Progress, silently
 from fournines.lab.image.builder import in_namespaces
 from fournines.lab.paths import Places
 from fournines.lab.process import run
-from fournines.lab.tempest.config import PASSWORD_VARIABLES, Cloud, selection, tempest_conf
+from fournines.lab.tempest.config import PASSWORD_VARIABLES, Cloud, include_list, selection, tempest_conf
 from fournines.lab.tempest.image import ensure_tempest_image
-from fournines.lab.tempest.results import Results, parse_results
+from fournines.lab.tempest.results import Results, parse_results, with_missing
+from fournines.layers.backends import has_local_disks
 
 HERE = Path(__file__).parent
 WORK = "/mnt"
@@ -61,6 +62,8 @@ class Options:
     """The guest image's SSH account."""
     guest_ram_mb: int = guest.MIN_RAM_MB
     """The memory of the smaller flavor."""
+    tests: tuple[str, ...] = ()
+    """Run these tests, by name, and no others."""
 
 
 def run_tempest(cluster: Cluster, credentials: Mapping[str, str], directory: Path, options: Options,
@@ -100,11 +103,16 @@ def run_tempest(cluster: Cluster, credentials: Mapping[str, str], directory: Pat
         raise LabError(f"cannot prepare the cloud for Tempest: {failed.tail}",
                        hint="check the cloud with fournines verify") from None
     (directory / "tempest.conf").write_text(
-        tempest_conf(Cloud(**json.loads(facts)), credentials, options.guest_user, WORK))
+        tempest_conf(Cloud(**json.loads(facts)), credentials, options.guest_user, WORK,
+                     local_disks=has_local_disks(cluster)))
+    selected = f"--regex={tests}"
+    if options.tests:
+        (directory / "include.txt").write_text(include_list(options.tests))
+        selected = "--include-list=include.txt"
 
     progress(Event("tempest", f"running tests; the log is {directory / 'tempest.log'}"))
     ended = subprocess.run(
-        [*inside, "tempest", "run", f"--config-file={WORK}/tempest.conf", f"--regex={tests}",
+        [*inside, "tempest", "run", f"--config-file={WORK}/tempest.conf", selected,
          "--exclude-list=exclude.txt", f"--concurrency={options.concurrency}"],
         env={**plain, **dict.fromkeys(PASSWORD_VARIABLES, credentials["OS_PASSWORD"])},
         stdin=subprocess.DEVNULL, stdout=sys.stderr, check=False)
@@ -117,4 +125,4 @@ def run_tempest(cluster: Cluster, credentials: Mapping[str, str], directory: Pat
                                                    "tests unless you add --all")
     if ended.returncode and results.passed and not results.failed:
         raise LabError(f"Tempest exited with {ended.returncode} after {results}", hint="see its output above")
-    return results
+    return with_missing(results, options.tests)

@@ -69,9 +69,12 @@ def rows(reply: JsonValue) -> list[list[Any]]:
 
 
 def parse_registry(key: str, reply: JsonValue) -> frozenset[str]:
-    """``program host`` of each daemon that is up. Hosts lose their domain and Cinder's ``@backend``."""
-    return frozenset(f"{program or key.removesuffix('s')} {str(host).partition('@')[0].partition('.')[0]}"
-                     for program, host, state in rows(reply) if state in ("up", True))
+    """``program host`` of each daemon that is up, without the host's domain. One of Cinder's back ends is
+    also listed as ``program@backend host``."""
+    daemons = ((program or key.removesuffix("s"), *str(host).partition("@"))
+               for program, host, state in rows(reply) if state in ("up", True))
+    return frozenset(f"{name} {host.partition('.')[0]}" for program, host, at, backend in daemons
+                     for name in (program, program + at + backend))
 
 
 def _describe(cidr: str, gateway: str | None, pools: list[dict[str, str]]) -> str:
@@ -134,7 +137,7 @@ def invariants(site: Site) -> Iterator[Invariant]:
         for program in registry.programs:
             yield Invariant(f"{service.title} lists {program} as up on every controller",
                             OnEvery(site.controllers, Registered(site.controllers, registry.probe, program)),
-                            f"read journalctl -u {program} on that node")
+                            f"read journalctl -u {program.partition('@')[0]} on that node")
     if "ovn" in site.cluster.layers:
         yield Invariant("the external network has the floating IP range of the cluster file",
                         _has_external_network(site), "run fournines apply")

@@ -26,6 +26,7 @@ def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
             yield from _endpoint(cluster, service.name, service.port, public=True)
         for each in service.frontends:
             yield from _endpoint(cluster, each.name, each.port, public=each.public)
+        yield from service.ports(cluster)
     if not settings.is_active_passive(cluster):
         yield Port(agent_check.PORT, "agent-check of the APIs", cluster.controllers, "management",
                    (Source.CONTROLLERS,))

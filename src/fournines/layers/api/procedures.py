@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from fournines.blueprint.predicate import All, Fact, OnAny, OnOthers
+from fournines.blueprint.predicate import All, Either, Fact, Not, OnAny, OnOthers
 from fournines.blueprint.requests import Request, RunInUnit
 from fournines.blueprint.steps import Gate, On, Service, Step, restart_of, start_of
 from fournines.cluster.topology import Cluster, Node
@@ -83,15 +83,19 @@ def _started(site: Site, names: tuple[str, ...]) -> tuple[str, ...]:
 
 def services(site: Site) -> tuple[Service, ...]:
     """The units, unless Pacemaker runs them. One is restarted only while it is ready on all other nodes, so a
-    node can restart all units of a service together."""
+    node can restart all units of a service together. One that is known not to serve may always be."""
     if settings.is_active_passive(site.cluster):
         return ()
     return (*(
         Service(unit, site.controllers, _files_of(site, service, unit),
                 ready=Gate(health.ready(service, unit), _READY_S),
-                others_ok=OnOthers(site.controllers, health.ready(service, unit)),
+                others_ok=Either((Not(health.ready(service, unit)),
+                                  OnOthers(site.controllers, health.ready(service, unit)))),
                 needs=(*_migration_names(service), BOOTSTRAP if service.name == KEYSTONE.name else RECORD,
-                       *_started(site, service.needs_services)),
+                       *_started(site, service.needs_services),
+                       *(each.step for each in service.records(site) if unit in each.before_start)),
+                before_change=tuple(each.step for each in service.records(site)
+                                    if unit in each.before_restart),
                 group=service.name if len(service.units) > 1 else "")
         for service in chosen(site.cluster) for unit in service.units),
         agent_check.service(site, RECORD))

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from ipaddress import IPv4Address
 from typing import Annotated, Literal
 from urllib.parse import urlencode
 
 from fournines.blueprint.contribution import BrokerAccount, SecretKind, SecretNeed, SqlAccount
-from fournines.cluster.changes.impact import REBUILD, Harmless, disruptive, impossible
+from fournines.cluster.changes.impact import REBUILD, REMOVED, SHRINKS, Harmless, disruptive, impossible
 from fournines.cluster.topology import Cluster, Node, Stage, Vip
 from fournines.layers import backends, oslo, tls
+from fournines.layers.api.specs.logins import LdapDomain, OpenIdConnect
+from fournines.layers.api.specs.volumes import VolumeBackend, VolumeBackups
 from fournines.layers.backends import CACHE_PORT as CACHE_PORT
 from fournines.layers.layer import Site
 from fournines.layers.oslo import DOMAIN as DOMAIN
@@ -26,6 +28,16 @@ DEFAULT_SERVICES = ("keystone", "glance")
 _PLACED = impossible("Pacemaker and systemd would both run the services", REBUILD)
 _REGION = disruptive("the former region's endpoints stay in the catalog, and are no longer updated",
                      "then run fournines credentials again")
+_BACKENDS = disruptive("its volumes can no longer be attached, detached or deleted, and its type stays",
+                       "first move them with openstack volume set --type", SHRINKS)
+_BACKUPS = disruptive("existing backups can no longer be restored or deleted", case=REMOVED)
+_ZONES = disruptive("Nova refuses to move a compute that has instances to another zone",
+                    "empty such a compute first")
+_DOMAINS = disruptive("the domain stays in Keystone", "run openstack domain set --disable", SHRINKS)
+_PROVIDER = disruptive("its users can no longer log in, but their application credentials still work",
+                       "run openstack domain set --disable", REMOVED)
+_S3 = disruptive("S3 clients are refused", case=REMOVED)
+_NAME_SERVERS = disruptive("the NS records of all zones change", "update the delegations in the parent zones")
 UPLOAD_MIB = 1024
 
 
@@ -41,6 +53,13 @@ class ApiSettings:
     notifications: Harmless[bool] = False
     max_image_gib: Harmless[int] = 0
     dashboard_upload_mib: Harmless[int] = UPLOAD_MIB
+    volume_backends: Annotated[Mapping[str, VolumeBackend], _BACKENDS] = field(default_factory=dict)
+    volume_backups: Annotated[VolumeBackups | None, _BACKUPS] = None
+    availability_zones: Annotated[str, _ZONES] = ""
+    ldap_domains: Annotated[Mapping[str, LdapDomain], _DOMAINS] = field(default_factory=dict)
+    openid_connect: Annotated[OpenIdConnect | None, _PROVIDER] = None
+    s3: Annotated[bool, _S3] = False
+    name_servers: Annotated[tuple[str, ...], _NAME_SERVERS] = ()
 
 
 def spec_of(cluster: Cluster) -> ApiSettings:
@@ -110,6 +129,21 @@ def coordination_url(site: Site, service: str) -> str:
             f"&cert_cert={identity.certificate}&cert_key={identity.key}")
 
 
+def etcdctl(cluster: Cluster, service: str) -> tuple[str, ...]:
+    """The start of a command for etcd's members. The service needs a ``client_certificate``."""
+    encrypted, identity = backends.uses_tls(cluster), client_identity(service)
+    endpoints = ",".join(f"{'https' if encrypted else 'http'}://{node.management}:{backends.ETCD_PORT}"
+                         for node in backends.raft_members(cluster))
+    login = (f"--cacert={identity.ca}", f"--cert={identity.certificate}", f"--key={identity.key}")
+    return ("/usr/bin/etcdctl", f"--endpoints={endpoints}", *(login if encrypted else ()))
+
+
+def name_servers(cluster: Cluster) -> tuple[str, ...]:
+    """The names in the NS records of Designate's zones. By default, the public endpoints' name."""
+    fqdn = (cluster.public_vip or cluster.service_vip).fqdn if cluster.vips else ""
+    return spec_of(cluster).name_servers or ((fqdn,) if fqdn else ())
+
+
 def database_address(site: Site) -> IPv4Address:
     """The VIP that leads to the database writer."""
     return oslo.one_address(site.cluster, "database") or site.cluster.service_vip.address
@@ -149,6 +183,8 @@ def own_database(site: Site, account: SqlAccount, node: Node, section: str = "da
     only its VIP. There is no statement timeout: altering a large table takes minutes, and the server would
     finish a statement that the client has abandoned and never records.
     """
+    if ":" in section:   # systemd allows no colon in a variable's name
+        return {}
     address = oslo.one_address(site.cluster, "database") or node.management
     return {f"OS_{section.upper()}__CONNECTION": database_url(site, account, address)}
 

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Annotated, Literal
 
 from fournines.cluster.changes.impact import NEEDED, SHRINKS, disruptive
 from fournines.cluster.document import Problem
-from fournines.cluster.notation import Wrong
+from fournines.cluster.notation import FQDN_PATTERN, LABEL_PATTERN, Wrong, shown
 from fournines.distros import Distro
 from fournines.layers.api.services import SERVICES, descriptions
 from fournines.layers.api.settings import DEFAULT_SERVICES, MOST_IMAGE_GIB, UPLOAD_MIB, ApiSettings
@@ -19,6 +20,8 @@ else:
     ServiceName = Literal[tuple(service.name for service in SERVICES)]
 
 ONCE_ONLY = ("ceilometer-central",)   # two instances would record every sample twice
+_SERVICE_OF = {"volume_backends": "cinder", "volume_backups": "cinder", "availability_zones": "nova",
+               "s3": "swift", "name_servers": "designate"}
 _RETIRED = disruptive("its API and daemons stop, and it leaves the catalog. Its data stay",
                       "add it again to get it back", SHRINKS)
 
@@ -37,6 +40,11 @@ class ApiSpec(ApiSettings):
     max_image_gib: the largest image that Glance accepts. verify then checks that such an image cannot fill
     the database's file system. 0 leaves Glance's limit of 1 TiB, unchecked.
     dashboard_upload_mib: the memory in which each controller keeps Horizon's uploads, and so the largest one.
+    volume_backends: Cinder's back ends besides the pool volumes, by name. volume_backups: run cinder-backup.
+    availability_zones: the kind of failure domain, such as rack or room, whose values are the availability
+    zones of computes and gateways. ldap_domains: Keystone domains from LDAP directories, by name.
+    openid_connect: logins through an identity provider. s3: serve the S3 API on Swift's port.
+    name_servers: the host names in the NS records of Designate's zones. The default is the public VIP's fqdn.
     """
 
     CHANGES = NEEDED
@@ -70,6 +78,20 @@ class ApiSpec(ApiSettings):
             raise Wrong("has dashboard_upload_mib without the service horizon", "remove it, or add horizon")
         if not self.region.strip() or self.region != self.region.strip():
             raise Wrong(f'has region "{self.region}"', "write a name such as RegionOne")
+        self._check_features()
+
+    def _check_features(self) -> None:
+        for key, service in _SERVICE_OF.items():
+            if getattr(self, key) and service not in self.services:
+                raise Wrong(f"has {key} without the service {service}", f"remove it, or add {service}")
+        for key in ("volume_backends", "ldap_domains"):
+            for name in getattr(self, key):
+                if not re.fullmatch(LABEL_PATTERN, name):
+                    raise Wrong(f"has the name {shown(name)} under {key}",
+                                "write lower-case letters, digits and hyphens, starting with a letter")
+        for name in self.name_servers:
+            if not re.fullmatch(FQDN_PATTERN, name):
+                raise Wrong(f"has {shown(name)} under name_servers", "write a name such as ns1.example.org")
 
     def unsupported(self, distro: Distro) -> Iterator[Problem]:
         """A problem for each service that is not supported on the platform's release."""

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from fournines import __version__
 from fournines.blueprint.datasets import Dataset
 from fournines.cluster.topology import Cluster
+from fournines.layers import backends
 from fournines.layers.layer import Site
 
 OPERATOR_FILES = "backup.operator-files"
@@ -42,8 +43,11 @@ def left_out(cluster: Cluster, *, images: bool) -> Iterator[str]:
         yield "the image files, which are on each controller's own disk without the layer images"
     if "images" in layers and not images:
         yield "the image files"
-    if "cinder" in services(cluster) and "ceph" not in layers:
+    further = getattr(layers.get("api"), "volume_backends", {}).values()
+    if "cinder" in services(cluster) and ("ceph" not in layers or not all(each.pool for each in further)):
         yield "the contents of Cinder's volumes"
+    if backends.has_local_disks(cluster):
+        yield "the disks of instances on the computes"
     if "swift" in layers or "swift" in services(cluster):
         yield "Swift's accounts, containers and objects"
     if "messaging" in layers:

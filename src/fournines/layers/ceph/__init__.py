@@ -20,6 +20,7 @@ from fournines.layers.ceph import (
     artifacts,
     backup,
     checks,
+    device_classes,
     existing_data,
     external,
     health,
@@ -82,6 +83,7 @@ def contribute(site: Site) -> Contribution:
     nodes = [node for node in site.cluster.nodes if node.name in keyrings or node.name in ceph.servers]
     names = [node.name for node in nodes]
     imported, pools = users.imported(ceph.monitors, clients), users.pools(clients)
+    device_classes.check(spec, pools)
     has_users = health.HasUsers(tuple(user.digest(site.secrets) for user in imported))
     usable = replace(has_users, former=tuple(user.digest(site.secrets) for user in users.former(clients)))
     keyring = "".join(user.keyring(site.secrets, with_caps=True) for user in imported)
@@ -102,7 +104,8 @@ def contribute(site: Site) -> Contribution:
                *lost_osds.steps(ceph, joining)),
         probes=(existing_data.probe(names), *health.probes(ceph), *checks.probes(ceph),
                 *lost_osds.probes(ceph, joining)),
-        invariants=(*health.invariants(ceph, pools, usable), *checks.invariants(ceph)),
+        invariants=(*health.invariants(ceph, pools, usable), *checks.invariants(ceph),
+                    *device_classes.invariants(ceph)),
         members=health.members(ceph), storage=(partial(checks.report, ceph),))
 
 

@@ -110,6 +110,8 @@ class ClusterState:
     """The numbers of the OSDs that are down or out."""
     modules_may_start: bool = False
     """False if the manager's modules have never run, and would start to move existing data."""
+    classes: Mapping[str, list[str]] = field(default_factory=dict)
+    """The hosts with OSDs of each device class."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,6 +5,9 @@ Each kind of daemon is managed through its stock systemd target, which has the s
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from dataclasses import replace
+
 from fournines.blueprint.predicate import (
     All,
     Answers,
@@ -21,7 +24,8 @@ from fournines.blueprint.predicate import (
 from fournines.blueprint.requests import NODE_PYTHON, Request, Run, RunInUnit, Unit
 from fournines.blueprint.steps import Gate, On, Service, Step, restart_of, start_of
 from fournines.cluster.topology import Cluster
-from fournines.layers.ceph import artifacts, health
+from fournines.layers.ceph import artifacts, device_classes, health
+from fournines.layers.ceph.device_classes import MANAGER_POOL as MANAGER_POOL
 from fournines.layers.ceph.existing_data import DATA
 from fournines.layers.ceph.topology import MIN_SIZE, REPLICAS, Topology
 
@@ -32,7 +36,7 @@ USERS, ENABLE_MANAGERS = "ceph: create the users", "ceph: enable the managers"
 CREATE_OSDS, RULE = "ceph: create OSDs", "ceph: create the CRUSH rule"
 HOLD = "ceph: turn off the balancer and the autoscaler"
 CREATE_UNIT = "fournines-ceph-osds.service"
-MANAGER_POOL, DEFAULT_RULE = ".mgr", "replicated_rule"
+DEFAULT_RULE = "replicated_rule"
 START_S, COMMAND_S, FORMAT_S = 300.0, 120.0, 900.0
 RECOVERY_S = 900.0   # also the time that restarted OSDs get to catch up before the next node's turn
 
@@ -132,16 +136,35 @@ def pool_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
         Fact(health.CLUSTER, "rules", Test.HAS, ceph.rule),
         (_ceph("osd", "crush", "rule", "create-replicated", ceph.rule, "default", ceph.failure_domain),),
         start_of("ceph", OSDS), *(step.name for step in racks))
-    settings = {"crush_rule": ceph.rule, "size": str(REPLICAS), "min_size": str(MIN_SIZE)}
-    return (*racks, rule, *(
+    class_rules = list(_class_rules(ceph))
+    settings = {"size": str(REPLICAS), "min_size": str(MIN_SIZE)}
+    return (*racks, rule, *class_rules, *(
         _on_a_monitor(ceph, _creation(pool), "a client stores its RBD images there",
                       health.pool_exists(pool),
                       (_ceph("osd", "pool", "create", pool, str(ceph.placement_groups(len(pools))),
                              # Otherwise the autoscaler shrinks an empty pool, and splits it as it fills.
                              "--autoscale-mode=off" if ceph.has_files else "--bulk"),
+                       _ceph("osd", "pool", "set", pool, "crush_rule", ceph.rule_of(pool)),
                        *(_ceph("osd", "pool", "set", pool, *setting) for setting in settings.items()),
                        Run(("rbd", "pool", "init", pool), timeout_s=START_S)),
-                      RULE, start_of("ceph", MANAGERS)) for pool in pools))
+                      RULE, *(step.name for step in class_rules), start_of("ceph", MANAGERS))
+        for pool in pools), *(
+        _on_a_monitor(ceph, f"ceph: move pool {each.pool} to its device class", "the cluster file names one",
+                      each, (_ceph("osd", "pool", "set", each.pool, "crush_rule", each.rule),),
+                      *(step.name for step in class_rules), *map(_creation, pools))
+        for each in device_classes.rules(ceph)))
+
+
+def _class_rules(ceph: Topology) -> Iterator[Step]:
+    for name, rule in {name: ceph.rule_of(pool) for pool, name in ceph.spec.device_classes.items()}.items():
+        step = _on_a_monitor(
+            ceph, f"{RULE} for class {name}", "a pool uses only OSDs of that class",
+            Fact(health.CLUSTER, "rules", Test.HAS, rule),
+            (_ceph("osd", "crush", "rule", "create-replicated", rule, "default", ceph.failure_domain, name),),
+            RULE)
+        yield replace(step, only_if=device_classes.HoldsReplicas(ceph, name),
+                      refusal="add such disks, or correct an OSD's class with ceph osd crush rm-device-class "
+                              "and set-device-class")
 
 
 def rule_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
@@ -150,7 +173,8 @@ def rule_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
         return _on_a_monitor(ceph, f"ceph: change the CRUSH rule of pool {pool}",
                              f"replicas go to different {ceph.failure_domain}s, so most data move",
                              All(tuple(health.Replicated(pool, rule, sized=False) for rule in former)),
-                             (_ceph("osd", "pool", "set", pool, "crush_rule", ceph.rule),), RULE, after)
+                             (_ceph("osd", "pool", "set", pool, "crush_rule", ceph.rule_of(pool)),), RULE,
+                             *(step.name for step in _class_rules(ceph)), after)
 
     # The manager creates its pool with the default rule, which has the first failure domain.
     return (*(change(pool, _creation(pool), ceph.other_rule) for pool in pools),

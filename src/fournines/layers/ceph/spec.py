@@ -42,6 +42,8 @@ def _renames(edit: Edit) -> bool:
 _RENAMED = impossible("images, volumes and instances refer to the former ones",
                       case=Case("other users or pools", _renames))
 _CLIENTS = disruptive("a removed user keeps its access", "run ceph auth rm", SHRINKS)
+_CLASSES = disruptive("an existing pool's data move, and volumes are slower meanwhile. A pool that is no "
+                      "longer named keeps its rule")
 _LATE = disruptive("Glance and Cinder change to RBD, and cannot read what they have stored so far",
                    "save the images first, and upload them again", ADDED)
 
@@ -83,6 +85,7 @@ class CephSpec:
     external: use an existing cluster, and install only the client files. Its users and pools rename ours.
     clients: RBD users besides those of the OpenStack services, such as one for backups.
     node_file_size: for labs. The storage nodes that have a file instead of the devices, with its size.
+    device_classes: the class of the OSDs that a pool may use, such as ssd or hdd, by the pool's name.
     """
 
     CHANGES = (NEEDED, _LATE)
@@ -93,6 +96,7 @@ class CephSpec:
     external: Annotated[ExternalCeph | None, _FORM, _RENAMED] = None
     clients: Annotated[tuple[RbdClient, ...], _CLIENTS] = ()
     node_file_size: Annotated[Mapping[str, str], _MEDIUM] = field(default_factory=dict)
+    device_classes: Annotated[Mapping[str, str], _CLASSES] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         given = [name for name in ("devices", "file_size", "node_devices", "node_file_size", "external")
@@ -112,6 +116,11 @@ class CephSpec:
                 raise Wrong(f"has {node} in both node_devices and node_file_size", "remove one of them")
         for client in self.clients:
             _check_client(client)
+        if self.external and self.device_classes:
+            raise Wrong("has both external and device_classes", "set the rules in the external cluster")
+        for name in self.device_classes.values():
+            if not _NAME.fullmatch(name):
+                raise Wrong(f"has the device class {shown(name)}", "write ssd, hdd or nvme")
 
     @property
     def file_bytes(self) -> int:

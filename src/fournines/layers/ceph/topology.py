@@ -56,6 +56,10 @@ class Topology:
         """The name of the pools' CRUSH rule."""
         return f"replicated_{self.failure_domain}"
 
+    def rule_of(self, pool: str) -> str:
+        """The name of a pool's CRUSH rule, which differs if the pool has a device class."""
+        return "_".join(filter(None, (self.rule, self.spec.device_classes.get(pool))))
+
     @property
     def other_rule(self) -> str:
         """The name of our rule for the other failure domain."""

@@ -36,7 +36,11 @@ def _with_kvm(cluster: Cluster) -> tuple[str, ...]:
 
 
 def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
-    backends.require_layers(cluster, "the layer compute", "layers.compute", ("ceph", "ovn"))
+    if _spec(cluster).disks == "ceph" and "ceph" not in cluster.layers:
+        raise ClusterFileError([Finding(Severity.ERROR, "the layer compute needs the layer ceph",
+                                        "add ceph: under layers, or write disks: local",
+                                        where="layers.compute")])
+    backends.require_layers(cluster, "the layer compute", "layers.compute", ("ovn",))
     backends.require_nodes(cluster, "compute", COMPUTE, 1)
     services = getattr(cluster.layers.get("api"), "services", ())
     if "nova" not in services:
@@ -50,12 +54,13 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
     # A compute that also runs Cinder has its key already. libvirt_secret reads it as root.
     others = tuple(node.name for node in cluster.with_role(COMPUTE)
                    if not (node.has(CONTROLLER) and "cinder" in services))
+    # Nova writes snapshots of instances straight into the pool of images.
+    clients = (RbdClient("nova", (backends.DISKS_POOL, backends.IMAGES_POOL), nodes, "nova"),
+               RbdClient("cinder", (backends.VOLUMES_POOL,), others, "root", (backends.IMAGES_POOL,)))
     return Exchange(
         secrets=(SecretNeed(migration.SECRET, SecretKind.PASSWORD),),
         hardware=tuple(Hardware(name, ("kvm",)) for name in _with_kvm(cluster)),
-        # Nova writes snapshots of instances straight into the pool of images.
-        rbd_clients=(RbdClient("nova", (backends.DISKS_POOL, backends.IMAGES_POOL), nodes, "nova"),
-                     RbdClient("cinder", (backends.VOLUMES_POOL,), others, "root", (backends.IMAGES_POOL,))))
+        rbd_clients=tuple(each for each in clients if each.user in artifacts.ceph_users(cluster)))
 
 
 def _services(site: Site, steps: tuple[Step, ...]) -> tuple[Service, ...]:
@@ -89,7 +94,8 @@ def _contribute(site: Site) -> Contribution:
     packages = sorted((*site.distribution.packages.hypervisor, *site.release.packages["compute"]))
     return Contribution(
         packages=dict.fromkeys(nodes, (*packages, *spec.console_packages(site.distro),
-                                       *telemetry.packages(site.cluster))),
+                                       *telemetry.packages(site.cluster),
+                                       *backends.volume_packages(site.cluster))),
         files={node.name: (*artifacts.files(site, spec, node), *telemetry.files(site, node))
                for node in site.cluster.with_role(COMPUTE)},
         services=_services(site, steps),

@@ -8,7 +8,7 @@ from fournines.artifacts import environment, ini, systemd
 from fournines.artifacts.document import notice
 from fournines.blueprint.contribution import BrokerAccount
 from fournines.blueprint.files import NodeFile
-from fournines.cluster.topology import Node
+from fournines.cluster.topology import Cluster, Node
 from fournines.layers import backends, oslo, remote_nodes, tls
 from fournines.layers.compute import encryption, host_memory, migration
 from fournines.layers.compute.health import LIBVIRT_UNIT as LIBVIRT_UNIT
@@ -25,6 +25,7 @@ CEPH_USERS = ("nova", "cinder")
 """Nova's for instance disks, Cinder's for attached volumes."""
 
 _PORT_EVENT_S = 60
+_RESERVED_DISK_MB = 10 << 10   # for the system and the cache of images
 _DBUS_FILE = "/etc/dbus-1/system.d/fournines-libvirt.conf"
 _LOCAL_OVSDB = f"tcp:127.0.0.1:{backends.OVSDB_LOCAL_PORT}"
 
@@ -33,6 +34,13 @@ def files(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
     """Everything that the layer writes on one compute."""
     return (*_libvirt(site), *_nova(site, spec, node), *_metadata(site, node), *migration.files(site, node),
             *encryption.files(site, node))
+
+
+def ceph_users(cluster: Cluster) -> tuple[str, ...]:
+    """Those of ``CEPH_USERS`` that the computes need."""
+    if "ceph" not in cluster.layers:
+        return ()
+    return ("cinder",) if backends.has_local_disks(cluster) else CEPH_USERS
 
 
 def libvirt_files(site: Site) -> tuple[str, str]:
@@ -57,7 +65,8 @@ def _nova(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
     """It reads this one file. A compute must not have the database credentials of nova.conf."""
     config, unit, secret_script = NOVA_FILES
     secrets = ["+" + systemd.command((secret_script, backends.libvirt_secret(site.cluster, user), user))
-               for user in dict.fromkeys(backends.ceph_user(site.cluster, each) for each in CEPH_USERS)]
+               for user in dict.fromkeys(backends.ceph_user(site.cluster, each)
+                                         for each in ceph_users(site.cluster))]
     permitted = ["+" + systemd.command(remote_nodes.MAY_START_NOVA)] if site.cluster.remote_nodes else []
     command = (site.release.program("nova-compute"), f"--config-file={config}")
     service = {"User": "nova", "Group": "nova", "WorkingDirectory": "~",
@@ -85,6 +94,7 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             "compute_driver": "libvirt.LibvirtDriver",
             "resume_guests_state_on_host_boot": True,
             "reserved_host_memory_mb": host_memory.reserved_mb(cluster, spec, node),
+            **({"reserved_host_disk_mb": _RESERVED_DISK_MB} if spec.disks == "local" else {}),
             # 15 minutes instead of 3 for a boot volume, which Cinder must convert unless its image is raw.
             "block_device_allocate_retries": 300,
             # Neutron's hash ring keeps a dead controller's workers for three minutes, and loses their share
@@ -96,11 +106,7 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
         "libvirt": {
             "virt_type": hypervisor,
             **emulated,
-            "images_type": "rbd",
-            "images_rbd_pool": backends.ceph_pool(cluster, backends.DISKS_POOL),
-            "images_rbd_ceph_conf": backends.CEPH_CONFIG,
-            "rbd_user": backends.ceph_user(cluster, "nova"),
-            "rbd_secret_uuid": backends.libvirt_secret(cluster, backends.ceph_user(cluster, "nova")),
+            **_disks(cluster),
             "hw_disk_discard": "unmap",
             # Otherwise a q35 guest has room for only one or two more volumes or ports.
             "num_pcie_ports": 16,
@@ -126,6 +132,15 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
         **dict(_consoles(site, spec, node)),
         **oslo.nova_clients(site),
     })
+
+
+def _disks(cluster: Cluster) -> oslo.Section:
+    if backends.has_local_disks(cluster):
+        return {"images_type": "qcow2"}
+    user = backends.ceph_user(cluster, "nova")
+    return {"images_type": "rbd", "images_rbd_pool": backends.ceph_pool(cluster, backends.DISKS_POOL),
+            "images_rbd_ceph_conf": backends.CEPH_CONFIG, "rbd_user": user,
+            "rbd_secret_uuid": backends.libvirt_secret(cluster, user)}
 
 
 def _consoles(site: Site, spec: ComputeSpec, node: Node) -> Iterator[tuple[str, oslo.Section]]:

@@ -25,8 +25,8 @@ def reserved_mb(cluster: Cluster, spec: ComputeSpec, node: Node) -> int:
 
 
 def _storage_mb(cluster: Cluster, node: Node) -> int:
-    ceph: Any = cluster.layers["ceph"]
-    return 0 if ceph.external else len(ceph.devices_of(node.name)) * _OSD_MB or _FILE_OSD_MB
+    ceph: Any = cluster.layers.get("ceph")
+    return 0 if ceph is None or ceph.external else len(ceph.devices_of(node.name)) * _OSD_MB or _FILE_OSD_MB
 
 
 def _controller_mb(cluster: Cluster) -> int:
@@ -36,4 +36,4 @@ def _controller_mb(cluster: Cluster) -> int:
     broker = getattr(layers.get("messaging"), "memory_limit_mb", 0) or _BROKER_MB
     workers: int = len(layers["api"].services) * layers["api"].workers
     return (_SMALL_DAEMONS_MB + caches + broker + workers * _WORKER_MB
-            + (0 if layers["ceph"].external else _MONITOR_MB))
+            + (0 if getattr(layers.get("ceph"), "external", True) else _MONITOR_MB))

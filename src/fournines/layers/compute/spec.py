@@ -6,12 +6,13 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Annotated, Literal
 
-from fournines.cluster.changes.impact import NEEDED, SHRINKS, disruptive
+from fournines.cluster.changes.impact import NEEDED, SHRINKS, disruptive, impossible
 from fournines.cluster.notation import Wrong
 from fournines.distros import Distro
 
 Hypervisor = Literal["kvm", "qemu"]
 _HYPERVISOR = disruptive("running instances cannot be live-migrated until their next hard reboot")
+_DISKS = impossible("existing instances would lose their disks")
 _CONSOLES = disruptive("its proxy stops, and open consoles close", case=SHRINKS)
 
 
@@ -25,6 +26,8 @@ class ComputeSpec:
     between kvm and qemu.
     consoles: the graphical consoles of instances: novnc, spice or both. A running instance gets a change at
     its next hard reboot.
+    disks: where instances that boot from an image keep their disks: in ceph, or local, as files in
+    /var/lib/nova/instances on their compute.
     """
 
     CHANGES = NEEDED
@@ -32,6 +35,7 @@ class ComputeSpec:
     hypervisor: Annotated[Hypervisor, _HYPERVISOR] = "kvm"
     consoles: Annotated[tuple[Literal["novnc", "spice"], ...], _CONSOLES] = ("novnc",)
     node_hypervisors: Annotated[Mapping[str, Hypervisor], _HYPERVISOR] = field(default_factory=dict)
+    disks: Annotated[Literal["ceph", "local"], _DISKS] = "ceph"
 
     def __post_init__(self) -> None:
         if not self.consoles or len(set(self.consoles)) != len(self.consoles):

@@ -16,6 +16,7 @@ from fournines.layers.host import (
     disks,
     health,
     interfaces,
+    logs,
     maintenance,
     ports,
     trust,
@@ -37,29 +38,30 @@ def contribute(site: Site) -> Contribution:
     spec = site.cluster.spec(HostSpec) or HostSpec()
     nodes = tuple(node.name for node in site.cluster.nodes)
     kernel, owner = artifacts.kernel(site.timers), site.secret(artifacts.OWNER_SECRET)
-    secure = trust.contribution(site)
+    secure, forwarding = trust.contribution(site), logs.contribution(site)
     links = interfaces.wanted(site.cluster)
     layout = site.distribution.layout
     return Contribution(
         before_packages=dict.fromkeys(nodes, apt.files(spec, site.distribution)),
         checks=(*interfaces.checks(links), *secure.checks),
-        packages={name: (*site.distribution.packages.host, *secure.packages.get(name, ()))
+        packages={name: (*site.distribution.packages.host, *secure.packages.get(name, ()),
+                         *forwarding.packages.get(name, ()))
                   for name in nodes},
         directories=dict.fromkeys(nodes, artifacts.DIRECTORIES),
-        files={name: (*files, *secure.files.get(name, ()))
+        files={name: (*files, *secure.files.get(name, ()), *forwarding.files.get(name, ()))
                for name, files in artifacts.files_by_node(site.cluster, site.timers, spec, owner).items()},
         services=(Service(layout.chrony_unit, nodes,
                           (layout.chrony_config, artifacts.time_drop_in_path(layout)),
-                          ready=Gate(Answers(health.TIMEKEEPER), 30.0)),),
+                          ready=Gate(Answers(health.TIMEKEEPER), 30.0)), *forwarding.services),
         steps=(Step("host: load the kernel settings", On.EACH,
                     {name: (Run(("sysctl", "--load", artifacts.SYSCTL_FILE)),) for name in nodes},
                     why="the kernel reads the file only at boot",
                     unless=health.kernel_as(kernel)), *secure.steps, unattended.step(nodes)),
         probes=(*health.probes(site.cluster, kernel), *secure.probes, *interfaces.probes(links),
-                drained.probe(nodes), unattended.probe(nodes), disks.probe(nodes)),
+                drained.probe(nodes), unattended.probe(nodes), disks.probe(nodes), *forwarding.probes),
         invariants=(*health.invariants(site.cluster, kernel), *secure.invariants,
                     *interfaces.invariants(links), maintenance.invariant(nodes), unattended.invariant(nodes),
-                    disks.invariant(nodes), *unfinished_rotation.invariants(site)))
+                    disks.invariant(nodes), *unfinished_rotation.invariants(site), *forwarding.invariants))
 
 
 def _lifecycle() -> Lifecycle:
@@ -74,4 +76,4 @@ def _lifecycle() -> Lifecycle:
 
 
 LAYER = Layer("host", HostSpec, after=("firewall",), exchange=exchange, contribute=contribute,
-              ports=ports.ports, lifecycle=_lifecycle)
+              ports=ports.ports, lifecycle=_lifecycle, after_change=logs.after_change)

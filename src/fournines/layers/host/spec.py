@@ -11,6 +11,7 @@ from fournines.cluster.changes.impact import REMOVED, Harmless, disruptive
 from fournines.cluster.notation import HOST_PATTERN, Wrong
 
 _SERVER = r"https?://[A-Za-z0-9][A-Za-z0-9.-]*(:[0-9]{1,5})?"
+_LOG_SERVER = r"(?:tcp|tls|https?)://[A-Za-z0-9][A-Za-z0-9.-]*(?::([0-9]{1,5}))?"
 _COMPONENTS = ("main", "non-free-firmware")   # as Debian's installer writes them
 
 
@@ -23,7 +24,8 @@ class HostSpec:
     /etc/hosts, which Fournines replaces. ``mirror`` is the URL of a Debian mirror, which replaces Debian's
     archives in apt's sources. ``security_mirror`` does so for security updates, and ``mirror_components`` are
     the components of both. ``proxy`` is the URL of an HTTP proxy for apt, and ``no_proxy`` are the hosts that
-    apt reaches without it."""
+    apt reaches without it. ``log_server`` gets every node's journal: tcp://HOST or tls://HOST for syslog, and
+    http://HOST or https://HOST for systemd-journal-remote, each with an optional port."""
 
     CHANGES = disruptive("host names, clocks and certificates are no longer kept up to date", case=REMOVED)
 
@@ -35,6 +37,7 @@ class HostSpec:
     mirror_components: Harmless[tuple[str, ...]] = _COMPONENTS
     proxy: Harmless[str] = ""
     no_proxy: Harmless[tuple[str, ...]] = ()
+    log_server: Harmless[str] = ""
 
     def __post_init__(self) -> None:
         for server in (*self.time_servers, self.time_pool):
@@ -46,6 +49,10 @@ class HostSpec:
                                                          "192.168.42.9")
         self._check_mirror()
         self._check_proxy()
+        found = re.fullmatch(_LOG_SERVER, self.log_server)
+        if self.log_server and not (found and 0 < int(found[1] or 1) < 65536):
+            raise Wrong("has a log_server that is not the URL of one",
+                        "write tls://HOST or tcp://HOST for syslog, or https://HOST for a journal server")
 
     def _check_mirror(self) -> None:
         for key, url in (("mirror", self.mirror), ("security_mirror", self.security_mirror)):

@@ -52,16 +52,23 @@ def _without_old_tunnels() -> NodeFile:
                     systemd.emit(systemd.document({"Service": {"ExecStartPre": command}})).encode())
 
 
+def gateway_options(cluster: Cluster, node: Node) -> str:
+    """``ovn-cms-options`` of a gateway that takes routers."""
+    zone = backends.availability_zone(cluster, node)
+    return f"{AS_GATEWAY},availability-zones={zone}" if zone else AS_GATEWAY
+
+
 def _settings(cluster: Cluster, spec: OvnSpec, node: Node) -> dict[str, object]:
     userspace, gateway = spec.datapath_of(node.name) == "userspace", node.has(GATEWAY)
+    external = any(map(node.has, spec.external_roles))
     datapath = "netdev" if userspace else "system"
     # The userspace datapath can only terminate a tunnel at an address that is on one of its bridges.
-    bridges = {**({_EXTERNAL_BRIDGE: spec.external_network} if gateway else {}),
+    bridges = {**({_EXTERNAL_BRIDGE: spec.external_network} if external else {}),
                **({_TUNNEL_BRIDGE: spec.tunnel_network} if userspace else {})}
     by_address = {bridge: network for bridge, network in bridges.items() if network in node.addresses}
     ports = cluster.switch_ports(node)
     providers = {name: f"br-{name}" for name in spec.provider_networks if name in ports}
-    mappings = {**({backends.PHYSICAL_NETWORK: _EXTERNAL_BRIDGE} if gateway else {}), **providers}
+    mappings = {**({backends.PHYSICAL_NETWORK: _EXTERNAL_BRIDGE} if external else {}), **providers}
     by_name = {**{bridge: ports[network] for bridge, network in bridges.items() if bridge not in by_address},
                **{bridge: ports[name] for name, bridge in providers.items()}}
     return {
@@ -74,7 +81,7 @@ def _settings(cluster: Cluster, spec: OvnSpec, node: Node) -> dict[str, object]:
             "ovn-encap-ip": str(node.addresses[spec.tunnel_network]),
             "ovn-bridge-datapath-type": datapath,
             "ovn-bridge-mappings": ",".join(f"{name}:{bridge}" for name, bridge in mappings.items()),
-            "ovn-cms-options": AS_GATEWAY if gateway else "",
+            "ovn-cms-options": gateway_options(cluster, node) if gateway else "",
         },
         # Virtual interfaces hand over packets with unfinished checksums. Without this, TCP hangs.
         "other_config": {"userspace-tso-enable": "true"} if userspace else {},

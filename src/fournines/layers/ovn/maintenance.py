@@ -31,7 +31,7 @@ def parse_routers(reply: JsonValue) -> int:
 
 def _probes(site: Site, node: str) -> tuple[Probe, ...]:
     return (Probe(IS_GATEWAY, {node: Run((*_VSCTL, "--if-exists", "get", "Open_vSwitch", ".", _OPTIONS))},
-                  lambda reply: chassis.AS_GATEWAY in _words(reply)),
+                  lambda reply: any(chassis.AS_GATEWAY in each for each in _words(reply))),
             Probe(ROUTERS, {node: health.gateway_ports(site.cluster, node)}, parse_routers))
 
 
@@ -53,5 +53,6 @@ def resume(site: Site, node: str) -> Work:
     """Neutron adds the chassis to the routers' lists as a backup."""
     if node not in health.gateways(site.cluster):
         return Work()
-    return Work((Step("ovn: offer the node as a gateway again", On.EACH, {node: (_set(chassis.AS_GATEWAY),)},
+    options = chassis.gateway_options(site.cluster, site.cluster.node(node))
+    return Work((Step("ovn: offer the node as a gateway again", On.EACH, {node: (_set(options),)},
                       why="routers may fail over to it", unless=Fact(IS_GATEWAY)),), _probes(site, node))

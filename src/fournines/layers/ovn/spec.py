@@ -9,7 +9,8 @@ from ipaddress import IPv4Address
 from typing import Annotated, Literal
 
 from fournines.cluster.changes.impact import NEEDED, Case, disruptive, impossible
-from fournines.cluster.notation import INTERFACE_PATTERN, Wrong
+from fournines.cluster.notation import FQDN_PATTERN, INTERFACE_PATTERN, Wrong, shown
+from fournines.cluster.topology import COMPUTE, GATEWAY
 
 Datapath = Literal["kernel", "userspace"]
 _PROVIDER_NAME = r"[a-z][a-z0-9-]{0,11}"   # its bridge, br-NAME, is an interface
@@ -20,6 +21,8 @@ _RANGE = disruptive("addresses outside the new range stay in use until they are 
 _EXTERNAL = impossible("routers and floating IPs have addresses in the former network")
 _TRAFFIC = disruptive("tenants' traffic between nodes stops until all of them have changed")
 _MTU = disruptive("existing networks and running instances keep their MTU", "run openstack network set --mtu")
+_DNS = disruptive("existing ports keep their names until they are updated")
+_DISTRIBUTED = disruptive("connections through floating IPs stall while their addresses move")
 _PROVIDERS = disruptive("instances on that physical network lose their connection", case=Case(
     "changing or removing one",
     lambda edit: any(edit.after.get(name) != each for name, each in edit.before.items())))
@@ -63,6 +66,8 @@ class OvnSpec:
     datapath: kernel, or userspace for nodes without the openvswitch module, such as a lab's containers.
     node_datapaths: the datapath of nodes that differ, by node name. mtu: the MTU of the tunnel and external
     networks. provider_networks: further physical networks, by their names in Neutron.
+    dns_domain: the domain in which instances find each other by name. distributed_floating_ips: each compute
+    serves the floating IPs of its own instances, and so needs an interface in the external network.
     """
 
     CHANGES = NEEDED
@@ -74,6 +79,8 @@ class OvnSpec:
     mtu: Annotated[int, _MTU] = 1500
     provider_networks: Annotated[Mapping[str, ProviderNetwork], _PROVIDERS] = field(default_factory=dict)
     node_datapaths: Annotated[Mapping[str, Datapath], _TRAFFIC] = field(default_factory=dict)
+    dns_domain: Annotated[str, _DNS] = ""
+    distributed_floating_ips: Annotated[bool, _DISTRIBUTED] = False
 
     def __post_init__(self) -> None:
         try:
@@ -85,6 +92,8 @@ class OvnSpec:
             raise Wrong(f"has floating_range {self.floating_range}", "write the lower address first")
         if not 1400 <= self.mtu <= 9216:
             raise Wrong(f"has mtu {self.mtu}", "write a number from 1400 to 9216")
+        if self.dns_domain and not re.fullmatch(FQDN_PATTERN, self.dns_domain):
+            raise Wrong(f"has dns_domain {shown(self.dns_domain)}", "write a name such as cloud.internal")
         for name in self.provider_networks:
             if name in _TAKEN_NAMES or not re.fullmatch(_PROVIDER_NAME, name):
                 raise Wrong(f'has a provider network "{name}"', "write up to 12 lower-case letters, digits "
@@ -99,6 +108,11 @@ class OvnSpec:
     def datapath_of(self, node: str) -> Datapath:
         """The datapath of a compute or gateway."""
         return self.node_datapaths.get(node, self.datapath)
+
+    @property
+    def external_roles(self) -> tuple[str, ...]:
+        """The roles that are connected to the external network."""
+        return (GATEWAY, COMPUTE) if self.distributed_floating_ips else (GATEWAY,)
 
     def bridged_on(self, node: str) -> tuple[str, ...]:
         """The networks whose interfaces become ports of Open vSwitch on a gateway."""

@@ -5,13 +5,13 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fournines.blueprint.contribution import Contribution
-from fournines.layers.api.housekeeping import name_servers, purge, unused_units
+from fournines.layers.api.housekeeping import api_records, name_servers, purge, unused_units
 from fournines.layers.layer import Site
 
 
 def added(site: Site, part: Contribution) -> Contribution:
     """The layer's contribution with that of each module here."""
-    for more in (purge.contribute(site), unused_units.contribute(site), name_servers.contribute(site)):
+    for more in (each.contribute(site) for each in (purge, unused_units, name_servers, api_records)):
         part = replace(
             part, files={node: (*files, *more.files.get(node, ())) for node, files in part.files.items()},
             services=(*part.services, *more.services), steps=(*part.steps, *more.steps),

@@ -22,7 +22,7 @@ UNIT, TIMER = "fournines-purge.service", "fournines-purge.timer"
 SCRIPT = "/usr/lib/fournines/purge_deleted_rows"
 RESULT, TIMER_ACTIVE = "api.last_purge", "api.purge_timer"
 # Nova is last, because its first run may use up the time. It commits in batches, and the next run continues.
-_SERVICES = ("keystone", "glance", "cinder", "heat", "masakari", "aodh", "nova")
+_SERVICES = ("keystone", "glance", "cinder", "heat", "masakari", "aodh", "barbican", "nova")
 _TURN_HOURS = 2
 
 

@@ -55,7 +55,7 @@ def known(services: Iterable[str]) -> Json:
     records: Json = {"mark": "", "endpoints": [], "users": []}
     for service in services:
         package, migrations, config, *named = service.split(":")
-        section, name = named or ("database", package)
+        section, name = (":".join(named[:-1]), named[-1]) if named else ("database", package)
         if package == "django":
             schemas[name] = django_schema(config, package_folder(package) / migrations)
             continue

@@ -8,6 +8,7 @@ from fournines.cluster.topology import Cluster
 from fournines.distros import PLATFORMS, Release
 from fournines.layers.api import settings
 from fournines.layers.api.services import (
+    barbican,
     cinder,
     glance,
     heat,
@@ -20,13 +21,15 @@ from fournines.layers.api.services import (
     placement,
     swift,
 )
+from fournines.layers.api.services.dns import designate
 from fournines.layers.api.services.service import ApiService
 from fournines.layers.api.services.telemetry import aodh, ceilometer, ceilometer_agents, gnocchi
 from fournines.layers.api.services.variants import cinder_rbd, glance_rbd, neutron_ovn
 
 # In start order.
 SERVICES: tuple[ApiService, ...] = (keystone.SERVICE, glance.SERVICE, placement.SERVICE, cinder.SERVICE,
-                                    neutron.SERVICE, nova.SERVICE, swift.SERVICE, octavia.SERVICE,
+                                    neutron.SERVICE, nova.SERVICE, swift.SERVICE, barbican.SERVICE,
+                                    designate.SERVICE, octavia.SERVICE,
                                     heat.SERVICE, horizon.SERVICE, gnocchi.SERVICE, aodh.SERVICE,
                                     ceilometer_agents.SERVICE, ceilometer.SERVICE, masakari.SERVICE)
 
@@ -49,7 +52,8 @@ def chosen(cluster: Cluster) -> tuple[ApiService, ...]:
 
 def _variant(service: ApiService, cluster: Cluster) -> ApiService:
     for variant in descriptions(service.name)[1:]:
-        if variant.needs_layers[0] in cluster.layers or cluster.release not in service.releases:
+        if (variant.needs_layers[0] in cluster.layers or cluster.release not in service.releases
+                or variant.is_selected(cluster)):
             return variant
     return service
 

@@ -11,6 +11,7 @@ from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Node
 from fournines.distros import Patch
+from fournines.layers import oslo
 from fournines.layers.api import settings, units
 from fournines.layers.api.services.service import ApiService, Database, Endpoint
 from fournines.layers.layer import Site
@@ -76,6 +77,7 @@ def sections(site: Site, node: Node) -> dict[str, Section]:
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         "oslo_policy": {"policy_dirs": "/etc/glance/policy.d"},
         "paste_deploy": {"flavor": "keystone"},
+        **oslo.key_manager(site),   # it deletes the key of an image that was made from an encrypted volume
         **{name: section for name, section in messaging.items() if name != "DEFAULT"},
     }
 

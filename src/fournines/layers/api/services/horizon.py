@@ -16,6 +16,7 @@ from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Cluster, Node
 from fournines.layers import backends, oslo, tls
 from fournines.layers.api import settings, units, uwsgi
+from fournines.layers.api.services.logins import openid
 from fournines.layers.api.services.service import ApiService, Database
 from fournines.layers.layer import Site
 
@@ -69,6 +70,7 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
         "OPENSTACK_KEYSTONE_URL": settings.identity_url(site),
         "OPENSTACK_ENDPOINT_TYPE": "internalURL",
         "DEFAULT_SERVICE_REGIONS": {"*": spec.region},
+        **_logins(site),
         "FILE_UPLOAD_TEMP_DIR": _UPLOADS,
         "TIME_ZONE": "UTC",
         "LOGGING": {
@@ -78,6 +80,17 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
             "root": {"handlers": ["journal"], "level": "WARNING"},
             "loggers": {"openstack_auth": {"level": "INFO"}}},   # logins and logouts
     }
+
+
+def _logins(site: Site) -> dict[str, object]:
+    spec = settings.spec_of(site.cluster)
+    found: dict[str, object] = {"OPENSTACK_KEYSTONE_MULTIDOMAIN_SUPPORT": True} if spec.ldap_domains else {}
+    if provider := spec.openid_connect:
+        found |= {"WEBSSO_ENABLED": True, "WEBSSO_KEYSTONE_URL": openid.url(site),
+                  "WEBSSO_USE_HTTP_REFERER": False,   # the token is then used at the internal endpoint
+                  "WEBSSO_CHOICES": [["credentials", "Password"], [provider.name, provider.name]],
+                  "WEBSSO_IDP_MAPPING": {provider.name: [provider.name, openid.PROTOCOL]}}
+    return found
 
 
 def _hosts(cluster: Cluster, node: Node) -> list[str]:

@@ -12,9 +12,10 @@ from fournines.blueprint.contribution import SecretKind, SecretNeed
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.requests import Run
 from fournines.cluster.fernet import FernetKeys
-from fournines.cluster.topology import Node
+from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Patch
 from fournines.layers.api import settings, units, uwsgi
+from fournines.layers.api.services.logins import ldap, openid
 from fournines.layers.api.services.service import ApiService, Database, Endpoint
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
@@ -31,13 +32,26 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its configuration, uWSGI settings, wrapper script and unit."""
     patched = Patch.KEYSTONE in site.release.patches
     application = replace(KEYSTONE_WSGI, script=SCRIPT) if patched else KEYSTONE_WSGI
+    if settings.spec_of(site.cluster).openid_connect:
+        application = replace(application, options={"uwsgi-socket": openid.SOCKET, "chmod-socket": 600})
     return (
         NodeFile(CONFIG, ini.emit(_config(site)).encode(), 0o640, "root", "keystone", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, application)),
         *((script("api", SCRIPT, 0o644),) if patched else ()),
         units.unit_file(site, UNIT, "keystone", "OpenStack Identity API",
                         uwsgi.command(UWSGI, site.distribution.layout), port=settings.IDENTITY_PORT),
+        *ldap.files(site),
+        *openid.files(site, node),
     )
+
+
+def _with_logins(service: ApiService, cluster: Cluster) -> ApiService:
+    if secrets := (*ldap.secrets(cluster), *openid.secrets(cluster)):
+        service = replace(service, secrets=(*service.secrets, *secrets))
+    if settings.spec_of(cluster).openid_connect:
+        service = replace(service, companions=(openid.UNIT,), frontends=(openid.FRONTEND,),
+                          packages=(*service.packages, *cluster.platform.distribution.packages.openid_proxy))
+    return service
 
 
 def keys(site: Site) -> tuple[NodeFile, ...]:
@@ -79,7 +93,7 @@ def _config(site: Site) -> ini.Document:
             "max_active_keys": max(3, len(_keys(site, FERNET_SECRET))),
         },
         # bcrypt's limit. Setting it stops Keystone from warning about every password.
-        "identity": {"max_password_length": 72},
+        "identity": {"max_password_length": 72, **ldap.identity_options(site.cluster)},
         "healthcheck": {
             "backends": "disable_by_file",
             "disable_by_file_path": "/etc/keystone/healthcheck_disable",
@@ -87,6 +101,7 @@ def _config(site: Site) -> ini.Document:
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         "oslo_policy": {"policy_dirs": "/etc/keystone/policy.d"},
         "token": {"provider": "fernet"},
+        **openid.sections(site),
         **{name: section for name, section in messaging.items() if name != "DEFAULT"},
     })
 
@@ -105,4 +120,4 @@ SERVICE = ApiService(
                       for directory in (FERNET_KEYS, CREDENTIAL_KEYS)),
     secrets=(SecretNeed(FERNET_SECRET, SecretKind.FERNET_KEYS),
              SecretNeed(CREDENTIAL_SECRET, SecretKind.FERNET_KEYS)),
-    can_return=True)
+    can_return=True, adapt=_with_logins, records=lambda site: (*ldap.records(site), *openid.records(site)))

@@ -12,10 +12,18 @@ from fournines.artifacts import ini
 from fournines.blueprint.contribution import SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
-from fournines.cluster.topology import Cluster, Node
+from fournines.blueprint.steps import start_of
+from fournines.cluster.topology import COMPUTE, Cluster, Node
 from fournines.layers import backends, oslo, service_registry
 from fournines.layers.api import settings, units, uwsgi
-from fournines.layers.api.services.service import ApiService, Database, Endpoint, Frontend, Registry
+from fournines.layers.api.services.service import (
+    ApiRecords,
+    ApiService,
+    Database,
+    Endpoint,
+    Frontend,
+    Registry,
+)
 from fournines.layers.layer import Site
 
 UNIT, METADATA_UNIT = "nova-api.service", "nova-api-metadata.service"
@@ -115,6 +123,16 @@ def _vencrypt(site: Site) -> oslo.Section:
             "vencrypt_client_key": identity.key} if backends.uses_tls(site.cluster) else {}
 
 
+def _zones(site: Site) -> tuple[ApiRecords, ...]:
+    """A host aggregate for each. Nova accepts only hosts that it knows."""
+    hosts: dict[str, list[str]] = {}
+    for node in site.cluster.with_role(COMPUTE):
+        if zone := backends.availability_zone(site.cluster, node):
+            hosts.setdefault(zone, []).append(node.name)
+    return (ApiRecords("availability zones", hosts, "users can spread instances over failure domains",
+                       (start_of("compute", "nova-compute.service"),), trailing=True),) if hosts else ()
+
+
 _SYNC, _CELL_REVISIONS = _as_nova("nova-manage", "db", "sync"), "db/main/migrations/versions"
 _MICROVERSION = {"OpenStack-API-Version": "compute 2.53"}
 
@@ -123,7 +141,7 @@ SERVICE = ApiService(
     hosts=Registry("api.former hosts in nova", "/v2.1/os-services", "services", ("host",)), wsgi=API_WSGI,
     needs_layers=("compute", "messaging"), needs_services=("glance", "neutron", "placement"),
     companions=(CONDUCTOR_UNIT, SCHEDULER_UNIT, METADATA_UNIT, CONSOLE_UNIT, SPICE_UNIT),
-    adapt=_with_chosen_consoles,
+    adapt=_with_chosen_consoles, records=_zones,
     frontends=(Frontend("nova-metadata", METADATA_UNIT, backends.METADATA_PORT, "/", wsgi=METADATA_WSGI),
                Frontend("nova-console", CONSOLE_UNIT, backends.CONSOLE_PORT, public=True),
                Frontend("nova-spice", SPICE_UNIT, backends.SPICE_PORT, backends.SPICE_PAGE, public=True,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
 from fournines.artifacts import ini
@@ -15,6 +15,7 @@ from fournines.blueprint.contribution import (
     SqlAccount,
 )
 from fournines.blueprint.files import NodeDirectory, NodeFile
+from fournines.blueprint.ports import Port
 from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Probe
 from fournines.cluster.topology import Cluster, Node, Stage
@@ -103,6 +104,28 @@ class Registry:
     programs: tuple[str, ...] = ()
     """The programs that must be up on every controller."""
     headers: Mapping[str, str] = field(default_factory=dict, hash=False)
+
+
+@dataclass(frozen=True, slots=True)
+class ApiRecords:
+    """Records that apply creates through a service's API, and that verify checks."""
+
+    kind: str
+    """A key of ``KINDS`` in node/api_records.py, which describes ``wanted``."""
+    wanted: object
+    why: str
+    needs: tuple[str, ...] = ()
+    """The steps that must run first, besides the start of the API."""
+    trailing: bool = False
+    """Whether those belong to a later layer."""
+    before_start: tuple[str, ...] = ()
+    before_restart: tuple[str, ...] = ()
+    """The service's units that start, or restart with new files, only once the records exist."""
+
+    @property
+    def step(self) -> str:
+        """The step that creates them."""
+        return f"api: create the {self.kind}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -203,6 +226,11 @@ class ApiService:
     """Its units that keep the RPC version of their oldest peer until they are restarted."""
     config_arguments: tuple[str, ...] = ()
     """The arguments that name its configuration files, if its commands do not find all of them."""
+    records: Callable[[Site], tuple[ApiRecords, ...]] = lambda site: ()
+    ports: Callable[[Cluster], Iterable[Port]] = lambda cluster: ()
+    """The ports of its companions that the load balancer does not serve."""
+    is_selected: Callable[[Cluster], bool] = lambda cluster: False
+    """For a variant: whether a cluster without its layer gets it too."""
 
     def __post_init__(self) -> None:
         if self.migrate and not self.databases:

@@ -46,6 +46,10 @@ def _pipeline(site: Site, names: tuple[str, ...]) -> dict[str, Section]:
                       "delay_auth_decision": True},   # public containers and temporary URLs have no token
         "keystoneauth": {"use": "egg:swift#keystoneauth", "operator_roles": "admin, member",
                          "project_reader_roles": "reader", "reseller_admin_role": "admin"},
+        "s3api": {"use": "egg:swift#s3api", "location": oslo.region(site.cluster)},
+        # Its cache of secret keys would need the role admin.
+        "s3token": {"use": "egg:swift#s3token", "auth_uri": settings.identity_url(site),
+                    **oslo.login(site, "swift"), "secret_cache_duration": 0},
         "versioned_writes": {"use": "egg:swift#versioned_writes", "allow_versioned_writes": True,
                              "allow_object_versioning": True},
     }
@@ -58,6 +62,8 @@ def _pipeline(site: Site, names: tuple[str, ...]) -> dict[str, Section]:
 
 
 def _proxy(site: Site, node: Node) -> ini.Document:
+    position = _PIPELINE.index("keystoneauth")
+    s3 = ("s3api", "s3token") if settings.spec_of(site.cluster).s3 else ()
     return ini.paste({
         "DEFAULT": {
             "bind_ip": settings.listening(site, node),
@@ -67,7 +73,7 @@ def _proxy(site: Site, node: Node) -> ini.Document:
             "keepalive_timeout": 0,   # one request per connection, which draining relies on
             "log_name": "swift-proxy-server",
         },
-        **_pipeline(site, _PIPELINE)})
+        **_pipeline(site, (*_PIPELINE[:position], *s3, *_PIPELINE[position:]))})
 
 
 def _expirer(site: Site) -> ini.Document:

@@ -60,7 +60,13 @@ def cluster_state(run: Command) -> dict[str, object]:
     groups = {each["state_name"]: each["count"] for each in status["pgmap"].get("pgs_by_state", ())}
     rules = {rule["rule_id"]: rule["rule_name"] for rule in crush["rules"]}
     hosts = {each["id"]: each["name"] for each in crush["buckets"] if each["type_name"] == "host"}
+    classes: dict[str, list[str]] = {}
+    for bucket in crush["buckets"]:   # CRUSH has a shadow bucket HOST~CLASS for every class
+        host, _, name = bucket["name"].partition("~")
+        if name and bucket["id"] in hosts and bucket["items"]:
+            classes.setdefault(name, []).append(host)
     return {
+        "classes": classes,
         "manager_active": status["mgrmap"]["available"],
         "osds_up_and_in": osds["num_osds"] == osds["num_up_osds"] == osds["num_in_osds"],
         "osds": f"of {osds['num_osds']} OSDs, {osds['num_up_osds']} are up and {osds['num_in_osds']} are in",

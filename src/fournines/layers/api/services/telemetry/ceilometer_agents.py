@@ -16,8 +16,8 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import Fact, OnAny, Test
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe
-from fournines.cluster.topology import Cluster, Node
-from fournines.layers import backends, oslo
+from fournines.cluster.topology import Node
+from fournines.layers import oslo
 from fournines.layers.api import settings, units
 from fournines.layers.api.services.service import ApiService
 from fournines.layers.api.services.telemetry.ceilometer import CONFIG, IDENTITY_SECRET
@@ -49,18 +49,10 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     )
 
 
-def _etcdctl(cluster: Cluster) -> tuple[str, ...]:
-    encrypted, identity = backends.uses_tls(cluster), settings.client_identity("ceilometer")
-    endpoints = ",".join(f"{'https' if encrypted else 'http'}://{node.management}:{backends.ETCD_PORT}"
-                         for node in backends.raft_members(cluster))
-    login = (f"--cacert={identity.ca}", f"--cert={identity.certificate}", f"--key={identity.key}")
-    return ("/usr/bin/etcdctl", f"--endpoints={endpoints}", *(login if encrypted else ()))
-
-
 def _upgrade(site: Site) -> oslo.Section:
     """Creates Ceilometer's resource types in Gnocchi, unless they exist. Controllers take turns, because two
     that add the same attribute leave the type in the state updating_error."""
-    command = (*_etcdctl(site.cluster), "lock", "--ttl=60", "ceilometer-upgrade", "--",
+    command = (*settings.etcdctl(site.cluster, "ceilometer"), "lock", "--ttl=60", "ceilometer-upgrade", "--",
                site.release.program("ceilometer-upgrade"), f"--config-file={CONFIG}", "--retry=3")
     return {"ExecStartPre": systemd.command(command), "TimeoutStartSec": 600}
 
@@ -96,7 +88,7 @@ def count_members(reply: JsonValue) -> int:
 
 
 def _probes(site: Site) -> tuple[Probe, ...]:
-    request = Run((*_etcdctl(site.cluster), "get", "--prefix", "--keys-only", GROUP))
+    request = Run((*settings.etcdctl(site.cluster, "ceilometer"), "get", "--prefix", "--keys-only", GROUP))
     return (Probe(POLLERS, dict.fromkeys(site.controllers, request), count_members, costly=True),)
 
 

@@ -1,38 +1,60 @@
-"""Cinder with volumes in Ceph, for clusters with the ceph layer.
+"""Cinder with its scheduler and volume service, for clusters with the ceph layer or other back ends.
 
-cinder-volume runs active/active: the members form one Cinder cluster and take their locks in etcd.
+cinder-volume runs active/active: the members form one Cinder cluster and take their locks in etcd. Drivers
+that do not support that get a second unit, in which only the controller that holds a lock runs it.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 
 from fournines.artifacts import ini
-from fournines.blueprint.contribution import RbdClient
+from fournines.blueprint.contribution import Invariant, RbdClient
 from fournines.blueprint.files import NodeFile
-from fournines.cluster.topology import Node
+from fournines.blueprint.predicate import Fact, OnAny, Test
+from fournines.cluster.topology import Cluster, Node
 from fournines.layers import backends, oslo
 from fournines.layers.api import settings, units, uwsgi
 from fournines.layers.api.services import cinder
-from fournines.layers.api.services.service import Registry
+from fournines.layers.api.services.service import ApiService, Registry
+from fournines.layers.api.services.variants import cinder_backends
 from fournines.layers.layer import Site
+from fournines.layers.shipped_library import script
 
 SCHEDULER_UNIT, VOLUME_UNIT = "cinder-scheduler.service", "cinder-volume.service"
+SINGLE_UNIT, BACKUP_UNIT = "cinder-volume-single.service", "cinder-backup.service"
+WHILE_LOCKED = "/usr/lib/fournines/while_locked"
+_REGISTRY = Registry("api.cinder_services", "/v3/{project}/os-services", "services",
+                     ("binary", "host", "state"), programs=("cinder-scheduler", "cinder-volume"))
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its configuration, uWSGI settings and units."""
-    config = f"--config-file={cinder.CONFIG}"
+    config, companions = f"--config-file={cinder.CONFIG}", _companions(site.cluster)
+    titles = {SCHEDULER_UNIT: "scheduler", VOLUME_UNIT: "volume service", BACKUP_UNIT: "backup service"}
     return (
         NodeFile(cinder.CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "cinder", secret=True),
         NodeFile(cinder.UWSGI, uwsgi.emit(site, node, cinder.CINDER_WSGI)),
         units.unit_file(site, cinder.UNIT, "cinder", "OpenStack Block Storage API",
                         uwsgi.command(cinder.UWSGI, site.distribution.layout), port=cinder.PORT),
-        units.companion_file(site, SCHEDULER_UNIT, "cinder", "OpenStack Block Storage scheduler",
-                             (site.release.program("cinder-scheduler"), config)),
-        units.companion_file(site, VOLUME_UNIT, "cinder", "OpenStack Block Storage volume service",
-                             (site.release.program("cinder-volume"), config)),
+        *(units.companion_file(site, unit, "cinder", f"OpenStack Block Storage {title}",
+                               (site.release.program(unit.removesuffix(".service")), config))
+          for unit, title in titles.items() if unit in companions),
+        *(_single_unit(site, config) if SINGLE_UNIT in companions else ()),
     )
+
+
+def _single_unit(site: Site, config: str) -> tuple[NodeFile, ...]:
+    """The environment overrides cinder.conf. Only the script gets SIGTERM, so that it keeps the lock until
+    cinder-volume has finished."""
+    command = (WHILE_LOCKED, *settings.etcdctl(site.cluster, "cinder"), "lock", "--ttl=20", "cinder-volume",
+               "--", site.release.program("cinder-volume"), config)
+    names = ",".join(_not_clustered(site.cluster))
+    return (script("api", WHILE_LOCKED),
+            units.companion_file(site, SINGLE_UNIT, "cinder", "OpenStack Block Storage, on one controller",
+                                 command, {"KillMode": "mixed", "Environment":
+                                           f"OS_DEFAULT__ENABLED_BACKENDS={names} OS_DEFAULT__CLUSTER="}))
 
 
 def _config(site: Site, node: Node) -> ini.Document:
@@ -45,23 +67,60 @@ def _config(site: Site, node: Node) -> ini.Document:
             "host": node.name,
             "my_ip": node.management,
             "cluster": cluster.name,
-            "enabled_backends": "ceph",
+            **cinder_backends.defaults(cluster),
             "glance_catalog_info": "image:glance:internalURL",
         },
-        "ceph": {
-            "volume_driver": "cinder.volume.drivers.rbd.RBDDriver",
-            "volume_backend_name": "ceph",
-            "rbd_pool": backends.ceph_pool(cluster, backends.VOLUMES_POOL),
-            "rbd_ceph_conf": backends.CEPH_CONFIG,
-            "rbd_user": backends.ceph_user(cluster, "cinder"),
-            "rbd_secret_uuid": backends.libvirt_secret(cluster, backends.ceph_user(cluster, "cinder")),
-            "report_discard_supported": True,
-        },
+        **cinder_backends.sections(cluster),
         "coordination": {"backend_url": settings.coordination_url(site, "cinder")},
         "nova": {**login, "region_name": oslo.region(cluster), "interface": "internal"},
         "oslo_concurrency": {"lock_path": "/var/lib/cinder/lock"},
         "service_user": {**login, "send_service_user_token": True},
+        **oslo.key_manager(site),
     })
+
+
+def _not_clustered(cluster: Cluster) -> list[str]:
+    return [name for name, each in cinder_backends.of_cluster(cluster).items() if not each.is_clustered]
+
+
+def _companions(cluster: Cluster) -> tuple[str, ...]:
+    every, single = cinder_backends.of_cluster(cluster), _not_clustered(cluster)
+    used = {SCHEDULER_UNIT: True, VOLUME_UNIT: len(single) < len(every) or not every, SINGLE_UNIT: single,
+            BACKUP_UNIT: settings.spec_of(cluster).volume_backups}
+    return tuple(unit for unit, is_used in used.items() if is_used)
+
+
+def _with_backends(service: ApiService, cluster: Cluster) -> ApiService:
+    spec, companions = settings.spec_of(cluster), _companions(cluster)
+    if not (spec.volume_backends or spec.volume_backups):
+        return service
+    clustered = [name for name, each in cinder_backends.of_cluster(cluster).items() if each.is_clustered]
+    programs = ("cinder-scheduler", *(f"cinder-volume@{name}" for name in clustered),
+                *(("cinder-backup",) if spec.volume_backups else ()))
+    has_ceph = "ceph" in cluster.layers
+    return replace(
+        service, companions=companions, pins_rpc=(service.unit, *companions),
+        needs_layers=tuple(name for name in service.needs_layers if has_ceph or name != "ceph"),
+        rbd=replace(service.rbd, pools=cinder_backends.pools(cluster)) if has_ceph and service.rbd else None,
+        registries=(replace(_REGISTRY, programs=programs),),
+        packages=(*service.packages, *extra_packages(cluster)))
+
+
+def extra_packages(cluster: Cluster) -> tuple[str, ...]:
+    """What the further back ends and the backups need on a controller."""
+    platform, backups = cluster.platform, settings.spec_of(cluster).volume_backups
+    return (*backends.volume_packages(cluster),
+            *(platform.distribution.packages.etcd_client if _not_clustered(cluster) else ()),
+            *(platform.release.packages.get("cinder.backup", ()) if backups else ()),
+            *(platform.distribution.packages.nfs_client if backups and backups.nfs else ()))
+
+
+def _invariants(site: Site) -> Iterator[Invariant]:
+    for name in _not_clustered(site.cluster):
+        listed = f"cinder-volume {cinder_backends.shared_host(site.cluster, name)}"
+        yield Invariant(f"Cinder lists the back end {name} as up",
+                        OnAny(site.controllers, Fact(_REGISTRY.probe, test=Test.HAS, wanted=listed)),
+                        f"read journalctl -u {SINGLE_UNIT} on the controllers")
 
 
 SERVICE = replace(
@@ -69,5 +128,6 @@ SERVICE = replace(
     administrator=True, companions=(SCHEDULER_UNIT, VOLUME_UNIT), client_certificate=True,
     pins_rpc=(cinder.UNIT, SCHEDULER_UNIT, VOLUME_UNIT),
     rbd=RbdClient("cinder", (backends.VOLUMES_POOL,), (), "cinder", (backends.IMAGES_POOL,)),
-    registries=(Registry("api.cinder_services", "/v3/{project}/os-services", "services",
-                         ("binary", "host", "state"), programs=("cinder-scheduler", "cinder-volume")),))
+    registries=(_REGISTRY,), adapt=_with_backends, invariants=lambda site: tuple(_invariants(site)),
+    is_selected=lambda cluster: bool(settings.spec_of(cluster).volume_backends),
+    records=lambda site: cinder_backends.volume_types(site, cinder.UNIT))

@@ -7,10 +7,12 @@ from dataclasses import replace
 from fournines.artifacts import ini
 from fournines.blueprint.contribution import RbdClient
 from fournines.blueprint.files import NodeFile
-from fournines.cluster.topology import Node
+from fournines.cluster.topology import Cluster, Node
 from fournines.layers import backends
 from fournines.layers.api import units
 from fournines.layers.api.services import glance
+from fournines.layers.api.services.service import ApiService
+from fournines.layers.api.services.variants import cinder_backends
 from fournines.layers.layer import Site
 
 
@@ -37,8 +39,14 @@ def _config(site: Site, node: Node) -> ini.Document:
     })
 
 
+def _with_pools(service: ApiService, cluster: Cluster) -> ApiService:
+    """Before it deletes an image, Glance looks for its clones in the other pools."""
+    volumes = (each.pool for each in cinder_backends.of_cluster(cluster).values() if each.pool)
+    disks = () if backends.has_local_disks(cluster) else (backends.DISKS_POOL,)
+    return replace(service, rbd=service.rbd and replace(service.rbd, read_only_pools=(*volumes, *disks)))
+
+
 SERVICE = replace(
-    glance.SERVICE.on_layer("ceph"), needs_layers=("ceph",), agent="", files=files,
-    # Before it deletes an image, Glance looks for its clones in the other pools.
+    glance.SERVICE.on_layer("ceph"), needs_layers=("ceph",), agent="", files=files, adapt=_with_pools,
     rbd=RbdClient("glance", (backends.IMAGES_POOL,), (), "glance",
                   (backends.VOLUMES_POOL, backends.DISKS_POOL)))

@@ -6,13 +6,15 @@ There are no agents that use RPC, so no RPC server runs. The API's workers talk 
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import Any
 
 from fournines.artifacts import ini
 from fournines.blueprint.files import NodeFile
-from fournines.cluster.topology import Node
+from fournines.cluster.topology import Cluster, Node
 from fournines.layers import backends, oslo, service_registry
 from fournines.layers.api import settings, units, uwsgi
 from fournines.layers.api.services import neutron
+from fournines.layers.api.services.dns import designate
 from fournines.layers.api.services.service import Registry
 from fournines.layers.layer import Site
 
@@ -40,13 +42,17 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 
 def _config(site: Site, node: Node) -> ini.Document:
     cluster, messaging = site.cluster, settings.messaging(site, SERVICE.broker_account)
-    has_nova = "nova" in settings.spec_of(cluster).services
+    has_nova, has_designate = (name in settings.spec_of(cluster).services for name in ("nova", "designate"))
+    dns = {"url": f"{cluster.tls.login_scheme}://{settings.internal_host(site)}:{designate.PORT}/v2",
+           **oslo.login(site, "neutron")}
     return ini.oslo({
         "DEFAULT": {
             "use_stderr": True,
             "host": node.name,
             "core_plugin": "ml2",
-            "service_plugins": "ovn-router",
+            "service_plugins": "ovn-router,port_forwarding,qos,trunk",
+            **({"dns_domain": f"{domain}."} if (domain := _dns_domain(cluster)) else {}),
+            **({"external_dns_driver": "designate"} if has_designate else {}),
             "api_workers": neutron.NEUTRON_WSGI.processes(cluster),   # the size of its part of the hash ring
             "rpc_workers": 0,
             "global_physnet_mtu": getattr(cluster.layers["ovn"], "mtu"),  # noqa: B009 - another layer's spec
@@ -56,6 +62,7 @@ def _config(site: Site, node: Node) -> ini.Document:
             **messaging.get("DEFAULT", {}),
         },
         **SERVICE.database_sections(site),
+        **({"designate": dns} if has_designate else {}),
         "keystone_authtoken": SERVICE.authtoken(site),
         "nova": {**oslo.login(site, "neutron"), "region_name": oslo.region(cluster),
                  "endpoint_type": "internal"},
@@ -65,9 +72,17 @@ def _config(site: Site, node: Node) -> ini.Document:
     })
 
 
+def _dns_domain(cluster: Cluster) -> str:
+    """Neutron publishes nothing in Designate unless it has a domain for the internal names."""
+    default = "openstack.internal" if "designate" in settings.spec_of(cluster).services else ""
+    return getattr(cluster.layers["ovn"], "dns_domain", "") or default
+
+
 def _ml2(site: Site) -> ini.Document:
     cluster = site.cluster
-    providers = getattr(cluster.layers["ovn"], "provider_networks")  # noqa: B009 - another layer's spec
+    ovn: Any = cluster.layers["ovn"]   # another layer's spec
+    providers = ovn.provider_networks
+    dns = ",dns_domain_keywords" if _dns_domain(cluster) else ""   # it includes the other DNS extensions
     vlans = [entry for name, provider in providers.items()
              for entry in [f"{name}:{first}:{last}" for first, last in provider.vlan_ranges] or [name]]
     return ini.oslo({
@@ -75,7 +90,7 @@ def _ml2(site: Site) -> ini.Document:
             "type_drivers": "flat,geneve,vlan" if providers else "flat,geneve",
             "tenant_network_types": "geneve",
             "mechanism_drivers": "ovn",
-            "extension_drivers": "port_security",
+            "extension_drivers": f"port_security,qos{dns}",
         },
         "ml2_type_flat": {"flat_networks": ",".join((backends.PHYSICAL_NETWORK, *providers))},
         **({"ml2_type_vlan": {"network_vlan_ranges": ",".join(vlans)}} if providers else {}),
@@ -86,6 +101,7 @@ def _ml2(site: Site) -> ini.Document:
             "ovn_sb_connection": backends.ovn_remotes(cluster, backends.SOUTHBOUND_PORT),
             "ovsdb_probe_interval": backends.ovn_probe_ms(cluster),
             "ovn_metadata_enabled": True,
+            **({"enable_distributed_floating_ip": True} if ovn.distributed_floating_ips else {}),
             **oslo.ovn_tls(cluster, settings.client_identity("neutron"), "nb", "sb"),
         },
     })

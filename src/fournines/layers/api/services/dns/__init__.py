@@ -1,0 +1,1 @@
+"""Designate, and the name servers that publish its zones."""

@@ -1,0 +1,1 @@
+"""The groups of settings inside the API layer's."""
