@@ -8,7 +8,7 @@ from lab.controlplane import ControlPlane, up_and_applied
 
 FILE = """
 cluster: virtualtest
-release: 2025.1
+release: 2026.1
 recovery: {recover_within: 30s}
 networks:
   management:  {cidr: 192.168.62.0/24}

@@ -8,8 +8,10 @@ from fournines.lab.image.recipe import Recipe
 
 PACKAGES = ("apparmor", "e2fsprogs", "ifenslave", "initramfs-tools", "linux-image-amd64")
 # A small initramfs, which an emulated CPU unpacks quickly. virtio_net is in it so that no interface is still
-# called eth0 when another is to get that name. For the order of the SCSI modules, see drivers/qemu.py.
+# called eth0 when another is to get that name. Disks get their names in the order of the slots only if sd_mod
+# is loaded before the SCSI adapter's driver finds them.
 _INITRAMFS = ('mkdir -p "$1/etc/initramfs-tools/conf.d" "$1/usr/share/initramfs-tools/modules.d"'
+              ' "$1/etc/modprobe.d" && echo "softdep virtio_scsi pre: sd_mod" >"$1/etc/modprobe.d/lab.conf"'
               ' && printf "MODULES=list\\nRESUME=none\\nFSTYPE=ext4\\n" >"$1/etc/initramfs-tools/conf.d/lab"'
               ' && printf "%s\\n" virtio_pci sd_mod virtio_scsi virtio_net crc32c_generic ext4'
               ' >"$1/usr/share/initramfs-tools/modules.d/lab"')
